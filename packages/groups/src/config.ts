@@ -382,6 +382,8 @@ export const bondLimits = {
   peersMax: 1_024,
   /** How long a member with an incompatible machine is reported after the last handshake, ms. It spans several dials. */
   mismatchReportMs: 45_000,
+  /** How many of a machine's latest versions two members compare. Their digests must fit into one message. */
+  outlinesMax: 128,
   /** Members that an observer bonds with: one is its source, the other a standby. */
   sourcesMax: 2,
   /**
@@ -400,3 +402,5 @@ export const bondLimits = {
 export const offlineReportMs = 60_000;
 /** The same before the group has begun: a person who starts its members for the first time waits for it. */
 export const notBegunReportMs = 8_000;
+/** How long a new version of a machine waits for a member before that is reported, in milliseconds. Most rollouts end sooner. */
+export const switchReportMs = 300_000;

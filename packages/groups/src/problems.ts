@@ -32,13 +32,14 @@ export const GroupOffline = defineProblem<{ group: string; machine: string }>("g
   remedy: "start the other members, and check the connections between them",
 });
 
-/** The machine of the member `peer` has another first version or other codecs, and both or neither hold a state. */
+/** The machine of the member `peer` has another first version, codecs, fields or commands, and neither side must give way. */
 export const GroupMismatch = defineProblem<{ group: string; machine: string; peer: string }>(
   "group.mismatch",
   {
     severity: "error",
     title: ({ machine }, node) => `${node} has met an incompatible definition of ${machine}`,
-    remedy: "stop the members whose machine has the wrong `version`, `previous` or codecs",
+    remedy:
+      "stop the members whose machine has the wrong `version`, `previous`, codecs, fields or commands",
   },
 );
 
@@ -86,3 +87,15 @@ export const MigrationFailed = defineProblem<{ group: string; machine: string }>
       "close each member gracefully and start the old release, and only then release a corrected `migrate`",
   },
 );
+
+/** Other members have long had a later version of the machine, and wait for `peer`, whose name is `member`. */
+export const SwitchDelayed = defineProblem<{
+  group: string;
+  machine: string;
+  peer: string;
+  member: string;
+}>("group.switch-delayed", {
+  severity: "warning",
+  title: ({ machine, member }) => `${member} holds back the new version of ${machine}`,
+  remedy: "start the new release on that member, or roll the other members back",
+});

@@ -16,8 +16,10 @@ import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
 import { UnknownVersion } from "../machine-versions.ts";
+import { outlinesOf, UsedOutlines } from "../outline.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
+import { digestOutlines } from "../peers/signature-check.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -45,6 +47,7 @@ import { OperatorActions } from "./operator-actions.ts";
 import { createRaftNode, RaftDriver, type RaftNodeInit } from "./raft-driver.ts";
 import { commandTime, countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
 import { StorageWatch } from "./storage-watch.ts";
+import { SwitchWatch } from "./switch-watch.ts";
 
 const snapshotAlarm = "taking snapshots fails";
 const existsObstacle = "it exists on other nodes, and this node has not been given a copy";
@@ -83,6 +86,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #checks: MachineChecks;
   /** Present if the log outlives the process, and the application's next release may read it with other rules. */
   readonly #replay: ReplayCheck | undefined;
+  readonly #outlines: UsedOutlines;
   readonly #started = Promise.withResolvers<void>();
   /** The position at which the member has started, until it gets there. */
   #startPosition: number | undefined;
@@ -127,6 +131,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       clock,
       positionOf,
       snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
+      machineVersion: ({ online, members }) =>
+        online || !this.#hasChoiceOfVersions ? this.#versionAmong(members) : undefined,
     });
     const { predecessor, stored, crashNote } = init;
     this.#started.promise.catch(() => {}); // nobody waits for a member that replaces another
@@ -136,6 +142,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       this.#startPosition = Math.max(snapshotIndex, this.#replay.results.position);
     }
     if (!this.#startPosition) this.#started.resolve();
+    this.#outlines = new UsedOutlines(definition, storage.stored?.hard.outlines);
     this.replica = new Replica(
       definition,
       (error, position) => this.#log.warn("the machine threw", { position, error }),
@@ -256,6 +263,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       log: this.#log,
       listener: this,
       replay: this.#replay,
+      outlines: this.#outlines,
     });
     this.bonds = new PeerLinks({
       context,
@@ -265,6 +273,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       machine: {
         name: definition.name,
         signature: definition.signature,
+        outlines: digestOutlines(outlinesOf(definition), init.hash),
+        hasUsed: (version) => this.#outlines.has(version),
         latestVersion: definition.versions.at(-1)?.version ?? 0,
         holdsState: () => this.#driver.status.instance !== noInstance || this.bringsCommands,
         refuse: (error) => this.#refuse(error),
@@ -343,7 +353,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         this.#suspend(error, mayContinue);
       },
     });
-    this.#watching.push(this.#duplicates, this.#checks);
+    const switchWatch = new SwitchWatch({
+      context,
+      facts: { group: identity.id, machine: definition.name },
+      status: this.overview,
+      latestVersionOf: (peer) => this.bonds.machineVersionOf(peer),
+    });
+    this.#watching.push(this.#duplicates, this.#checks, switchWatch);
     const [stop] = this.#earlyFailures ?? [];
     this.#earlyFailures = undefined;
     stop?.();
@@ -368,11 +384,14 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** The version that would apply a command now. A group begins with the latest one that all its voters are known to have. */
   get presentVersion(): number {
+    return this.#versionAmong(this.overview.value.members);
+  }
+
+  #versionAmong(members: GroupStatus["members"]): number {
     const machine = this.replica.versions;
     if (machine === undefined) return this.oldestVersion;
     if (machine.hasBegun) return machine.rules.version;
-    if (this.overview.value.members.some(({ voting, bonded }) => voting && !bonded))
-      return this.oldestVersion;
+    if (members.some(({ voting, bonded }) => voting && !bonded)) return this.oldestVersion;
     const common = Math.min(...this.bonds.machineVersions);
     return (
       this.definition.versions.findLast(({ version }) => version <= common)?.version ??
@@ -382,8 +401,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   /** False while the member has seen neither a command nor a leader, and so cannot tell which of its versions applies. */
   get knowsVersion(): boolean {
-    const hasChoice = this.definition.versions.length > 1 && !this.replica.versions?.hasBegun;
-    return !hasChoice || this.overview.value.online;
+    return !this.#hasChoiceOfVersions || this.overview.value.online;
+  }
+
+  get #hasChoiceOfVersions(): boolean {
+    return this.definition.versions.length > 1 && !this.replica.versions?.hasBegun;
   }
 
   /** True if the next release may find commands in this member's log, unless the member saves its state first. */
@@ -772,7 +794,13 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
 
   reached(hasAppliedCommands: boolean): void {
     this.#checks.advanced(hasAppliedCommands);
-    if (hasAppliedCommands) this.#driver.resultsChanged();
+    const machine = this.replica.versions;
+    // A replay that may still be refused must leave no trace of its release.
+    const hasNewOutline =
+      machine?.hasBegun &&
+      !this.#replay?.isPending &&
+      this.#outlines.useUpTo(machine.rules.version);
+    if (hasAppliedCommands || hasNewOutline) this.#driver.resultsChanged();
     if (this.#startPosition === undefined || this.position < this.#startPosition) return;
     this.#startPosition = undefined;
     this.#started.resolve();

@@ -358,6 +358,12 @@ export class PeerLinks {
     return members.map(({ machineVersion }) => machineVersion);
   }
 
+  /** The latest version of the machine on this node, or on a peer that it has a bond with. */
+  machineVersionOf(peer: PeerId): number | undefined {
+    const { context, machine } = this.#init;
+    return peer === context.peer ? machine.latestVersion : this.#bonds.get(peer)?.machineVersion;
+  }
+
   /** Handles a link whose other end is authenticated now. */
   established(bond: PeerLink, other: Introduction): void {
     const { peer } = bond.link;
@@ -369,9 +375,10 @@ export class PeerLinks {
     if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
-    if (other.signature !== this.#init.machine.signature) {
+    const mismatch = this.#signatures.compare(other);
+    if (mismatch !== undefined) {
       bond.link.close("other-signature");
-      this.#signatures.mismatched(peer, other);
+      this.#signatures.mismatched(peer, other, mismatch);
       return this.#init.listener.candidatesChanged();
     }
     this.#signatures.forget(peer);
@@ -553,6 +560,7 @@ export class PeerLinks {
       incarnation,
       memberKind,
       signature: machine.signature,
+      outlines: machine.outlines.map((one) => ({ ...one, isUsed: machine.hasUsed(one.version) })),
       holdsState: machine.holdsState(),
       latestVersion: machine.latestVersion,
     });
