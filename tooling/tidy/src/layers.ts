@@ -35,6 +35,7 @@ export const layers: Layers = {
       "named-call.ts",
       "persistent-machine.ts",
       "plain-machine.ts",
+      "raw-machine.ts",
       "signature.ts",
       "outline.ts",
       "versioned-command.ts",
