@@ -32,7 +32,7 @@ export interface Groups extends Service {
    * last handle is closed.
    *
    * @throws `NOT_ALLOWED` if this node lacks the `grant`, or the machine's `allow` refuses it.
-   * @throws `ALREADY_EXISTS` if this node has joined the group with another storage or preference.
+   * @throws `ALREADY_EXISTS` if this node has joined the group with another `storage`, `preference` or `readiness`.
    * @throws `INCOMPATIBLE` if this node holds a state that the machine cannot continue, because it
    * lacks a `previous` version or has other codecs. If only another member holds such a state, this
    * member halts when they meet, and its calls and conditions reject with that code.
@@ -69,7 +69,10 @@ export interface Groups extends Service {
    * True if every group of this node is {@link GroupStatus.settled | settled}, or if it is in no group.
    */
   readonly settled: boolean;
-  /** The ids of the groups that are not {@link GroupStatus.ready | ready}. `/readyz` waits for them. */
+  /**
+   * The ids of the groups that `/readyz` waits for, because they are not {@link GroupStatus.ready | ready}. Groups that
+   * were joined with `readiness: false` are left out.
+   */
   readonly unready: readonly GroupId[];
   /** @internal The id that `join` gives the group of a key and the name of a machine. */
   idOf(key: GroupKey, name: string): GroupId;
@@ -155,6 +158,11 @@ export interface JoinOptions {
    * member still halts if it then differs from the majority. Default: no difference is accepted.
    */
   readonly acceptChangedResults?: string | undefined;
+  /**
+   * Whether `/readyz` waits for this member. Pass `false` for a group that begins while the node is serving, such as
+   * a game room, or each new group takes its nodes out of the load balancer until it has a leader. Default: `true`.
+   */
+  readonly readiness?: boolean;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
 }
@@ -175,8 +183,6 @@ export interface MemberWiring {
    * true, this node takes no part in a bootstrap. Default: every node that joins becomes a member.
    */
   readonly placed?: { readonly exists: Watch<boolean> } | undefined;
-  /** True if the caller answers for the readiness of this member, so that `Groups.unready` leaves it out. */
-  readonly answersProbes?: boolean | undefined;
   /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
   readonly logFacts?: LogFacts | undefined;
 }

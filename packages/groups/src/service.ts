@@ -136,7 +136,7 @@ class GroupsService implements Groups {
 
   get unready(): readonly GroupId[] {
     return [...this.#memberships]
-      .filter(([, { answersProbes, present }]) => !answersProbes && !present?.status.value.ready)
+      .filter(([, { readiness, present }]) => readiness && !present?.status.value.ready)
       .map(([id]) => id);
   }
 
@@ -185,6 +185,10 @@ class GroupsService implements Groups {
       }
       if (present.storage !== storage || present.preference !== preference) {
         const message = "this node has already joined the group with another storage or preference";
+        throw new MosaikError("ALREADY_EXISTS", message);
+      }
+      if (present.readiness !== (options.readiness ?? true) && !present.isEnding) {
+        const message = `this node has already joined the group with \`readiness: ${present.readiness}\`: pass the same value`;
         throw new MosaikError("ALREADY_EXISTS", message);
       }
       if (!present.isEnding) return this.#handle(code, present, options, identity, limits);
@@ -245,7 +249,7 @@ class GroupsService implements Groups {
     identity: GroupIdentity,
     limits: RaftLimits,
     preference: Preference,
-    { givesWay, placed, answersProbes = false, logFacts }: MemberWiring,
+    { givesWay, placed, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine, allow, prefer } = options;
     const definition: RawDefinition = this.#adaptMachine?.(machine) ?? machine;
@@ -262,7 +266,7 @@ class GroupsService implements Groups {
       level: this.#protocol.version,
       openMachine: definition.open,
       givesWay,
-      answersProbes,
+      readiness: options.readiness ?? true,
       hash: systemSha256,
       create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
         new code.GroupNode({
@@ -346,6 +350,7 @@ const joinNames: OptionNames<JoinOptions> = {
   allow: true,
   grant: true,
   acceptChangedResults: true,
+  readiness: "boolean",
   tuning: true,
 };
 /** The lowest value of each limit that a member can work with. */

@@ -60,8 +60,8 @@ export interface JoinedGroupInit {
   /** Opens the machine in files, if it is a persistent one. */
   readonly openMachine: OpenMachine | undefined;
   readonly givesWay: SwitchingMember["givesWay"];
-  /** As in `MemberWiring`. */
-  readonly answersProbes: boolean;
+  /** As in `JoinOptions`. */
+  readonly readiness: boolean;
   readonly hash: Hash;
   readonly create: (
     opened: OpenedStorage,
@@ -81,7 +81,7 @@ export class JoinedGroup {
   readonly preference: Preference;
   readonly machineName: string;
   readonly signature: string;
-  readonly answersProbes: boolean;
+  readonly readiness: boolean;
   /** The first member; resolves once the storage is open. */
   readonly opened: Promise<AnyMember>;
   readonly #init: JoinedGroupInit;
@@ -106,7 +106,7 @@ export class JoinedGroup {
     this.preference = init.preference;
     this.machineName = init.machineName;
     this.signature = init.signature;
-    this.answersProbes = init.answersProbes;
+    this.readiness = init.readiness;
     this.#problems = new GroupProblems(init.context, init.group, init.machineName, !this.#hasState);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it

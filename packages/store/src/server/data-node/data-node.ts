@@ -151,6 +151,7 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     founders: named,
     preference: "normal",
     grant: keepData.grant,
+    readiness: false, // the data node decides which of its spaces a probe waits for
     timings: {
       ...keyspaceTimings,
       ...(hasCommittedFounders && committedTimings),
@@ -163,7 +164,6 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   const group = await groups.join(machine, joining, {
     givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
     placed: storage.durable ? { exists } : undefined,
-    answersProbes: true,
     logFacts: init.logFacts,
   });
   if (founders === "this-node") discovery.removeTags(loneFounder);
