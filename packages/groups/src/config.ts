@@ -400,3 +400,9 @@ export const bondLimits = {
 export const offlineReportMs = 60_000;
 /** The same before the group has begun: a person who starts its members for the first time waits for it. */
 export const notBegunReportMs = 8_000;
+
+/**
+ * How long `leave()` waits while the group does not shrink, in election timeouts. That is enough for an election, the
+ * promotion of a spare and a transfer of leadership.
+ */
+export const leaveElections = 4;

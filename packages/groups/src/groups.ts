@@ -581,15 +581,25 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   ): Promise<void>;
   /**
    * Removes this node from the group for good, and closes all of its handles. A leader first hands
-   * over to another voter. The data stays in the storage.
+   * over to another voter. To end a group, let all of its members leave, in turns or at once.
    *
-   * @throws `NO_QUORUM` if the group would lose its majority. The member then stays in the group.
+   * @throws `NO_QUORUM` if the group would lose its majority, or did not confirm the removal in
+   * time. The member then keeps running and keeps its files, and you can retry.
+   * @throws `CLOSED`, `HALTED` or `STORAGE_FAILED` if the member stopped first. Its files stay.
+   * @throws `STORAGE_FAILED` if the member has left, but its files could not be deleted.
    * @example
    * ```ts
-   * await group.leave(); // before you retire this machine
+   * await group.leave({ deleteFiles: true }); // the game is over
    * ```
    */
-  leave(): Promise<void>;
+  leave(options?: {
+    /**
+     * Deletes this member's log, snapshots and archives, once its removal is committed or if it was
+     * the last member. **The state of the group is lost with the last member's files.** After a
+     * crash, the log is either complete or gone. Default: `false`.
+     */
+    readonly deleteFiles?: boolean;
+  }): Promise<void>;
   /**
    * Closes the handle. Calling it again does nothing.
    *

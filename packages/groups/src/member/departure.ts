@@ -2,10 +2,11 @@ import type { Clock, Timer } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ClientSessions } from "../client/client-sessions.ts";
 import type { ReadIndexQueue } from "../client/leader-client.ts";
+import { leaveElections } from "../config.ts";
 import type { GroupMember } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import type { RaftEntry } from "../raft/log.ts";
-import type { InstanceId, MemberId } from "../raft/membership.ts";
+import { type InstanceId, type MemberId, noInstance } from "../raft/membership.ts";
 import type { LeaveRequest } from "../raft/node.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import type { GroupStatusSource } from "./status.ts";
@@ -97,6 +98,42 @@ export class Departure {
     this.#checks.delete(check);
     timer?.cancel();
     return isConfirmed;
+  }
+
+  /**
+   * Leaves the group for good. Resolves with true if the removal is committed, or if this member is the last one or
+   * has never been in the group. It gives up when `isWanted` no longer holds.
+   *
+   * If all members leave at once, the leader finds no successor, removes the others one by one, and is then the last.
+   */
+  async leaveForGood(isWanted: () => boolean): Promise<boolean> {
+    const { driver, bonds } = this.#init;
+    // No leader has contacted this node, and there may be none that could answer.
+    if (driver.status.instance === noInstance && !driver.hasAcceptedGenesis) {
+      this.cancelJoin();
+      return true;
+    }
+    // The last member outstays those that it has removed, because nobody else could repeat a lost confirmation.
+    const mustWait = (): boolean => isWanted() && (!this.#isLast || bonds.seesOtherMembers);
+    const size = (): number => driver.status.configuration.members.length;
+    for (;;) {
+      const sizeBefore = size();
+      const withinMs = leaveElections * driver.status.limits.electionMaxMs;
+      // Ask even if our log does not list us, because it may lack the entry that added us.
+      const isConfirmed = await this.leave("removed", withinMs, mustWait);
+      if (isConfirmed) return true;
+      if (!isWanted()) return false;
+      if (this.#isLast || driver.status.instance === noInstance) return true;
+      // While the group shrinks, this member's turn is still to come.
+      if (size() >= sizeBefore) return false;
+    }
+  }
+
+  /** True if the group has no other member. A removal that is not committed may still be rolled back. */
+  get #isLast(): boolean {
+    const { configuration, configurationIndex, commit } = this.#init.driver.status;
+    const { members } = configuration;
+    return members.length === 1 && members[0]?.id === this.#init.id && configurationIndex <= commit;
   }
 
   /** Announces that this member is about to stop, so that no spare gets a vote because of it. */

@@ -213,9 +213,12 @@ export class GroupHandle implements UntypedGroup {
     await (signal === undefined ? done : abortable(done, signal));
   }
 
-  async leave(): Promise<void> {
+  async leave(options: { readonly deleteFiles?: boolean } = {}): Promise<void> {
+    checkOptions("leave()", options, { deleteFiles: true });
+    const { deleteFiles = false } = options;
+    checkType("deleteFiles", "true or false", deleteFiles, typeof deleteFiles === "boolean");
     this.#checkOpen();
-    await this.#init.group.leave();
+    await this.#init.group.leave({ deleteFiles });
     await this.close();
   }
 

@@ -48,6 +48,12 @@ interface OpenedStorage {
   readonly crashNote: CrashNote | undefined;
 }
 
+/** What happens before and after the member stops. The group cannot be joined again until both are done. */
+interface ClosingSteps {
+  readonly before?: (member: AnyMember) => Promise<void>;
+  readonly after?: () => Promise<void>;
+}
+
 export interface JoinedGroupInit {
   readonly context: ServiceContext;
   readonly storage: LogStorage;
@@ -91,6 +97,11 @@ export class JoinedGroup {
   readonly #problems: GroupProblems;
   #ending: Promise<void> | undefined;
   #moving: Promise<void> | undefined;
+  /** The attempt to leave, which all callers share. */
+  #leaving: Promise<void> | undefined;
+  /** True if one of those callers has asked to delete the files. */
+  #deletesFiles = false;
+  #deletion: Promise<void> | undefined;
   /**
    * When the storage of a persistent machine last failed, and how many failures came shortly
    * before.
@@ -153,10 +164,12 @@ export class JoinedGroup {
 
   /** Transfers leadership and vote, then stops the member for all handles. */
   end(): Promise<void> {
-    this.#ending ??= this.#end(async (member) => {
-      await this.#settle(member);
-      if (member.keepsResults) await this.#catchUp(member);
-      if (this.preference !== "observer") await this.#handOver(member);
+    this.#ending ??= this.#end({
+      before: async (member) => {
+        await this.#settle(member);
+        if (member.keepsResults) await this.#catchUp(member);
+        if (this.preference !== "observer") await this.#handOver(member);
+      },
     });
     return this.#ending;
   }
@@ -164,14 +177,19 @@ export class JoinedGroup {
   /**
    * Removes the member from the group for good, then stops it.
    *
-   * @throws `NO_QUORUM`: the member stays and keeps running.
+   * @throws The errors of `Group.leave`.
    */
-  async leave(): Promise<void> {
-    await this.#moving;
-    const member = this.#present;
-    if (member !== undefined && !this.isEnding) await this.#leave(member);
-    this.#ending ??= this.#end(async () => {});
-    await this.#ending;
+  async leave({ deleteFiles }: { readonly deleteFiles: boolean }): Promise<void> {
+    this.#deletesFiles ||= deleteFiles;
+    this.#leaving ??= this.#leave().finally(() => {
+      this.#leaving = undefined;
+      this.#deletesFiles = false;
+    });
+    await this.#leaving;
+    if (!deleteFiles) return;
+    if (this.#deletion === undefined)
+      throw new MosaikError("CLOSED", "the member had already stopped, so its files were kept");
+    await this.#deletion;
   }
 
   /**
@@ -332,15 +350,16 @@ export class JoinedGroup {
     context.diagnostics.emit("group.log-damaged", { group });
   }
 
-  async #end(before: (member: AnyMember) => Promise<void>): Promise<void> {
+  async #end(steps: ClosingSteps): Promise<void> {
     try {
       await this.opened.catch(() => {});
       this.#ends.resolve();
       await this.#moving;
       const member = this.#present;
       if (member === undefined) return;
-      await before(member);
+      await steps.before?.(member);
       await member.close(new MosaikError("CLOSED", "the group is closed"));
+      await steps.after?.();
     } finally {
       this.#problems.close();
       this.#init.over();
@@ -393,14 +412,37 @@ export class JoinedGroup {
     if (leads && hasSuccessor) await member.departure.handOver(lifecycle.limitMs(electionMs));
   }
 
-  async #leave(member: AnyMember): Promise<void> {
-    const { instance, members: listed } = member.status.value;
-    const isAlone = listed.length === 1 && listed[0]?.id === member.id;
-    if (!this.#hasState || isAlone || member.failure !== undefined) return;
-    // No leader has contacted this node, and there may be none that could answer.
-    if (instance === noInstance) return member.departure.cancelJoin();
-    // Ask even if our log does not list us, because it may lack the entry that added us.
-    if (await member.departure.leave("removed", 4 * member.limits.electionMaxMs)) return;
+  async #leave(): Promise<void> {
+    await this.#moving;
+    const member = this.#present;
+    if (member === undefined || this.isEnding) return this.ended;
+    const isRunning = (): boolean => !this.isEnding && member.failure === undefined;
+    const hasLeft = !this.#hasState || (await member.departure.leaveForGood(isRunning));
+    if (this.isEnding)
+      throw new MosaikError("CLOSED", "the group was closed while this member was leaving it");
+    if (!hasLeft) this.#stay(member);
+    // A member that has never reached its group may have the only copy of the state in an archive.
+    const wasMember = this.#hasState && member.status.value.instance !== noInstance;
+    this.#ending = this.#end({
+      after: async () => {
+        if (!this.#deletesFiles) return;
+        this.#deletion = this.#deleteFiles(wasMember ? [damagedLabel, formerLabel] : []);
+        await this.#deletion.catch(() => {}); // only those who asked for it get its error
+      },
+    });
+    await this.#ending;
+  }
+
+  /** Deletes the log last, so that after a crash the member can leave again and delete the rest. */
+  async #deleteFiles(archives: readonly string[]): Promise<void> {
+    const { storage, group } = this.#init;
+    for (const label of archives) await storage.destroyArchive?.(group, label);
+    await storage.destroy(group);
+  }
+
+  /** Gives up an attempt to leave, and throws the reason. */
+  #stay(member: AnyMember): never {
+    if (member.status.value.state === "halted" && member.failure) throw member.failure;
     member.departure.withdraw();
     const { members } = member.status.value;
     const voters = members.filter(({ voting, id }) => voting && id !== member.id);

@@ -140,6 +140,10 @@ export class RaftDriver {
     return this.#init.node.hasLongestLog;
   }
 
+  get hasAcceptedGenesis(): boolean {
+    return this.#init.node.hasAcceptedGenesis;
+  }
+
   /** The nodes that this member could start its group again with. */
   get company(): Company {
     return this.#init.node.company;

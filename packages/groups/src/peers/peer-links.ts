@@ -310,6 +310,11 @@ export class PeerLinks {
     );
   }
 
+  /** True if another node still runs a member, as far as the bonds and the catalog show. */
+  get seesOtherMembers(): boolean {
+    return this.#peers.length > 0 || this.#offering.some((peer) => this.#mayBeMember(peer));
+  }
+
   /** Peers that are in the group according to the catalog. */
   get #offering(): readonly PeerId[] {
     const catalog = this.#init.discovery.catalog.value;

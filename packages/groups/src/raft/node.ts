@@ -198,6 +198,11 @@ export class RaftNode {
     return this.#core.leaving.has(member);
   }
 
+  /** True if this node has accepted a genesis record, so that the group may have begun without its knowledge. */
+  get hasAcceptedGenesis(): boolean {
+    return this.#core.acceptor?.accepted !== undefined;
+  }
+
   /** Log entries from a position on, as far as they are in memory. */
   entries(from: number, countMax: number): readonly RaftEntry[] {
     const { evictedIndex, lastIndex } = this.#core.log;

@@ -40,6 +40,12 @@ export interface LogStorage {
   archive?(group: GroupId, label: string): Promise<string>;
   /** True if an archive of the group with this label exists. A storage with `archive` should have it too. */
   hasArchive?(group: GroupId, label: string): Promise<boolean>;
+  /**
+   * **Deletes the archive of a group with this label**, if there is one. A storage with `archive` should have it too.
+   *
+   * @throws `STORAGE_FAILED`.
+   */
+  destroyArchive?(group: GroupId, label: string): Promise<void>;
   /** True if the storage has a log of the group. A data node needs this of a durable storage. */
   has?(group: GroupId): Promise<boolean>;
   /**

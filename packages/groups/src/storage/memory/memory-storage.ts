@@ -73,6 +73,7 @@ function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
     destroy: async (group) => orFail(() => disk.destroy(group)),
     archive: async (group, label) => orFail(() => disk.archive(group, label)),
     hasArchive: async (group, label) => disk.hasArchive(group, label),
+    destroyArchive: async (group, label) => disk.destroyArchive(group, label),
     has: async (group) => disk.files(group).length > 0,
     openFolder: async (name) => orFail(() => disk.open(digest("mosaik/folder", name))),
   };

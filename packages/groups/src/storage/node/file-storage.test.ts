@@ -37,6 +37,18 @@ describe("a log in files", () => {
       freshIncarnation: name,
     });
 
+  it("is removed at the next start if a crash interrupted its deletion", async () => {
+    await (await open("data")).close();
+    const root = join(directory, "data");
+    const kept = [`${groupOf("b")}.former`, "notes.gone"];
+    for (const name of [...kept, `${groupOf("b")}.gone`, `${groupOf("b")}.damaged.gone`])
+      await cp(join(root, group), join(root, name), { recursive: true });
+    await (await open("data")).close();
+    expect((await readdir(root)).sort()).toEqual([group, ...kept].sort());
+    await fileStorage(root).destroyArchive?.(groupOf("b"), "former");
+    expect((await readdir(root)).sort()).toEqual([group, "notes.gone"]);
+  });
+
   /** Appends an entry of a term, and closes. */
   async function appendTo(name: string, index: number, term: number): Promise<void> {
     const log = await open(name);

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { statfs } from "node:fs/promises";
+import { readdir, rm, statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { GroupId } from "@mosaik/primitives";
@@ -68,10 +68,13 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
   const root = resolve(directory);
   const { segmentBytesMax = 8 * 1_024 * 1_024 } = options.tuning ?? {};
   const pathOf = (group: GroupId): string => join(root, group);
+  let cleaning: Promise<void> | undefined;
   return {
     durable: true,
     open: (opening) =>
       orFail(async () => {
+        cleaning ??= finishDeletions(root).catch(() => {}); // remains only take space, and the next process tries again
+        await cleaning;
         const place = pathOf(opening.group);
         const directory = await openDirectory(place, { allowBlockingWrites: true });
         const backend = new FileLogBackend(directory, growthBytes);
@@ -89,9 +92,20 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
     destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),
     archive: (group, label) => orFail(() => archiveDirectory(pathOf(group), label)),
     hasArchive: async (group, label) => existsSync(`${pathOf(group)}.${label}`),
+    destroyArchive: (group, label) => orFail(() => deleteDirectory(`${pathOf(group)}.${label}`)),
     has: async (group) => existsSync(pathOf(group)),
     openFolder: (name) => orFail(() => openDirectory(join(root, name))),
   };
+}
+
+/** The name that `deleteDirectory` gives a log or an archive before it removes the files. */
+const deletedName = /^[0-9a-f]{64}(\.[\w-]+)?\.gone$/;
+
+/** Removes what a crash has left of deleted logs. Their groups have ended, so nothing else would. */
+async function finishDeletions(root: string): Promise<void> {
+  for (const name of await readdir(root)) {
+    if (deletedName.test(name)) await rm(join(root, name), { recursive: true, force: true });
+  }
 }
 
 /** Space below which a member warns, bytes, unless that is a large share of the disk. */

@@ -165,6 +165,11 @@ export class MemoryDisk {
     return this.#directories.has(`${id}.${label}` as Digest); // as in `archive`
   }
 
+  /** Removes the directory that {@link archive} has renamed with this label, if there is one. */
+  destroyArchive(id: Digest, label: string): void {
+    this.#directories.delete(`${id}.${label}` as Digest); // as in `archive`
+  }
+
   /**
    * Removes a closed directory.
    *
