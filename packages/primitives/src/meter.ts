@@ -58,6 +58,8 @@ export interface Meter {
     metric: M,
     ...label: LabelOf<M>
   ): Histogram;
+  /** Forgets the series of a label value whose subject has ended. A meter that cannot do so leaves this method out. */
+  remove?(metric: Metric, label: string): void;
 }
 
 const metricOptions: OptionNames<Omit<Metric, "name">> = {
@@ -144,6 +146,10 @@ export function teeMeter(left: Meter, right: Meter): Meter {
         },
       };
     },
+    remove(...of) {
+      left.remove?.(...of);
+      right.remove?.(...of);
+    },
   };
 }
 
@@ -221,6 +227,12 @@ export class InMemoryMeter implements Meter {
         }
       },
     };
+  }
+
+  remove(metric: Metric, label: string): void {
+    const kept = this.#kept.get(metric.name);
+    kept?.cells.delete(label);
+    kept?.histograms.delete(label);
   }
 
   #cell(metric: Metric, label: string): { value: number } {

@@ -48,6 +48,7 @@ function guardedMeter(meter: Meter, guard: Guard): Meter {
       const histogram = guard("meter.histogram", () => meter.histogram(...of));
       return { observe: (value) => guard("histogram.observe", () => histogram?.observe(value)) };
     },
+    remove: (...of) => guard("meter.remove", () => meter.remove?.(...of)),
   };
 }
 

@@ -16,7 +16,7 @@ import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
-import { countStorageError, reportChanges } from "./status.ts";
+import { countStorageError, removeMetrics, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id
@@ -362,6 +362,7 @@ export class JoinedGroup {
       await steps.after?.();
     } finally {
       this.#problems.close();
+      removeMetrics(this.#init.context.meter, this.#init.group);
       this.#init.over();
     }
   }

@@ -480,6 +480,13 @@ function groupCounts(meter: ServiceContext["meter"], group: GroupId) {
   };
 }
 
+/** Removes the series of a group, so that ended groups do not use up the label values of a meter. */
+export function removeMetrics(meter: ServiceContext["meter"], group: GroupId): void {
+  for (const metric of Object.values(groupsMetrics)) {
+    if (metric.label === "group") meter.remove?.(metric, group);
+  }
+}
+
 /** A recorder for the duration of commands, ms. */
 export function commandTime(meter: ServiceContext["meter"], group: GroupId): (ms: number) => void {
   const seconds = meter.histogram(groupsMetrics.commandTime, group);

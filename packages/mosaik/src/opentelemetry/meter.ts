@@ -40,6 +40,11 @@ export class OpenTelemetryMeter implements Meter {
     };
   }
 
+  /** A removed gauge falls to zero. OpenTelemetry has no way to remove a series from the provider. */
+  remove(metric: Metric, label: string): void {
+    this.#gauges.remove(metric, label);
+  }
+
   /** Sets the gauges to zero. The provider keeps the counters and histograms for its last export. */
   close(): void {
     this.#instruments.close();
@@ -94,12 +99,18 @@ class Instruments {
   observe(metric: Metric): void {
     if (this.isClosed || this.#observed.has(metric.name)) return;
     const gauge = this.#meter.createObservableGauge(metric.name, optionsOf(metric));
+    let reported: readonly string[] = [];
     const read = (result: api.ObservableResult): void => {
       const snapshot = this.#gauges.snapshots.find((each) => each.metric.name === metric.name);
       for (const [label, value] of snapshot?.numbers ?? []) {
         result.observe(this.isClosed ? 0 : value, attributesOf(metric, label));
       }
-      // The SDK repeats the last value of a gauge for ever, so a closed node first reports zero, or its alerts would stay.
+      for (const label of reported) {
+        if (!snapshot?.numbers.has(label)) result.observe(0, attributesOf(metric, label));
+      }
+      reported = [...(snapshot?.numbers.keys() ?? [])];
+      // The SDK repeats the last value of a gauge for ever, so a removed series or a closed node first reports zero, or
+      // its alerts would stay.
       // A callback that removes itself at once makes the SDK skip the next callback.
       if (this.isClosed) queueMicrotask(() => gauge.removeCallback(read));
     };

@@ -69,6 +69,16 @@ it("a node that has closed keeps its counters, and its gauges fall to zero", asy
   expect(samples['mosaik_queue_failures_total{queue="some"}']).toBe(0.25);
 });
 
+it("a gauge whose series was removed falls to zero", async () => {
+  const { meterProvider, scrape } = prometheusProvider();
+  const meter = openTelemetry({ meterProvider })().meter as Meter;
+  measureAll(meter);
+  const series = 'mosaik_group_offline{group="some"}';
+  expect(samplesOf(await scrape())[series]).toBe(0.25);
+  for (const metric of all) meter.remove?.(metric, "some");
+  expect(samplesOf(await scrape())[series]).toBe(0);
+});
+
 it("a node that replaces a closed one is not overwritten by it", async () => {
   const { meterProvider, scrape } = prometheusProvider();
   const telemetry = openTelemetry({ meterProvider });
