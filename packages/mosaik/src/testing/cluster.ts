@@ -278,6 +278,7 @@ export class SimulatedCluster implements TestCluster {
         settings.skipsIdleTime && !this.#isThrottled ? leadMs() : Number.POSITIVE_INFINITY,
       outlooks: () =>
         this.#running().flatMap(({ node }) => (node.dataNode ? outlooksOf(node.dataNode) : [])),
+      areGroupsSettled: () => this.#running().every(({ node }) => node.groups.settled),
     });
     const { world } = driver.timeline;
     const network = createMemoryNetwork({

@@ -42,6 +42,8 @@ export const skipping = {
   afterFaultMs: 30_000,
   /** No time is skipped for this long after a command of the application's own machine, while its members compare hashes. */
   afterCommandMs: 10_000,
+  /** After a join, no time is skipped until the groups are settled, but at most for this long: founders may be missing. */
+  afterJoinMs: 120_000,
   /** Skips are multiples of this, so that they do not shift the rounds in which data nodes compare their clocks. */
   unitMs: 1_000,
 } as const;

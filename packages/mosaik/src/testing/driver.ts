@@ -60,6 +60,8 @@ export interface TimeDriverInit {
   readonly leadMs: () => number;
   /** What the data nodes that lead see ahead. */
   readonly outlooks: () => readonly Outlook[];
+  /** True if the groups of all running nodes are settled. */
+  readonly areGroupsSettled: () => boolean;
 }
 
 /**
@@ -92,6 +94,7 @@ export class Driver {
   #noSkipBeforeMs = 0;
   #polledAtMs: number | undefined;
   #faultAtMs = Number.NEGATIVE_INFINITY;
+  #joinedAtMs = Number.NEGATIVE_INFINITY;
   /** How far time may follow real time beside handlers that work for long. */
   #pacedUntilMs = 0;
 
@@ -237,6 +240,11 @@ export class Driver {
     this.#noSkipBeforeMs = this.timeline.world.elapsedMs + skipping.afterCommandMs;
   }
 
+  /** The application has joined a group, whose bootstrap and first election do not count skipped time either. */
+  groupJoined(): void {
+    this.#joinedAtMs = this.timeline.world.elapsedMs;
+  }
+
   /** A fault has begun or ended. */
   disturbed(): void {
     this.#faultAtMs = this.timeline.world.elapsedMs;
@@ -375,6 +383,8 @@ export class Driver {
       idleMs = Math.min(idleMs, dueMs - timeline.now());
       calmAtMs = Math.max(calmAtMs, this.#faultAtMs + afterFaultMs + longestLeaseMs);
     }
+    if (!this.#init.areGroupsSettled())
+      calmAtMs = Math.max(calmAtMs, this.#joinedAtMs + skipping.afterJoinMs);
     const skipMs = Math.floor((idleMs - leadMs) / unitMs) * unitMs;
     if (worldMs >= calmAtMs && skipMs > 0) return skipMs;
     // Looking ahead costs more than an event does.

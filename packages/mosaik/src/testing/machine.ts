@@ -159,7 +159,10 @@ export class Machine {
       diagnostics: diagnostics({ localKey: async () => localKey }),
       views: adaptedViews((definition) => viewChecks.adapt(definition)),
       groups: groups({
-        adaptMachine: (definition) => stateChecks.adapt(definition),
+        adaptMachine: (definition) => {
+          if (!definition.isBuiltIn) driver.groupJoined();
+          return stateChecks.adapt(definition);
+        },
         ...((hasDisk || this.isDataNode) && {
           storage: withDelay(memoryStorage(hasDisk ? { disk: this.#disk } : {}), machine),
         }),
