@@ -97,4 +97,19 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   expect(await group.execute("add", 0)).toBe(5);
   expect(observer.status.value.instance).toBe(group.status.value.instance);
   expect(await observer.execute("add", 0)).toBe(5);
+
+  const other = await node.groups.join(Counter, {
+    key: createGroupKey(),
+    storage: fileStorage(join(folder, "one")),
+    founders: [node.peer],
+  });
+  await other.when.online();
+  const copy = ["groups", "restore", other.id, snapshot, ...acting, ...site.join];
+  expect(await invoke(copy)).toMatchObject({
+    exitCode: 2,
+    err: expect.stringContaining("--from-other-group"),
+  });
+  expect(await other.execute("add", 0)).toBe(0);
+  expect((await invoke([...copy, "--from-other-group"])).exitCode).toBe(0);
+  expect(await other.execute("add", 0)).toBe(5);
 });

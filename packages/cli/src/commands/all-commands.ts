@@ -425,6 +425,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<group>", groupText)
         .argument("<file>", "file with the snapshot")
         .option("--save <file>", "file to save the current state to (default: <file>.before)")
+        .option("--from-other-group", "accept a snapshot of another group with the same machine")
         .action(run(async () => (await import("./groups/recover.ts")).restoreGroup)),
     ]),
 

@@ -20,7 +20,7 @@ import { inspectToWrite } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { notice, Printer } from "../../output/printer.ts";
+import { notice, Printer, shortenId } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { type ByteRange, joinSnapshots } from "../data/backup-file.ts";
 import { saveFile } from "./snapshot.ts";
@@ -252,7 +252,7 @@ export async function restoreGroup(
   environment: Environment,
   nameOrId: string,
   file: string,
-  options: RestoreFlags,
+  options: RestoreFlags & { readonly fromOtherGroup?: boolean | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const path = resolve(environment.cwd, file);
@@ -268,6 +268,11 @@ export async function restoreGroup(
     if (isSpace(group) && groups.filter(isSpace).length > 1) {
       const message = `${group.name} is one of several spaces, and its snapshot may not fit the others`;
       throw new CliError("USAGE", message, { hint: `mosaik data restore ${file}` });
+    }
+    if (head.group !== group.id && !options.fromOtherGroup) {
+      const message = `${path} is a snapshot of the group ${shortenId(head.group)}, not ${shortenId(group.id)}, so nothing was restored`;
+      const hint = "check the group and the file, or pass --from-other-group to copy that state";
+      throw new CliError("USAGE", message, { hint });
     }
     const replacement = { group, title: `the state of ${group.name}`, range: {} };
     const { restored, saved } = await restoreSnapshots(environment, options, session, path, [
