@@ -272,6 +272,8 @@ export interface Discovery extends Service {
    * whose answer does not matter cannot keep you waiting. Default: all peers count.
    */
   isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean;
+  /** @internal Stops following who offers an id, until it is looked up again. Only its sole user may call this. */
+  stopAsking(kind: string, id: Digest): void;
   /**
    * Iterates over the changes of the catalog from now on, until `signal` aborts or the node closes.
    * A reader that falls behind gets a `lagged` event with the number of events that it missed.

@@ -121,6 +121,15 @@ export class OfferQueries {
     }
   }
 
+  /** Forgets an id and the answers about it, so that it no longer counts towards `wantedMax`. */
+  forget(kind: string, id: Digest): void {
+    for (const [peer, known] of this.#peers) {
+      if (!known.wanted.get(kind)?.has(id)) continue;
+      for (const sets of [known.wanted, known.due, known.unanswered]) remove(sets, kind, id);
+      this.#answered(peer, { kind, asked: [id], offered: new Set() });
+    }
+  }
+
   /** True while a peer that may have an id has not answered the first question about it. */
   isAsking(kind: string, id: Digest, counts = (_peer: PeerId): boolean => true): boolean {
     return [...this.#peers].some(
@@ -192,13 +201,14 @@ export class OfferQueries {
       const asked = [...due].slice(0, offerQueryLimits.idsMax);
       for (const id of asked) due.delete(id);
       if (due.size === 0) known.due.delete(kind);
+      const stillWanted = (): Digest[] => asked.filter((id) => known.wanted.get(kind)?.has(id));
       try {
         const offered = await this.#ask(peer, kind, asked);
         for (const id of asked) known.unanswered.get(kind)?.delete(id);
-        if (this.#peers.get(peer) === known) this.#answered(peer, { kind, asked, offered });
+        if (this.#peers.get(peer) === known) this.#answered(peer, { kind, asked: stillWanted(), offered });
       } catch (error) {
         this.#context.log.debug("a peer did not say what it offers", { peer, kind, error });
-        for (const id of asked) add(known.due, kind, id);
+        for (const id of stillWanted()) add(known.due, kind, id);
         await new Promise<void>((resolve) => this.#after(offerQueryLimits.retryMs, resolve));
       }
     }
@@ -233,4 +243,10 @@ function add(sets: Map<string, Set<Digest>>, kind: string, id: Digest): void {
   const ids = sets.get(kind);
   if (ids === undefined) sets.set(kind, new Set([id]));
   else ids.add(id);
+}
+
+function remove(sets: Map<string, Set<Digest>>, kind: string, id: Digest): void {
+  const ids = sets.get(kind);
+  ids?.delete(id);
+  if (ids?.size === 0) sets.delete(kind);
 }

@@ -318,6 +318,11 @@ class RunningDiscovery implements Discovery {
     return this.#watcher?.wantOffer(kind, id) === false || this.#offers.isAsking(kind, id, counts);
   }
 
+  stopAsking(kind: string, id: Digest): void {
+    this.#offers.forget(kind, id);
+    this.#watcher?.forgetOffer(kind, id);
+  }
+
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     checkOptions("events()", options, waitOptions);
     const events = new EventStream<DiscoveryEvent>({

@@ -295,6 +295,7 @@ class GroupsService implements Groups {
       over: () => {
         this.#memberships.delete(identity.id);
         this.#announced.delete(identity.announced);
+        this.#discovery.stopAsking("group.member", identity.announced);
       },
     });
     this.#memberships.set(identity.id, membership);

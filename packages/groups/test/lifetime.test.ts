@@ -1,7 +1,9 @@
 /** @module-tag slow */
 
+import { digest } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
-import { describe, expect, inject, it } from "vitest";
+import { describe, expect, inject, it, onTestFinished } from "vitest";
+import { entryLimits, offerQueryLimits } from "../../discovery/src/config.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, type CounterGroup, inCluster, leaderOf, testKey } from "./cluster.ts";
 
@@ -84,9 +86,8 @@ describe.each(seeds)("with seed %i", (seed) => {
       });
       await cluster.sleep(random.next() * 400);
       cluster.memory.partition([at(nodes, seed % 3).peer]);
-      cluster.memory.change({ connectionLoss: seed % 2 });
+      if (seed % 2 === 1) cluster.memory.reset(at(nodes, seed % 3).peer);
       await cluster.sleep(random.next() * 600);
-      cluster.memory.change({ connectionLoss: 0 });
       cluster.memory.heal();
       await Promise.all(leaving);
       expectEnded();
@@ -114,6 +115,21 @@ describe.each(seeds)("with seed %i", (seed) => {
       expect(hasFiles()).not.toContain(true);
     }));
 });
+
+it("the last member waits for a member that has missed the confirmation of its removal", () =>
+  inCluster(
+    async (cluster) => {
+      const { nodes, members, expectEnded } = await settledRoom(cluster, 2);
+      const leaving = leaveAll(members);
+      const isLast = ({ status, areMembersCommitted }: CounterGroup) =>
+        status.value.members.length === 1 && areMembersCommitted;
+      while (!members.some(isLast)) await cluster.sleep(1);
+      cluster.memory.reset(at(nodes, 0).peer);
+      await leaving;
+      expectEnded();
+    },
+    { latencyMs },
+  ));
 
 it("members wait for their turn as long as the group shrinks", () =>
   inCluster(async (cluster) => {
@@ -175,6 +191,24 @@ it("an ended group leaves no files, archives, metrics or offers, and its key beg
     }
     await cluster.sleep(1_000);
     expect(node.discovery.catalog.value.me.offers).toEqual(offers);
+  }));
+
+it("ended groups do not count towards the ids that a node can look up at a busy peer", () =>
+  inCluster(async (cluster) => {
+    const { wantedMax } = offerQueryLimits;
+    Object.assign(offerQueryLimits, { wantedMax: 2 });
+    onTestFinished(() => void Object.assign(offerQueryLimits, { wantedMax }));
+    const nodes = await cluster.nodes(2);
+    for (const { discovery } of nodes) {
+      for (let room = 0; room <= entryLimits.offersMax; room++)
+        discovery.offer("group.member", digest("room", `${room}`));
+    }
+    for (let room = 1; room <= 4; room++) {
+      const options = { key: testKey(room), founders: 2 };
+      const members = await Promise.all(nodes.map((node) => cluster.join(node, options)));
+      await cluster.until(() => members.every(({ status }) => status.value.online), 20_000);
+      await leaveAll(members);
+    }
   }));
 
 it("a member that has not found its group again keeps the archive of its damaged log", () =>

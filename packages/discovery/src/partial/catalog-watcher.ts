@@ -129,6 +129,14 @@ export class CatalogWatcher implements Dissemination {
     return answers.every(Boolean);
   }
 
+  /** Stops following the peers that offer an id. */
+  forgetOffer(kind: string, id: Digest): void {
+    const selector = selectors.offer(kind, id);
+    if (!this.#wanted.delete(selector)) return;
+    this.#unsent = this.#unsent.filter((unsent) => unsent !== selector);
+    this.neighbours.send({ kind: "unwatch", selectors: [selector] });
+  }
+
   /**
    * Follows a peer for a while, and for as long as it is connected. Returns `true` if the source
    * has already answered.

@@ -60,6 +60,17 @@ test("a partial catalog has the peers with an offer that is looked for, for as l
   await cluster.close();
 });
 
+test("it drops the peers of an offer that it has stopped asking for, until it looks again", async () => {
+  const { cluster, nodes, until } = await start(1);
+  const [a, b] = nodes;
+  b.discovery.offer(kind, stream(1));
+  await until(() => offerers(a, stream(1)).includes(b.peer));
+  a.discovery.stopAsking(kind, stream(1));
+  await until(() => !knownTo(a).includes(b.peer), 1_100);
+  await until(() => offerers(a, stream(1)).includes(b.peer));
+  await cluster.close();
+});
+
 test("it finds peers by a tag, by an id, and by an offer that their entries do not hold; or all", async () => {
   const { cluster, hub, nodes, until } = await start(2);
   const [a, b, c] = nodes;

@@ -202,6 +202,8 @@ export class View {
     return false;
   }
 
+  stopAsking(): void {}
+
   events({ signal }: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     const events = new EventStream<DiscoveryEvent>({
       backlogMax: 1_000,
