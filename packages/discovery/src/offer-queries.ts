@@ -205,7 +205,8 @@ export class OfferQueries {
       try {
         const offered = await this.#ask(peer, kind, asked);
         for (const id of asked) known.unanswered.get(kind)?.delete(id);
-        if (this.#peers.get(peer) === known) this.#answered(peer, { kind, asked: stillWanted(), offered });
+        if (this.#peers.get(peer) === known)
+          this.#answered(peer, { kind, asked: stillWanted(), offered });
       } catch (error) {
         this.#context.log.debug("a peer did not say what it offers", { peer, kind, error });
         for (const id of stillWanted()) add(known.due, kind, id);

@@ -35,7 +35,7 @@ async function settledRoom(cluster: Cluster, size: number, isDurable = true) {
   const isComplete = ({ status: { value } }: CounterGroup) =>
     value.settled && value.members.length === size;
   await cluster.until(() => room.members.every(isComplete), 60_000);
-  await at(room.members, 0).execute({ add: 7 });
+  await at(room.members, 0).execute("add", 7);
   return room;
 }
 
@@ -110,7 +110,7 @@ describe.each(seeds)("with seed %i", (seed) => {
       await cluster.within(60_000, back.when.online());
       await cluster.sleep(5_000);
       await leaveAll(others.filter((_, place) => !haveLeft[place]));
-      expect(await back.execute({ add: 0 })).toBe(7);
+      expect(await back.execute("add", 0)).toBe(7);
       await back.leave(deleting);
       expect(hasFiles()).not.toContain(true);
     }));
@@ -179,10 +179,12 @@ it("an ended group leaves no files, archives, metrics or offers, and its key beg
     await first.close();
     disk.archive(id, "former");
     const hasSeries = () =>
-      meter.snapshots.some(({ numbers, distributions }) => numbers.has(id) || distributions.has(id));
+      meter.snapshots.some(
+        ({ numbers, distributions }) => numbers.has(id) || distributions.has(id),
+      );
     for (let round = 0; round < 2; round++) {
       const group = await cluster.join(node, { storage });
-      expect(await group.execute({ add: 1 })).toBe(1);
+      expect(await group.execute("add", 1)).toBe(1);
       expect(hasSeries()).toBe(true);
       await group.leave(deleting);
       expect(disk.files(id)).toEqual([]);

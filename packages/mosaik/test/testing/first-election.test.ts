@@ -11,7 +11,7 @@ it.each([{}, { bootstrapDelayMs: 40_000 }])(
   async (timings) => {
     await using node = await createTestNode();
     const options = { key: createGroupKey(), storage: memoryStorage(), founders: 1, timings };
-    const group = await node.groups.join({ machine: noMachine, ...options });
+    const group = await node.groups.join(noMachine, options);
     await node.advance(hourMs);
     expect(group.status.value.role).toBe("leader");
   },
@@ -20,7 +20,7 @@ it.each([{}, { bootstrapDelayMs: 40_000 }])(
 it("a group whose founders never come does not keep a year from being skipped", async () => {
   await using node = await createTestNode();
   const options = { key: createGroupKey(), storage: memoryStorage(), founders: 3 };
-  const group = await node.groups.join({ machine: noMachine, ...options });
+  const group = await node.groups.join(noMachine, options);
   await node.advance(365 * 24 * hourMs);
   expect(group.status.value.leader).toBeUndefined();
 });
