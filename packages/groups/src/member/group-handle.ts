@@ -214,9 +214,8 @@ export class GroupHandle implements UntypedGroup {
   }
 
   async leave(options: { readonly deleteFiles?: boolean } = {}): Promise<void> {
-    checkOptions("leave()", options, { deleteFiles: true });
+    checkOptions("leave()", options, { deleteFiles: "boolean" });
     const { deleteFiles = false } = options;
-    checkType("deleteFiles", "true or false", deleteFiles, typeof deleteFiles === "boolean");
     this.#checkOpen();
     await this.#init.group.leave({ deleteFiles });
     await this.close();
