@@ -404,3 +404,9 @@ export const offlineReportMs = 60_000;
 export const notBegunReportMs = 8_000;
 /** How long a new version of a machine waits for a member before that is reported, in milliseconds. Most rollouts end sooner. */
 export const switchReportMs = 300_000;
+
+/**
+ * How long `leave()` waits while the group does not shrink, in election timeouts. That is enough for an election, the
+ * promotion of a spare and a transfer of leadership.
+ */
+export const leaveElections = 4;
