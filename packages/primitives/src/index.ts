@@ -6,6 +6,7 @@
  * @module
  */
 
+export type { ChangeStream } from "./change-stream.ts";
 export type { Clock, Timer } from "./clock.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, jsonCodec, rawCodec } from "./codec/codec.ts";

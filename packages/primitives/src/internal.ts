@@ -23,6 +23,7 @@ export {
   equalBytes,
   formatBytes,
 } from "./bytes.ts";
+export { changeStream } from "./change-stream.ts";
 export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
 export { ClockSteps, every } from "./clock.ts";
 export { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./codec/binary.ts";

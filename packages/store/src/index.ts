@@ -18,6 +18,7 @@
  * @module
  */
 
+export type { ChangeStream } from "@mosaik/primitives";
 export type { WaitOptions } from "./client/client.ts";
 export type { CollectionDefinition } from "./client/definition.ts";
 export type { Keyspace } from "./client/keyspace.ts";
@@ -31,7 +32,6 @@ export type {
   Transaction,
   TransactionOptions,
 } from "./client/transaction/transaction.ts";
-export type { ChangeStream } from "./collections/collection/local/feed.ts";
 export type { CollectionReplica } from "./collections/collection/local/replica.ts";
 export type {
   UnreadableChange,

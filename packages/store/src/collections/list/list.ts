@@ -1,3 +1,4 @@
+import type { ChangeStream } from "@mosaik/primitives";
 import { checkInteger, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import { configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
@@ -9,7 +10,6 @@ import type { CollectionRef } from "../../engine/operation.ts";
 import { spaceIn } from "../../engine/spaces/names.ts";
 import { keyAfter } from "../../engine/table.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {

@@ -1,4 +1,4 @@
-import type { Schema } from "@mosaik/primitives";
+import type { ChangeStream, Schema } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition, TransactionExecutor } from "../../client/definition.ts";
@@ -6,7 +6,6 @@ import type { Values } from "../../engine/encoding/values.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { spaceIn } from "../../engine/spaces/names.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {

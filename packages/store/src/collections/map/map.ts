@@ -1,4 +1,4 @@
-import type { Schema } from "@mosaik/primitives";
+import type { ChangeStream, Schema } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -18,7 +18,6 @@ import { attachedName, type Placed, spaceIn } from "../../engine/spaces/names.ts
 import type { Entry, Key } from "../../engine/table.ts";
 import { requestOverheadBytes } from "../collection/config.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {

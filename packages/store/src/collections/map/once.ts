@@ -1,8 +1,7 @@
-import { MosaikError } from "@mosaik/primitives";
+import { type ChangeStream, MosaikError } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { CollectionDefinition } from "../../client/definition.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {
   type WatchEvent,

@@ -1,4 +1,4 @@
-import type { Schema } from "@mosaik/primitives";
+import type { ChangeStream, Schema } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import { configure } from "../../client/bounds.ts";
 import type { Executor, KeyspaceClient, WaitOptions } from "../../client/client.ts";
@@ -7,7 +7,6 @@ import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { Keys, type WatchedKeys } from "../../engine/encoding/keys.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {
   type WatchEvent,

@@ -1,3 +1,4 @@
+import type { ChangeStream } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -16,7 +17,6 @@ import type { CollectionRef } from "../../engine/operation.ts";
 import { spaceIn } from "../../engine/spaces/names.ts";
 import type { Entry, Key } from "../../engine/table.ts";
 import { codecIdOf, partsPerClient } from "../collection/definition-parts.ts";
-import type { ChangeStream } from "../collection/local/feed.ts";
 import { FrozenValues } from "../collection/local/frozen-values.ts";
 import { followCollection } from "../collection/local/replica.ts";
 import {

@@ -1,5 +1,6 @@
-import { MosaikError } from "@mosaik/primitives";
+import { type ChangeStream, MosaikError } from "@mosaik/primitives";
 import {
+  changeStream,
   checkOptions,
   Deadline,
   invariant,
@@ -10,7 +11,7 @@ import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { countEntries } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call, type ReadOperation } from "../../../engine/operation.ts";
 import { loadCheckMs } from "../config.ts";
-import { type ChangeStream, changeStream, Feed, type Follower, throwUnlessClosed } from "./feed.ts";
+import { Feed, type Follower, throwUnlessClosed } from "./feed.ts";
 import type { ReplicaTable } from "./replica-table.ts";
 
 /** Where a replica gets its entries from: a feed, or the snapshot of a `resync`, which never changes. */

@@ -1,18 +1,17 @@
-import { isMosaikError, type MosaikError } from "@mosaik/primitives";
-import { BoundedQueue, checkInteger, type OptionNames, onAbort } from "@mosaik/primitives/internal";
+import { type ChangeStream, isMosaikError, type MosaikError } from "@mosaik/primitives";
+import {
+  BoundedQueue,
+  changeStream,
+  checkInteger,
+  type OptionNames,
+  onAbort,
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import type { Change } from "../../../engine/wire.ts";
 import { watchBufferBytesMax } from "../config.ts";
-import {
-  type ChangeStream,
-  type Commit,
-  changeStream,
-  Feed,
-  type Follower,
-  throwUnlessClosed,
-} from "./feed.ts";
+import { type Commit, Feed, type Follower, throwUnlessClosed } from "./feed.ts";
 import { type ReplicaSource, snapshotSource } from "./replica.ts";
 
 /** Options of `watch()`. */
