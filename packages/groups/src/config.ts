@@ -318,6 +318,9 @@ export const starvation = { stalledMs: 5_000, withinMs: 15_000 } as const;
 /** Interval between two looks at the free space for a member's log, ms. */
 export const spaceEveryMs = 60_000;
 
+/** How many commit positions a lagging member remembers the arrival of. Then it forgets every second one, and so overstates `staleMs` a little. */
+export const commitArrivalsMax = 1_024;
+
 /** First and longest pause between attempts to open a storage that failed, ms. */
 export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
 /**

@@ -292,6 +292,8 @@ export interface GroupStatus {
   readonly hasLostData?: boolean;
   /** This member's role in the current term. */
   readonly role: RoleName;
+  /** True if this member leads, and has applied all commands that earlier leaders acknowledged. */
+  readonly isLeader: boolean;
   /**
    * The current term, which grows with every new leader. To use it as a fencing token, have your
    * resource refuse any term lower than the highest it has seen.
@@ -390,7 +392,7 @@ export interface QueryOptions {
    * Default: `weak`.
    */
   readonly consistency?: "weak" | "strong";
-  /** Aborts the wait of a strong query. */
+  /** Aborts the wait of a strong query, or of a member that has not caught up yet. */
   readonly signal?: AbortSignal;
 }
 
@@ -401,8 +403,9 @@ export interface Answered<Answer> {
   /** The log position of the state that was read. */
   readonly position: number;
   /**
-   * How old the result may be: the milliseconds since this member last heard from its leader, or
-   * `Infinity` if it never has.
+   * How old the result may be: the milliseconds since this member received the latest commit
+   * position that it has applied, or `Infinity` if there is none. It grows while the member lags or
+   * has no leader, but leaves out the time that entries spend on their way to the member.
    *
    * It is 0 for a strong query. It is also 0 on a leader, although a leader can be out of date for
    * up to an election timeout before it notices that it was replaced.
@@ -511,12 +514,13 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   ): Promise<number>;
   /**
    * Reads the state with the query that has this name. By default it reads the local copy, which may
-   * be out of date.
+   * be out of date. A member that started without stored state waits, as for a strong query, until it
+   * has first caught up.
    *
    * @throws `HANDLER_FAILED` if the query's handler threw.
    * @throws `INCOMPATIBLE` with the detail `rollout` if the version in force lacks the query, or `TypeError` if the latest
    * version lacks it.
-   * @throws `NO_QUORUM` if a strong query found no leader in time, or `OVERLOADED` if too many are
+   * @throws `NO_QUORUM` if a query that waits found no leader in time, or `OVERLOADED` if too many are
    * waiting.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped, `CLOSED` if the handle is
    * closed, or the reason of `signal`.
@@ -639,7 +643,7 @@ export interface GroupConditions {
   leaderChanged(options?: Wait): Condition;
   /** Waits until the node with this peer id is the leader. */
   leaderIs(peer: PeerId, options?: Wait): Condition;
-  /** Waits until this member is the leader. */
+  /** Waits until this member is the leader, and has applied all commands that earlier leaders acknowledged. */
   isLeader(options?: Wait): Condition;
   /** Waits until this member follows a leader. */
   isFollower(options?: Wait): Condition;

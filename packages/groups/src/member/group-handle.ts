@@ -171,13 +171,15 @@ export class GroupHandle implements UntypedGroup {
     }
     signal?.throwIfAborted();
     this.#checkOpen();
-    if (consistency === "strong") {
+    const waits = consistency === "strong" || !this.#shown.isReadable;
+    if (waits) {
       if (member.blockedBy) throw member.blockedBy;
       const ready = new Promise<void>((resolve, failed) => member.reads.read(resolve, failed));
       await (signal === undefined ? ready : abortable(ready, signal));
+      this.#member.caughtUp();
     }
-    const shown = consistency === "strong" ? this.#member : this.#shown;
-    const staleMs = consistency === "strong" ? 0 : shown.staleMs;
+    const shown = waits ? this.#member : this.#shown;
+    const staleMs = waits ? 0 : shown.stateAgeMs;
     checkName(shown.definition, "query", name, shown.replica.versions?.rules.version);
     try {
       return { value: shown.replica.query({ name, input }), position: shown.position, staleMs };
@@ -255,7 +257,11 @@ export class GroupHandle implements UntypedGroup {
    */
   #follow(member: Member | undefined): void {
     this.#unfollow();
-    if (member === undefined) return;
+    if (member === undefined) {
+      this.#status.set({ ...this.#status.value, isLeader: false });
+      this.#overview.set(this.#status.value);
+      return;
+    }
     this.#member = member;
     const current = (): GroupStatus => member.status.value;
     const show = (): void => {
@@ -449,7 +455,7 @@ function conditions(
     },
     leaderIs: (peer, options) =>
       until(({ leader }) => leader !== undefined && peerOf(leader) === peer, options),
-    isLeader: (options) => until(({ role }) => role === "leader", options),
+    isLeader: (options) => until(({ isLeader }) => isLeader, options),
     isFollower: (options) =>
       until(({ role, leader }) => role === "follower" && leader !== undefined, options),
     online: (options) => until(({ online }) => online, options),

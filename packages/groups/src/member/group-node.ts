@@ -100,6 +100,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
    */
   #earlyFailures: (() => void)[] | undefined = [];
   #isBacklogFull = false;
+  #isReadable: boolean;
   /** True if commands were applied while the member was not online, and the machine has not been told yet. */
   #hasReplayed = false;
   /**
@@ -133,6 +134,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       snapshotProgress: () => this.#snapshots.download ?? this.#queue.restoring,
       machineVersion: ({ online, members }) =>
         online || !this.#hasChoiceOfVersions ? this.#versionAmong(members) : undefined,
+      leaderContactMs: () => this.#driver.leaderContactMs,
+      isShown: () => this.#carryover === undefined,
     });
     const { predecessor, stored, crashNote } = init;
     this.#started.promise.catch(() => {}); // nobody waits for a member that replaces another
@@ -256,6 +259,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     });
     if (predecessor) this.#carryover = this.#carryOver(predecessor, retryMs);
     const node = createRaftNode(init, this.id);
+    const hasStoredState = storage.stored !== undefined && node.status().commit > 0;
+    this.#isReadable = hasStoredState || definition.isBuiltIn === true;
+    this.overview.subscribe(({ online, isLeader }) => {
+      if (online || isLeader) this.caughtUp();
+    });
     this.#driver = new RaftDriver({
       node,
       storage,
@@ -447,6 +455,21 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   get staleMs(): number {
     const { status, leaderContactMs } = this.#driver;
     return status.role === "leader" ? 0 : this.#init.context.clock.monotonic() - leaderContactMs;
+  }
+
+  /** How old the state may be, in milliseconds. Unlike `staleMs`, it grows while this member lags. */
+  get stateAgeMs(): number {
+    return this.#statusSource.stateAgeMs(this.position);
+  }
+
+  /** False until a member that started without stored state has first caught up. Weak queries wait for that. */
+  get isReadable(): boolean {
+    return this.#isReadable;
+  }
+
+  /** Notes that this member has applied all that was committed when it started. */
+  caughtUp(): void {
+    this.#isReadable = true;
   }
 
   /** The number of writes that its disk has finished, if it has a disk. */

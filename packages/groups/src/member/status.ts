@@ -24,12 +24,14 @@ import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 import { CatchUp } from "./catch-up.ts";
 import type { GroupProblems } from "./group-problems.ts";
 import { groupsMetrics } from "./metrics.ts";
+import { Staleness } from "./staleness.ts";
 
 /** The initial status. */
 const blankStatus: GroupStatus = {
   state: "running",
   reason: undefined,
   role: "follower",
+  isLeader: false,
   term: 0,
   leader: undefined,
   instance: "",
@@ -117,6 +119,10 @@ export interface GroupStatusSourceInit {
   readonly positionOf: (member: MemberId) => number | undefined;
   readonly snapshotProgress: () => SnapshotProgress;
   readonly machineVersion: (status: Pick<GroupStatus, "online" | "members">) => number | undefined;
+  /** The time of the last contact with the leader, in monotonic milliseconds. */
+  readonly leaderContactMs: () => number;
+  /** False while queries still read the state of the member that this member replaces. */
+  readonly isShown: () => boolean;
 }
 
 /** A contact with a peer in another instance of the group. */
@@ -135,6 +141,9 @@ export class GroupStatusSource {
   /** Other instances of the group, with the last contact to each of their peers. */
   readonly #conflicts = new Map<string, Map<string, InstanceContact>>();
   readonly #catchUp = new CatchUp();
+  #staleness = new Staleness();
+  /** The first commit position of this leader's own term. It covers all that earlier leaders acknowledged. */
+  #takeover: { readonly term: number; readonly position: number } | undefined;
   #alarms: readonly GroupAlarm[] = [];
   /** Time when everything known to be committed was last applied here. */
   #currentAtMs = Number.NEGATIVE_INFINITY;
@@ -162,6 +171,12 @@ export class GroupStatusSource {
   /** Peers of all members in the configuration. */
   get peers(): PeerId[] {
     return this.watch.value.members.map(({ peer }) => peer);
+  }
+
+  /** How old the state at a position may be, in milliseconds. */
+  stateAgeMs(applied: number): number {
+    if (this.overview.value.isLeader) return 0;
+    return this.#staleness.ageMs(applied, this.#init.clock.monotonic());
   }
 
   /** Records contact with another instance of the group. */
@@ -229,9 +244,24 @@ export class GroupStatusSource {
     if (hasAll(raft, applied)) this.#currentAtMs = now;
     const isCurrent = now - this.#currentAtMs <= currentHeartbeats * heartbeatMs;
     const snapshot = this.#init.snapshotProgress();
+    if (raft.instance !== value.instance) {
+      this.#staleness = new Staleness();
+      this.#takeover = undefined;
+    }
+    const isLeader = this.#hasTakenOver(raft, applied);
+    // A member that downloads a snapshot hears from the leader, but not what is committed.
+    const knowsLag = raft.sentCommit > 0 && snapshot?.phase !== "download";
+    if (isLeader) this.#staleness.received(applied, now, applied);
+    else if (knowsLag && raft.role !== "leader")
+      this.#staleness.received(
+        applied + lagOf(raft, applied),
+        this.#init.leaderContactMs(),
+        applied,
+      );
     const reviewed = this.#reviewed;
     const isSteady =
       value.online &&
+      value.isLeader === isLeader &&
       snapshot === undefined &&
       reviewed !== undefined &&
       now - reviewed.atMs < heartbeatMs &&
@@ -250,6 +280,13 @@ export class GroupStatusSource {
     const lag = lagOf(raft, applied);
     this.#catchUp.update({ raft, applied, lag, snapshot, hasStarted, nowMs: now });
     this.#publish(this.#statusOf(raft, applied, isCurrent, bonds));
+  }
+
+  /** True if this member leads, and its queries see all that earlier leaders acknowledged. */
+  #hasTakenOver({ role, term, commit, knowsCommits }: RaftStatus, applied: number): boolean {
+    if (role !== "leader" || !knowsCommits || this.#blockReason !== undefined) return false;
+    if (this.#takeover?.term !== term) this.#takeover = { term, position: commit };
+    return applied >= this.#takeover.position && this.#init.isShown();
   }
 
   #publish(status: GroupStatus): void {
@@ -278,6 +315,7 @@ export class GroupStatusSource {
       reason: raft.obstacle,
       ...(raft.obstacle === lostDataObstacle && { hasLostData: true }),
       role,
+      isLeader: this.#hasTakenOver(raft, applied),
       term,
       leader,
       instance,
@@ -397,6 +435,7 @@ export class GroupStatusSource {
     const { value } = this.watch;
     if (hasStopped(value)) return;
     const gone = {
+      isLeader: false,
       leader: undefined,
       bonds: [],
       online: false,
