@@ -321,6 +321,9 @@ export const spaceEveryMs = 60_000;
 /** How many commit positions a lagging member remembers the arrival of. Then it forgets every second one, and so overstates `staleMs` a little. */
 export const commitArrivalsMax = 1_024;
 
+/** The first and the longest pause before `lead` calls a function again that has thrown, in milliseconds. Nobody else does its work meanwhile. */
+export const leadBackoff = { firstMs: 100, longestMs: 10_000 } as const;
+
 /** First and longest pause between attempts to open a storage that failed, ms. */
 export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
 /**

@@ -1,5 +1,5 @@
 import type { PeerPreference, PeerRule } from "@mosaik/discovery";
-import type { Condition, GroupId, LogFacts, PeerId, Watch } from "@mosaik/primitives";
+import type { ChangeStream, Condition, GroupId, LogFacts, PeerId, Watch } from "@mosaik/primitives";
 import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
@@ -413,6 +413,14 @@ export interface Answered<Answer> {
   readonly staleMs: number;
 }
 
+/** What {@link Group.lead} passes to its function. */
+export interface Leadership {
+  /** Aborts when this leadership ends, when `lead` is stopped, and after the function has ended. */
+  readonly signal: AbortSignal;
+  /** The leader's term. To use it as a fencing token, have your resource refuse a token below the highest it has seen. */
+  readonly token: number;
+}
+
 /**
  * A handle to a group that this node has joined, such as `Group<typeof Seats>`. Its commands are applied once each and in the
  * order of the calls, even if the leader changes.
@@ -533,6 +541,45 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
     name: Name,
     ...call: CallArguments<QueryInput<Machine, Name>, QueryOptions>
   ): Promise<Answered<QueryOutput<Machine, Name>>>;
+  /**
+   * Yields the answer of a weak query now, and again whenever its `value` differs. The query runs only while you wait
+   * for the next answer, and at most once for each batch of applied commands, so a slow reader skips to the latest answer.
+   *
+   * The loop continues through elections. It ends without an error when `signal` aborts, or the handle or node closes.
+   *
+   * @throws The errors of a weak {@link Group.query}, from the loop. Only the first answer can fail with `NO_QUORUM`.
+   * @example
+   * ```ts
+   * await group.feed({ add: 3 });
+   * for await (const { value: total } of group.watch("total")) {
+   *   if (total >= 3) break;
+   * }
+   * ```
+   */
+  watch(query: Query, options?: { readonly signal?: AbortSignal }): ChangeStream<Answered<Answer>>;
+  /**
+   * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. The runs of
+   * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
+   *
+   * If `run` throws, the error is logged, and it is called again after a pause that grows from 0.1 to 10 seconds. If it
+   * returns before its signal has aborted, `lead` resolves. Neither moves the leadership to another member.
+   *
+   * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` resolves once the run has ended.
+   *
+   * @throws `INCOMPATIBLE` if the machine cannot continue the group's state.
+   * @example
+   * ```ts
+   * void group.lead(async ({ signal, token }) => {
+   *   for await (const { value: total } of group.watch("total", { signal })) {
+   *     console.log(`the leader of term ${token} reports ${total}`);
+   *   }
+   * });
+   * ```
+   */
+  lead(
+    run: (leadership: Leadership) => unknown,
+    options?: { readonly signal?: AbortSignal },
+  ): Promise<void>;
   /**
    * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
    * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,

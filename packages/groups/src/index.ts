@@ -29,6 +29,7 @@ export type {
   GroupStatus,
   Groups,
   JoinOptions,
+  Leadership,
   Preference,
   QueryOptions,
 } from "./groups.ts";

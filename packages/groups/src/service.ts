@@ -322,6 +322,7 @@ class GroupsService implements Groups {
         id: identity.id,
         definition: machine,
         commandBytesMax: limits.commandBytesMax,
+        context: this.#context,
         group: membership,
         release,
       });

@@ -91,6 +91,7 @@ export {
   type Groups,
   type GroupTimings,
   type JoinOptions,
+  type Leadership,
   lanTimings,
   type MachineDefinition,
   type MachineOptions,

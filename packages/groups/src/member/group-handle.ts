@@ -1,4 +1,5 @@
 import {
+  type ChangeStream,
   type Condition,
   condition,
   type GroupId,
@@ -12,12 +13,21 @@ import {
   checkOptions,
   checkType,
   type OptionNames,
+  onAbort,
   waitOptions,
 } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSession, PendingCommand } from "../client/client-sessions.ts";
 import { commandFailed, tooManyPending } from "../client/sender.ts";
 import { batchCommandsMax, commandsMax } from "../config.ts";
-import type { Answered, Group, GroupConditions, GroupStatus, QueryOptions } from "../groups.ts";
+import type {
+  Answered,
+  Group,
+  GroupConditions,
+  GroupStatus,
+  Leadership,
+  QueryOptions,
+} from "../groups.ts";
 import type { RawDefinition } from "../machine-definition.ts";
 import { MachineUpgrade, type VersionCommand } from "../machine-versions.ts";
 import { checkName, type NamedCall } from "../named-call.ts";
@@ -30,6 +40,8 @@ import type { Outcome } from "../replica/replica.ts";
 import { PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
+import { lead } from "./lead.ts";
+import { watchQuery } from "./watch-query.ts";
 
 type Member = GroupNode<unknown, unknown, NamedCall, unknown>;
 type Batch = readonly (readonly [name: string, input?: unknown])[];
@@ -57,6 +69,7 @@ export interface GroupHandleInit {
   readonly id: GroupId;
   readonly definition: RawDefinition;
   readonly commandBytesMax: number;
+  readonly context: ServiceContext;
   /** The joined group, open, with a machine of the definition. */
   readonly group: JoinedGroup;
   /** Releases the member when the handle closes. */
@@ -81,6 +94,8 @@ export class GroupHandle implements UntypedGroup {
   #closing: Promise<void> | undefined;
   /** The commands that wait until the member knows the version of its group, in the order of their calls. */
   readonly #held: { readonly send: () => void; readonly failed: (error: unknown) => void }[] = [];
+  /** What stops the running calls of `lead` and `watch`. */
+  readonly #running = new Set<() => void>();
   readonly #machineUpgrade = new MachineUpgrade();
 
   constructor(init: GroupHandleInit) {
@@ -193,6 +208,48 @@ export class GroupHandle implements UntypedGroup {
     }
   }
 
+  watch(query: Query, options: Wait = {}): ChangeStream<Answered<Answer>> {
+    checkOptions("watch()", options, waitOptions);
+    let asked = this.#shown;
+    const hasChanged = (position: number): boolean => {
+      const shown = this.#shown;
+      if (this.#member.failure !== undefined) return true; // the query reports it
+      return shown.isReadable && (shown !== asked || shown.position !== position);
+    };
+    return watchQuery({
+      ask: (signal) => {
+        asked = this.#shown;
+        return this.query(query, { signal });
+      },
+      changed: (position, signal) =>
+        condition(this.#status, () => hasChanged(position), { signal }),
+      link: (stop) => this.#link(stop, options.signal),
+    });
+  }
+
+  async lead(run: (leadership: Leadership) => unknown, options: Wait = {}): Promise<void> {
+    checkType("the first argument of lead()", "a function", run, typeof run === "function");
+    checkOptions("lead()", options, waitOptions);
+    const { context } = this.#init;
+    await lead({ context, group: this, run, link: (stop) => this.#link(stop, options.signal) });
+  }
+
+  /** Aborts a controller when a signal aborts, or when this handle or its member begins to close. */
+  #link(stop: AbortController, signal: AbortSignal | undefined): Disposable {
+    const close = (): void => stop.abort(closed());
+    const aborting = onAbort(signal, (reason) => stop.abort(reason));
+    const ending = this.#init.group.onEnding(close);
+    this.#running.add(close);
+    if (this.#closing !== undefined) close();
+    // A watch that is aborted between two reads is never resumed, so the abort itself must let go.
+    onAbort(stop.signal, () => {
+      aborting[Symbol.dispose]();
+      ending[Symbol.dispose]();
+      this.#running.delete(close);
+    });
+    return { [Symbol.dispose]: close };
+  }
+
   transferLeadership(to: MemberId): void {
     this.#member.transfer(to);
   }
@@ -225,6 +282,7 @@ export class GroupHandle implements UntypedGroup {
 
   close(): Promise<void> {
     this.#closing ??= this.#end();
+    for (const stop of this.#running) stop();
     return this.#closing;
   }
 
@@ -283,7 +341,9 @@ export class GroupHandle implements UntypedGroup {
     ];
     show();
     void member.settled.then(() => {
-      if (this.#member === member) this.#shown = member;
+      if (this.#member !== member || this.#shown === member) return;
+      this.#shown = member;
+      this.#status.set({ ...this.#status.value }); // wakes the watches, which now read another state
     });
   }
 

@@ -1,4 +1,4 @@
-import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
+import { type GroupId, isMosaikError, MosaikError, WatchSource } from "@mosaik/primitives";
 import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
@@ -113,6 +113,8 @@ export class JoinedGroup {
   #repeatedFailures = 0;
   /** Resolves when it begins to close. */
   readonly #ends = Promise.withResolvers<void>();
+  /** Closes at the same time. Unlike a promise, it lets go of listeners. */
+  readonly #lifetime = new WatchSource(undefined);
 
   constructor(init: JoinedGroupInit) {
     this.#init = init;
@@ -139,6 +141,11 @@ export class JoinedGroup {
   /** True from the start of closing. */
   get isEnding(): boolean {
     return this.#ending !== undefined;
+  }
+
+  /** Calls a listener when it begins to close, or at once if it has. */
+  onEnding(listener: () => void): Disposable {
+    return this.#lifetime.subscribe(() => {}, listener);
   }
 
   /** Resolves when it is closed. */
@@ -364,6 +371,7 @@ export class JoinedGroup {
     try {
       await this.opened.catch(() => {});
       this.#ends.resolve();
+      this.#lifetime.close();
       await this.#moving;
       const member = this.#present;
       if (member === undefined) return;

@@ -1,0 +1,71 @@
+import { MosaikError } from "@mosaik/primitives";
+import { backoffMs, detached, onAbort, sleep, waitAtMost } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { leadBackoff } from "../config.ts";
+import type { Group, Leadership } from "../groups.ts";
+
+interface LeadInit {
+  readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle">;
+  readonly group: Pick<Group<never, unknown, never, unknown>, "id" | "overview" | "when">;
+  readonly run: (leadership: Leadership) => unknown;
+  /** Makes a controller abort when the caller gives up or the group closes. */
+  readonly link: (stop: AbortController) => Disposable;
+}
+
+/** Runs a function whenever this member leads, as {@link Group.lead} describes. */
+export async function lead(init: LeadInit): Promise<void> {
+  const { context, group } = init;
+  const stop = new AbortController();
+  const { signal } = stop;
+  const ended = Promise.withResolvers<void>();
+  using _linked = init.link(stop);
+  using _work = context.lifecycle.addWork((withinMs) => {
+    stop.abort(new MosaikError("CLOSED", "the node is closing"));
+    return waitAtMost(context.clock, withinMs, ended.promise);
+  });
+  try {
+    do await group.when.isLeader({ signal });
+    while ((await leadTerm(init, signal)) === "interrupted");
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    ended.resolve();
+  }
+}
+
+/** Calls the function until it returns or the present leadership ends. */
+async function leadTerm(
+  { context, group, run }: LeadInit,
+  signal: AbortSignal,
+): Promise<"done" | "interrupted"> {
+  const { clock, random, log } = context;
+  const { isLeader, term, instance } = group.overview.value;
+  if (!isLeader) return "interrupted";
+  const leadership = new AbortController();
+  using _aborting = onAbort(signal, (reason) => leadership.abort(reason));
+  using _watching = group.overview.subscribe((now) => {
+    if (!now.isLeader || now.term !== term || now.instance !== instance) leadership.abort();
+  });
+  for (let failures = 1; !leadership.signal.aborted; failures++) {
+    const attempt = new AbortController();
+    try {
+      using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
+      await detached(() => run({ signal: attempt.signal, token: term }));
+      // A function that returns because it was told to stop has not finished its work.
+      return attempt.signal.aborted ? "interrupted" : "done";
+    } catch (error) {
+      if (!isAbortOf(attempt.signal, error))
+        log.error("the function of lead() failed", { group: group.id, term, failures, error });
+    } finally {
+      attempt.abort(); // what the run has left behind must not overlap with the next run
+    }
+    const pauseMs = backoffMs(leadBackoff, failures, random);
+    await sleep(clock, pauseMs, leadership.signal).catch(() => {}); // the loop sees the abort
+  }
+  return "interrupted";
+}
+
+/** True if an error only reports an abort. Node.js wraps the reason in an error of its own. */
+function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  return aborted && (error === reason || (error instanceof Error && error.cause === reason));
+}
