@@ -28,6 +28,7 @@ import type {
   MachineFolder,
   OpenState,
 } from "./machine-folder.ts";
+import { hashResult, isHashedByValue } from "./result-hash.ts";
 import { Sessions, type Verdict } from "./sessions.ts";
 import { StateScans } from "./state-scans.ts";
 
@@ -277,13 +278,16 @@ export class Replica<Command, Result, Query, Answer> {
     const outcomes = commands.map((command, number) => {
       beforeCommand?.(number);
       const { outcome, kind, body } = this.#encoded(this.#run(command, entry, session));
+      const isMutable = outcome.kind === "result" && Object(outcome.result) === outcome.result;
+      const copy = isMutable && !this.#definition.isBuiltIn ? this.#decodeResult(body) : undefined;
       this.#hash.number(kind);
-      if (outcome.kind === "result") this.#hash.bytes(body);
+      if (copy?.kind === "result" && isHashedByValue(this.#definition.result.codec))
+        this.#hash.number(hashResult(copy.result));
+      else if (outcome.kind === "result") this.#hash.bytes(body);
       // A release may reword a rejection. A switch of versions counts as rejected whether it succeeds or not.
       else this.#hash.number(this.versions?.switchedTo ?? 0);
       if (!isSentOnce) remembered.push(concatBytes(Uint8Array.of(kind), body));
-      const isMutable = outcome.kind === "result" && Object(outcome.result) === outcome.result;
-      return isMutable && !this.#definition.isBuiltIn ? this.#decodeResult(body) : outcome;
+      return copy ?? outcome;
     });
     this.#unsettled = true;
     if (!isSentOnce)
