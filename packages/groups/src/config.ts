@@ -324,6 +324,9 @@ export const commitArrivalsMax = 1_024;
 /** The first and the longest pause before `lead` calls a function again that has thrown, in milliseconds. Nobody else does its work meanwhile. */
 export const leadBackoff = { firstMs: 100, longestMs: 10_000 } as const;
 
+/** How long a closing node waits for the function of `lead` to end, in milliseconds. `node.elect` waits as long. */
+export const leadStopMs = 5_000;
+
 /** First and longest pause between attempts to open a storage that failed, ms. */
 export const reopenBackoff = { firstMs: 1_000, longestMs: 30_000 } as const;
 /**

@@ -299,6 +299,7 @@ function describeMembership(
 ): GroupMembership {
   const {
     bonds: _,
+    isLeader: _isLeader,
     catchUp,
     reason,
     leader,

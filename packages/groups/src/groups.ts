@@ -414,7 +414,7 @@ export interface Answered<Answer> {
 }
 
 /** What {@link Group.lead} passes to its function. */
-export interface Leadership {
+export interface GroupLeadership {
   /** Aborts when this leadership ends, when `lead` is stopped, and after the function has ended. */
   readonly signal: AbortSignal;
   /** The leader's term. To use it as a fencing token, have your resource refuse a token below the highest it has seen. */
@@ -562,11 +562,14 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
    *
    * If `run` throws, the error is logged, and it is called again after a pause that grows from 0.1 to 10 seconds. If it
-   * returns before its signal has aborted, `lead` resolves. Neither moves the leadership to another member.
+   * returns, `lead` resolves with its result. Neither moves the leadership. A return after the leadership has ended
+   * does not count, so `run` is called again the next time.
    *
-   * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` resolves once the run has ended.
+   * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` settles once the run has ended.
+   * A closing node waits up to five seconds for that.
    *
-   * @throws `INCOMPATIBLE` if the machine cannot continue the group's state.
+   * @throws `CLOSED` or the reason of `signal` if it is stopped and `run` does not return, or `INCOMPATIBLE` if the
+   * machine cannot continue the group's state. If you ignore the promise, these do not count as unhandled rejections.
    * @example
    * ```ts
    * void group.lead(async ({ signal, token }) => {
@@ -576,10 +579,10 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * });
    * ```
    */
-  lead(
-    run: (leadership: Leadership) => unknown,
+  lead<Value>(
+    run: (leadership: GroupLeadership) => Value | PromiseLike<Value>,
     options?: { readonly signal?: AbortSignal },
-  ): Promise<void>;
+  ): Promise<Value>;
   /**
    * Like `execute`, but sends the command only once, and the group does not remember its result. Use it if your machine
    * recognises repeated commands itself. A command is applied at most once. The proposals of one member keep their order,

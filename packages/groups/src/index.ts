@@ -25,11 +25,11 @@ export type {
   Group,
   GroupAlarm,
   GroupConditions,
+  GroupLeadership,
   GroupMember,
   GroupStatus,
   Groups,
   JoinOptions,
-  Leadership,
   Preference,
   QueryOptions,
 } from "./groups.ts";

@@ -24,8 +24,8 @@ import type {
   Answered,
   Group,
   GroupConditions,
+  GroupLeadership,
   GroupStatus,
-  Leadership,
   QueryOptions,
 } from "../groups.ts";
 import type { RawDefinition } from "../machine-definition.ts";
@@ -227,11 +227,21 @@ export class GroupHandle implements UntypedGroup {
     });
   }
 
-  async lead(run: (leadership: Leadership) => unknown, options: Wait = {}): Promise<void> {
+  lead<Value>(
+    run: (leadership: GroupLeadership) => Value | PromiseLike<Value>,
+    options: Wait = {},
+  ): Promise<Value> {
     checkType("the first argument of lead()", "a function", run, typeof run === "function");
     checkOptions("lead()", options, waitOptions);
     const { context } = this.#init;
-    await lead({ context, group: this, run, link: (stop) => this.#link(stop, options.signal) });
+    const done = lead({
+      context,
+      group: this,
+      run,
+      link: (stop) => this.#link(stop, options.signal),
+    });
+    done.catch(ignore); // most callers never wait for it, and closing must not end their process
+    return done;
   }
 
   /** Aborts a controller when a signal aborts, or when this handle or its member begins to close. */

@@ -1,19 +1,19 @@
 import { MosaikError } from "@mosaik/primitives";
 import { backoffMs, detached, onAbort, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { leadBackoff } from "../config.ts";
-import type { Group, Leadership } from "../groups.ts";
+import { leadBackoff, leadStopMs } from "../config.ts";
+import type { Group, GroupLeadership } from "../groups.ts";
 
-interface LeadInit {
+interface LeadInit<Value> {
   readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle">;
   readonly group: Pick<Group<never, unknown, never, unknown>, "id" | "overview" | "when">;
-  readonly run: (leadership: Leadership) => unknown;
+  readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
   /** Makes a controller abort when the caller gives up or the group closes. */
   readonly link: (stop: AbortController) => Disposable;
 }
 
 /** Runs a function whenever this member leads, as {@link Group.lead} describes. */
-export async function lead(init: LeadInit): Promise<void> {
+export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
   const { context, group } = init;
   const stop = new AbortController();
   const { signal } = stop;
@@ -21,23 +21,24 @@ export async function lead(init: LeadInit): Promise<void> {
   using _linked = init.link(stop);
   using _work = context.lifecycle.addWork((withinMs) => {
     stop.abort(new MosaikError("CLOSED", "the node is closing"));
-    return waitAtMost(context.clock, withinMs, ended.promise);
+    return waitAtMost(context.clock, Math.min(withinMs, leadStopMs), ended.promise);
   });
   try {
-    do await group.when.isLeader({ signal });
-    while ((await leadTerm(init, signal)) === "interrupted");
-  } catch (error) {
-    if (!signal.aborted) throw error;
+    for (;;) {
+      await group.when.isLeader({ signal });
+      const outcome = await leadTerm(init, signal);
+      if (outcome !== "interrupted") return outcome.value;
+    }
   } finally {
     ended.resolve();
   }
 }
 
 /** Calls the function until it returns or the present leadership ends. */
-async function leadTerm(
-  { context, group, run }: LeadInit,
+async function leadTerm<Value>(
+  { context, group, run }: LeadInit<Value>,
   signal: AbortSignal,
-): Promise<"done" | "interrupted"> {
+): Promise<{ readonly value: Value } | "interrupted"> {
   const { clock, random, log } = context;
   const { isLeader, term, instance } = group.overview.value;
   if (!isLeader) return "interrupted";
@@ -50,9 +51,9 @@ async function leadTerm(
     const attempt = new AbortController();
     try {
       using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
-      await detached(() => run({ signal: attempt.signal, token: term }));
-      // A function that returns because it was told to stop has not finished its work.
-      return attempt.signal.aborted ? "interrupted" : "done";
+      const value = await detached(() => run({ signal: attempt.signal, token: term }));
+      // A function that returns because the leadership has ended has not finished its work.
+      return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
     } catch (error) {
       if (!isAbortOf(attempt.signal, error))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
