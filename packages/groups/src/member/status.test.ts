@@ -21,6 +21,8 @@ it("a member that continues the group is online, although it had not all that it
     positionOf: () => undefined,
     snapshotProgress: () => undefined,
     machineVersion: () => 1,
+    leaderContactMs: () => 0,
+    isShown: () => true,
   });
   const bonds = { revision: 0, peers: [], bondsOf: () => [], versionOf: () => 0 };
   const isOnline = (): boolean => {
@@ -47,6 +49,8 @@ function setUp() {
     positionOf: () => undefined,
     snapshotProgress: () => undefined,
     machineVersion: () => 1,
+    leaderContactMs: () => 0,
+    isShown: () => true,
   });
   const meter = new InMemoryMeter();
   const registry = new ProblemRegistry(clock);

@@ -1,0 +1,108 @@
+import { describe, expect, it } from "vitest";
+import { defineMachine, downloadSnapshot, uploadSnapshot } from "../../src/index.ts";
+import { at } from "../cluster.ts";
+import { account } from "./account.ts";
+import { Host, read, withHosts } from "./hosts.ts";
+
+async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
+  const all: Item[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
+const list = (asked: () => void) =>
+  defineMachine("list", {
+    initial: () => ({ items: new Set<string>() }),
+    apply: { add: (state, item: string) => void state.items.add(item) },
+    query: {
+      all: (state) => {
+        asked();
+        return [...state.items];
+      },
+    },
+  });
+
+it("it asks only while its reader waits, once for each batch, and yields only what differs", () =>
+  withHosts(async (network) => {
+    let asked = 0;
+    const member = await network.host.start(list(() => asked++));
+    using answers = member.watch("all");
+    expect((await answers.next()).value.value).toEqual([]);
+    for (const item of ["a", "b"]) await member.execute("add", item);
+    await network.sleep(5_000);
+    expect(asked).toBe(1);
+    // What the reader does to an answer is not a difference.
+    expect((await answers.next()).value.value.splice(0)).toEqual(["a", "b"]);
+    const next = answers.next();
+    await member.executeMany([
+      ["add", "a"],
+      ["add", "b"],
+    ]);
+    await network.sleep(5_000);
+    expect(asked).toBe(3);
+    await member.execute("add", "c");
+    expect((await next).value.value).toEqual(["a", "b", "c"]);
+  }));
+
+it("an observer's watch begins with the present state, and outlasts the loss of the quorum", () =>
+  withHosts(async (network) => {
+    const [member] = await network.startAll(() => account());
+    await member.execute("withdraw", 10);
+    const observer = await new Host(network, 3).start(account(), { preference: "observer" });
+    using answers = observer.watch("all");
+    expect((await answers.next()).value.value).toBe(90);
+    const next = answers.next();
+    for (const host of network.hosts) host.crash();
+    await network.sleep(30_000);
+    await at(await network.startAll(() => account()), 0).execute("withdraw", 10);
+    expect((await next).value.value).toBe(80);
+  }));
+
+it("it follows every member to a restored state, and never shows the initial state", () =>
+  withHosts(async (network) => {
+    const members = await network.startAll(() => account());
+    const observer = await new Host(network, 3).start(account(), { preference: "observer" });
+    await members[0].execute("withdraw", 10);
+    const { node } = network.hosts[0];
+    await using client = await node.diagnostics.inspect(node.peer);
+    const file = await collect(downloadSnapshot(client, observer.id));
+    await members[0].execute("withdraw", 10);
+    const watches = [...members, observer].map((member) => member.watch("all"));
+    for (const member of [...members, observer]) await read(member);
+    for (const watch of watches) await watch.next();
+    const next = watches.map(async (watch) => (await watch.next()).value.value);
+    await uploadSnapshot(client, observer.id, file);
+    expect(await Promise.all(next)).toEqual([90, 90, 90, 90]);
+  }));
+
+describe.each(["its first answer", "a change"])("a watch that waits for %s", (awaited) => {
+  it.each(["signal", "return", "handle", "node"] as const)(
+    "is ended at once and quietly by its %s",
+    (what) =>
+      withHosts(async (network) => {
+        const { host } = network;
+        const member = await host.start(account());
+        const stop = new AbortController();
+        const answers = member.watch("all", undefined, { signal: stop.signal });
+        if (awaited === "a change") await member.when.online().then(() => answers.next());
+        const next = answers.next();
+        const ends = {
+          signal: () => stop.abort(),
+          return: () => answers.return(),
+          handle: () => member.close(),
+          node: () => host.close(),
+        };
+        void ends[what]();
+        expect((await network.within(1, next)).done).toBe(true);
+      }),
+  );
+});
+
+it("it throws when its member halts", () =>
+  withHosts(async (network) => {
+    const [member, , wrong] = await network.startAll((host) =>
+      account({ fee: host === 2 ? 1 : 0 }),
+    );
+    await member.execute("withdraw", 10);
+    await expect(collect(wrong.watch("all"))).rejects.toMatchObject({ code: "HALTED" });
+  }));
