@@ -550,13 +550,16 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * @throws The errors of a weak {@link Group.query}, from the loop. Only the first answer can fail with `NO_QUORUM`.
    * @example
    * ```ts
-   * await group.feed({ add: 3 });
+   * await group.feed("add", 3);
    * for await (const { value: total } of group.watch("total")) {
    *   if (total >= 3) break;
    * }
    * ```
    */
-  watch(query: Query, options?: { readonly signal?: AbortSignal }): ChangeStream<Answered<Answer>>;
+  watch<Name extends QueryName<Machine>>(
+    name: Name,
+    ...call: CallArguments<QueryInput<Machine, Name>, Wait>
+  ): ChangeStream<Answered<QueryOutput<Machine, Name>>>;
   /**
    * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. The runs of
    * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
@@ -573,7 +576,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * @example
    * ```ts
    * void group.lead(async ({ signal, token }) => {
-   *   for await (const { value: total } of group.watch("total", { signal })) {
+   *   for await (const { value: total } of group.watch("total", undefined, { signal })) {
    *     console.log(`the leader of term ${token} reports ${total}`);
    *   }
    * });

@@ -47,7 +47,7 @@ type Member = GroupNode<unknown, unknown, NamedCall, unknown>;
 type Batch = readonly (readonly [name: string, input?: unknown])[];
 
 /** The members of a handle whose types do not depend on a name. */
-export type UntypedGroup = Omit<Group, "execute" | "executeMany" | "feed" | "query">;
+export type UntypedGroup = Omit<Group, "execute" | "executeMany" | "feed" | "query" | "watch">;
 
 interface Wait {
   readonly signal?: AbortSignal;
@@ -208,7 +208,8 @@ export class GroupHandle implements UntypedGroup {
     }
   }
 
-  watch(query: Query, options: Wait = {}): ChangeStream<Answered<Answer>> {
+  watch(name: string, input?: unknown, options: Wait = {}): ChangeStream<Answered<unknown>> {
+    checkName(this.#member.definition, "query", name);
     checkOptions("watch()", options, waitOptions);
     let asked = this.#shown;
     const hasChanged = (position: number): boolean => {
@@ -219,7 +220,7 @@ export class GroupHandle implements UntypedGroup {
     return watchQuery({
       ask: (signal) => {
         asked = this.#shown;
-        return this.query(query, { signal });
+        return this.query(name, input, { signal });
       },
       changed: (position, signal) =>
         condition(this.#status, () => hasChanged(position), { signal }),

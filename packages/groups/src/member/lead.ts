@@ -6,7 +6,7 @@ import type { Group, GroupLeadership } from "../groups.ts";
 
 interface LeadInit<Value> {
   readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle">;
-  readonly group: Pick<Group<never, unknown, never, unknown>, "id" | "overview" | "when">;
+  readonly group: Pick<Group, "id" | "overview" | "when">;
   readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
   /** Makes a controller abort when the caller gives up or the group closes. */
   readonly link: (stop: AbortController) => Disposable;
