@@ -1,5 +1,5 @@
 import { checkPolicy } from "@mosaik/discovery/internal";
-import { type Codec, MosaikError, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, MosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
@@ -7,6 +7,7 @@ import {
   checkType,
   encodeOutput,
   type OptionNames,
+  validate,
 } from "@mosaik/primitives/internal";
 import { CustomMachine, PersistentCustomMachine } from "./custom-machine.ts";
 import type {
@@ -261,10 +262,17 @@ function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): M
       if (!Object.hasOwn(apply, name))
         throw new MosaikError("INVALID_VALUE", `it has no command "${name}"`);
       const schema = schemas.get(name);
-      const isEmpty = schema === undefined && input === undefined;
+      const isEmpty = input === undefined && staysUndefined(schema);
       return encodeCall(name, isEmpty ? undefined : encodeOutput(schema, inputCodec, input));
     },
   };
+}
+
+/** True if a schema neither demands an input nor has a default. Many codecs cannot encode `undefined`. */
+function staysUndefined(schema: Schema | undefined): boolean {
+  if (schema === undefined) return true;
+  const output = validate(schema, undefined);
+  return output.ok && output.value === undefined;
 }
 
 /** The top-level keys of a state. A collection has items instead. */

@@ -209,3 +209,19 @@ test("a codec sees only inputs, and is not asked for a command without one", () 
     ]);
     expect(await results).toEqual(["none", 0, 1]);
   }));
+
+test("a codec is not asked either if a schema allows a command without an input", () =>
+  withHosts(async ({ host }) => {
+    const bytes = z.instanceof(Uint8Array);
+    const measure = (_: object, input?: Uint8Array) => input?.length ?? "none";
+    const Blobs = defineMachine("blobs", {
+      initial: () => ({}),
+      commandCodec: rawCodec,
+      commands: { ping: z.void(), padded: bytes.default(Uint8Array.of(1)), measure: bytes },
+      apply: { ping: () => "pong", padded: measure, measure },
+    });
+    const blobs = await host.start(Blobs);
+    expect(await blobs.executeMany([["ping"], ["padded"]])).toEqual(["pong", 1]);
+    // @ts-expect-error: the input is missing
+    await expect(blobs.execute("measure")).rejects.toMatchObject({ code: "INVALID_VALUE" });
+  }));
