@@ -101,7 +101,7 @@ export function defineMachine<
  * @throws `RangeError` if a name does not have 1 to 128 characters, or the version is not an
  * integer from 0 to 65,535 that is higher than the previous version.
  * @throws `TypeError` if a handler is missing or asynchronous, or the previous version has another name or codec, or its
- * state has other fields and `migrate` is missing.
+ * state has other fields and `migrate` is missing, or one of its handlers is reused without a schema although it had one.
  * @example
  * ```ts
  * const Seats = defineMachine("seats", {
@@ -154,6 +154,7 @@ export function defineMachine(name: string, given: object): MachineDefinition {
   if (earlier) checkContinues(raw, earlier);
   const before = earlier?.versions.at(-1);
   if (before) checkUpgrade(name, before, own, options);
+  if (previous) checkReusedHandlers(previous, options);
   const tables = { name, commands, apply, query, previous, ...(initial && { initial }) };
   // A copy such as `{ ...Seats, allow }` would run the rules of the original. Without `~raw`, it is refused.
   return Object.defineProperty({ ...tables, "~raw": raw }, "~raw", { enumerable: false });
@@ -304,6 +305,16 @@ function checkContinues(
     command.codec.id === earlier.command.codec.id && result.codec.id === earlier.result.codec.id;
   if (earlier.name === name && hasSameCodecs) return;
   throw new TypeError(`the previous version of "${name}" must have the same name and codecs`);
+}
+
+/** The compiler cannot see a forgotten schema, and the handler would get inputs without validation or defaults. */
+function checkReusedHandlers(previous: MachineDefinition, { commands, apply }: AnyOptions): void {
+  for (const name of Object.keys(previous.commands)) {
+    if (apply?.[name] !== previous.apply[name] || Object.hasOwn(commands ?? {}, name)) continue;
+    throw new TypeError(
+      `the machine "${previous.name}" reuses the handler of "${name}" without its schema, so its input would not be validated: reuse the schemas too, as in \`commands: { ...previous.commands }\``,
+    );
+  }
 }
 
 function checkUpgrade(

@@ -225,3 +225,10 @@ test("a codec is not asked either if a schema allows a command without an input"
     // @ts-expect-error: the input is missing
     await expect(blobs.execute("measure")).rejects.toMatchObject({ code: "INVALID_VALUE" });
   }));
+
+test("a version that reuses a handler without its schema is refused", () => {
+  const next = { version: 2, previous: Seats, initial: Seats.initial, apply: Seats.apply };
+  expect(() => defineMachine("seats", { ...next, commands: { cancel: z.string() } })).toThrow(
+    'reuses the handler of "book" without its schema',
+  );
+});
