@@ -22,10 +22,10 @@ export type QueryHandlers<State> = Readonly<
 >;
 
 /** The names of a machine's commands. */
-export type CommandName<Machine extends MachineDefinition> = keyof Machine["apply"] & string;
+export type CommandName<Machine extends MachineDefinition> = NameOf<Machine["apply"]>;
 
 /** The names of a machine's queries. */
-export type QueryName<Machine extends MachineDefinition> = keyof Machine["query"] & string;
+export type QueryName<Machine extends MachineDefinition> = NameOf<Machine["query"]>;
 
 /** What a caller passes to a command: the input of its schema, or else the second parameter of its handler. */
 export type CommandInput<
@@ -66,7 +66,7 @@ export type BatchCommand<Machine extends MachineDefinition> = {
 export type BatchOutput<Machine, Batch> = {
   -readonly [At in keyof Batch]: Batch[At] extends readonly [infer Name, ...unknown[]]
     ? Output<Machine, "apply", Name>
-    : never;
+    : unknown;
 };
 
 /** The arguments after a name. The input may be left out if it can be `undefined`, but the options are always third. */
@@ -75,6 +75,9 @@ export type CallArguments<Input, Options> = undefined extends Input
   : [input: Input, options?: Options];
 
 type Table = "apply" | "query";
+
+/** This is a conditional type so that the errors of the compiler list the names, and not the whole machine. */
+type NameOf<Handlers> = Handlers extends unknown ? keyof Handlers & string : never;
 
 /** A schema that does not declare its input takes its output. */
 type SchemaInput<Given> =

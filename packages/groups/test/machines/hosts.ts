@@ -10,6 +10,7 @@ import {
   groups,
   type JoinOptions,
   type MachineDefinition,
+  type QueryName,
   type QueryOutput,
 } from "../../src/index.ts";
 import {
@@ -108,9 +109,9 @@ export const withHosts = runnerFor(HostNetwork);
 /** Reads the latest state of a machine that has the query "all". */
 export async function read<Machine extends MachineDefinition & { query: { all: unknown } }>(
   member: Group<Machine>,
-): Promise<QueryOutput<Machine, "all">> {
+): Promise<QueryOutput<Machine, "all" & QueryName<Machine>>> {
   const { value } = await (member as unknown as Group).query("all", undefined, {
     consistency: "strong",
   });
-  return value as QueryOutput<Machine, "all">;
+  return value as QueryOutput<Machine, "all" & QueryName<Machine>>;
 }

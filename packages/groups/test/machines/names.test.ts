@@ -5,6 +5,7 @@ import {
   type CommandInput,
   defineMachine,
   type Group,
+  type MachineDefinition,
   type MachineFiles,
   type QueryInput,
   type QueryName,
@@ -231,4 +232,9 @@ test("a version that reuses a handler without its schema is refused", () => {
   expect(() => defineMachine("seats", { ...next, commands: { cancel: z.string() } })).toThrow(
     'reuses the handler of "book" without its schema',
   );
+});
+
+test("code that is generic in the machine can pass its handle on as a `Group`", () => {
+  const widen = <Machine extends MachineDefinition>(group: Group<Machine>): Group => group;
+  expectTypeOf(widen<typeof Seats>).returns.toEqualTypeOf<Group>();
 });
