@@ -86,14 +86,21 @@ const optionNames: OptionNames<AnyOptions> = {
  */
 export function defineMachine<
   State extends CustomState,
-  Apply extends CommandHandlers<State, Commands>,
-  Queries extends QueryHandlers<State>,
+  // If these two were constrained by `State`, the compiler would settle it before it has read an inline `create`.
+  Apply extends None,
+  Queries = None,
   Commands extends CommandSchemas = None,
   Previous extends MachineDefinition | undefined = undefined,
 >(
   name: string,
-  options: MachineOptions<State, Commands, Apply, Queries, Previous>,
-): NoInfer<MachineDefinition<Commands, Apply, Declared<Queries>, Previous>>;
+  options: MachineOptions<
+    State,
+    Commands,
+    Apply & CommandHandlers<NoInfer<State>, NoInfer<Commands>>,
+    Queries & QueryHandlers<NoInfer<State>>,
+    Previous
+  >,
+): NoInfer<MachineDefinition<Commands, Apply, Queries, Previous>>;
 /**
  * Defines a state machine: a state, the commands that change it, and the queries that read it. This starts nothing: all
  * members import the definition and pass it to {@link Groups.join}.

@@ -87,7 +87,8 @@ export interface MachineOptions<State, Commands, Apply, Queries, Previous>
   /**
    * Opens or creates a state in files, which can be larger than memory. Members whose storage has a folder call it
    * instead of `create`. Both kinds of state can be in one group, so they must give the same results, fingerprints and
-   * snapshots. You cannot combine `open` with `previous`.
+   * snapshots. You cannot combine `open` with `previous`. Handlers get the type that `create` returns, so let it return
+   * an interface that both states implement.
    *
    * If the files are damaged, it must close them and reject with `STORAGE_FAILED` and the detail
    * `corrupt`.

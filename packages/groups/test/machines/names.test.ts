@@ -238,3 +238,30 @@ test("code that is generic in the machine can pass its handle on as a `Group`", 
   const widen = <Machine extends MachineDefinition>(group: Group<Machine>): Group => group;
   expectTypeOf(widen<typeof Seats>).returns.toEqualTypeOf<Group>();
 });
+
+test("handlers get the type of a state that `create` writes inline", () =>
+  withHosts(async ({ host }) => {
+    const Tally = defineMachine("tally", {
+      create: () => ({
+        total: 0,
+        snapshot(): Uint8Array[] {
+          return [Uint8Array.of(this.total)];
+        },
+        restore([total = 0]) {
+          this.total = total;
+        },
+      }),
+      commands: { add: z.number() },
+      apply: { add: (state, amount) => (state.total += amount), echo: (_, text: string) => text },
+      query: { exceeds: (state, limit: number) => state.total > limit },
+    });
+    const tally = await host.start(Tally);
+    const results = [
+      await tally.execute("add", 2),
+      await tally.execute("echo", "a"),
+      (await tally.query("exceeds", 1)).value,
+    ] as const;
+    expect(results).toEqual([2, "a", true]);
+    expectTypeOf(results).toEqualTypeOf<readonly [number, string, boolean]>();
+    expectTypeOf<QueryName<typeof Tally>>().toEqualTypeOf<"exceeds">();
+  }));
