@@ -1,5 +1,5 @@
 import { checkPolicy } from "@mosaik/discovery/internal";
-import { type Codec, MosaikError, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, MosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
@@ -7,6 +7,7 @@ import {
   checkType,
   encodeOutput,
   type OptionNames,
+  validate,
 } from "@mosaik/primitives/internal";
 import { CustomMachine, PersistentCustomMachine } from "./custom-machine.ts";
 import type {
@@ -85,14 +86,21 @@ const optionNames: OptionNames<AnyOptions> = {
  */
 export function defineMachine<
   State extends CustomState,
-  Apply extends CommandHandlers<State, Commands>,
-  Queries extends QueryHandlers<State>,
+  // If these two were constrained by `State`, the compiler would settle it before it has read an inline `create`.
+  Apply extends None,
+  Queries = None,
   Commands extends CommandSchemas = None,
   Previous extends MachineDefinition | undefined = undefined,
 >(
   name: string,
-  options: MachineOptions<State, Commands, Apply, Queries, Previous>,
-): NoInfer<MachineDefinition<Commands, Apply, Declared<Queries>, Previous>>;
+  options: MachineOptions<
+    State,
+    Commands,
+    Apply & CommandHandlers<NoInfer<State>, NoInfer<Commands>>,
+    Queries & QueryHandlers<NoInfer<State>>,
+    Previous
+  >,
+): NoInfer<MachineDefinition<Commands, Apply, Queries, Previous>>;
 /**
  * Defines a state machine: a state, the commands that change it, and the queries that read it. This starts nothing: all
  * members import the definition and pass it to {@link Groups.join}.
@@ -100,7 +108,7 @@ export function defineMachine<
  * @throws `RangeError` if a name does not have 1 to 128 characters, or the version is not an
  * integer from 0 to 65,535 that is higher than the previous version.
  * @throws `TypeError` if a handler is missing or asynchronous, or the previous version has another name or codec, or its
- * state has other fields and `migrate` is missing.
+ * state has other fields and `migrate` is missing, or one of its handlers is reused without a schema although it had one.
  * @example
  * ```ts
  * const Seats = defineMachine("seats", {
@@ -153,6 +161,7 @@ export function defineMachine(name: string, given: object): MachineDefinition {
   if (earlier) checkContinues(raw, earlier);
   const before = earlier?.versions.at(-1);
   if (before) checkUpgrade(name, before, own, options);
+  if (previous) checkReusedHandlers(previous, options);
   const tables = { name, commands, apply, query, previous, ...(initial && { initial }) };
   // A copy such as `{ ...Seats, allow }` would run the rules of the original. Without `~raw`, it is refused.
   return Object.defineProperty({ ...tables, "~raw": raw }, "~raw", { enumerable: false });
@@ -261,10 +270,17 @@ function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): M
       if (!Object.hasOwn(apply, name))
         throw new MosaikError("INVALID_VALUE", `it has no command "${name}"`);
       const schema = schemas.get(name);
-      const isEmpty = schema === undefined && input === undefined;
+      const isEmpty = input === undefined && staysUndefined(schema);
       return encodeCall(name, isEmpty ? undefined : encodeOutput(schema, inputCodec, input));
     },
   };
+}
+
+/** True if a schema neither demands an input nor has a default. Many codecs cannot encode `undefined`. */
+function staysUndefined(schema: Schema | undefined): boolean {
+  if (schema === undefined) return true;
+  const output = validate(schema, undefined);
+  return output.ok && output.value === undefined;
 }
 
 /** The top-level keys of a state. A collection has items instead. */
@@ -296,6 +312,16 @@ function checkContinues(
     command.codec.id === earlier.command.codec.id && result.codec.id === earlier.result.codec.id;
   if (earlier.name === name && hasSameCodecs) return;
   throw new TypeError(`the previous version of "${name}" must have the same name and codecs`);
+}
+
+/** The compiler cannot see a forgotten schema, and the handler would get inputs without validation or defaults. */
+function checkReusedHandlers(previous: MachineDefinition, { commands, apply }: AnyOptions): void {
+  for (const name of Object.keys(previous.commands)) {
+    if (apply?.[name] !== previous.apply[name] || Object.hasOwn(commands ?? {}, name)) continue;
+    throw new TypeError(
+      `the machine "${previous.name}" reuses the handler of "${name}" without its schema, so its input would not be validated: reuse the schemas too, as in \`commands: { ...previous.commands }\``,
+    );
+  }
 }
 
 function checkUpgrade(

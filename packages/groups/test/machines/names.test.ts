@@ -5,6 +5,7 @@ import {
   type CommandInput,
   defineMachine,
   type Group,
+  type MachineDefinition,
   type MachineFiles,
   type QueryInput,
   type QueryName,
@@ -208,4 +209,59 @@ test("a codec sees only inputs, and is not asked for a command without one", () 
       ["measure", Uint8Array.of(1)],
     ]);
     expect(await results).toEqual(["none", 0, 1]);
+  }));
+
+test("a codec is not asked either if a schema allows a command without an input", () =>
+  withHosts(async ({ host }) => {
+    const bytes = z.instanceof(Uint8Array);
+    const measure = (_: object, input?: Uint8Array) => input?.length ?? "none";
+    const Blobs = defineMachine("blobs", {
+      initial: () => ({}),
+      commandCodec: rawCodec,
+      commands: { ping: z.void(), padded: bytes.default(Uint8Array.of(1)), measure: bytes },
+      apply: { ping: () => "pong", padded: measure, measure },
+    });
+    const blobs = await host.start(Blobs);
+    expect(await blobs.executeMany([["ping"], ["padded"]])).toEqual(["pong", 1]);
+    // @ts-expect-error: the input is missing
+    await expect(blobs.execute("measure")).rejects.toMatchObject({ code: "INVALID_VALUE" });
+  }));
+
+test("a version that reuses a handler without its schema is refused", () => {
+  const next = { version: 2, previous: Seats, initial: Seats.initial, apply: Seats.apply };
+  expect(() => defineMachine("seats", { ...next, commands: { cancel: z.string() } })).toThrow(
+    'reuses the handler of "book" without its schema',
+  );
+});
+
+test("code that is generic in the machine can pass its handle on as a `Group`", () => {
+  const widen = <Machine extends MachineDefinition>(group: Group<Machine>): Group => group;
+  expectTypeOf(widen<typeof Seats>).returns.toEqualTypeOf<Group>();
+});
+
+test("handlers get the type of a state that `create` writes inline", () =>
+  withHosts(async ({ host }) => {
+    const Tally = defineMachine("tally", {
+      create: () => ({
+        total: 0,
+        snapshot(): Uint8Array[] {
+          return [Uint8Array.of(this.total)];
+        },
+        restore([total = 0]) {
+          this.total = total;
+        },
+      }),
+      commands: { add: z.number() },
+      apply: { add: (state, amount) => (state.total += amount), echo: (_, text: string) => text },
+      query: { exceeds: (state, limit: number) => state.total > limit },
+    });
+    const tally = await host.start(Tally);
+    const results = [
+      await tally.execute("add", 2),
+      await tally.execute("echo", "a"),
+      (await tally.query("exceeds", 1)).value,
+    ] as const;
+    expect(results).toEqual([2, "a", true]);
+    expectTypeOf(results).toEqualTypeOf<readonly [number, string, boolean]>();
+    expectTypeOf<QueryName<typeof Tally>>().toEqualTypeOf<"exceeds">();
   }));
