@@ -57,20 +57,14 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   await chain.when.settled();
   console.log("ready");
 
-  const leading = chain.when.isLeader();
-  while (!node.closing.aborted) {
-    await leading;
-    console.log(`leading in term ${chain.status.value.term}`);
-    while (leading.met && !node.closing.aborted) {
-      try {
-        if ((await chain.query("status")).value.pending > 0) await chain.execute("seal");
-        await publish(node, chain);
-      } catch (error) {
-        if (!node.closing.aborted) console.warn(`will try again after ${error}`);
-      }
-      await sleep(250);
+  await chain.lead(async ({ signal, token }) => {
+    console.log(`leading in term ${token}`);
+    for await (const { value: status } of chain.watch("status", undefined, { signal })) {
+      if (status.pending > 0) await chain.execute("seal");
+      await publish(node, chain);
+      await sleep(250); // the next block collects orders meanwhile
     }
-  }
+  });
 }
 
 const Totals = defineView("totals", {
