@@ -82,7 +82,7 @@ export class ClusterView {
     return items;
   }
 
-  /** The group, once the dashboard's node has joined it. */
+  /** The group, once the dashboard's node has caught up with it. */
   get ledger(): LedgerView | undefined {
     return this.#ledger;
   }

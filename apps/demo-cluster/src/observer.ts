@@ -5,6 +5,7 @@ import { anyOf, flowOf, Statuses, Summaries, tagsOf } from "./contract.ts";
 import { followLatest } from "./latest.ts";
 import { joinLedger, type LedgerGroup } from "./ledger.ts";
 import { Reporter } from "./reporter.ts";
+import { inBackground } from "./shared-data.ts";
 import { stateOf, type Total, Totals } from "./totals.ts";
 
 /** The dashboard's node. It is a node like any other, and the dashboard's only source of data. */
@@ -40,7 +41,7 @@ export async function createObserver(init: {
   void reporter.follow(summaries, () => {}); // only their sequence numbers are checked
   const ledger = await joinLedger(node, init.key, "observer");
   reporter.keeps(ledger);
-  followLedger(ledger, view);
+  inBackground(node, followLedger(ledger, view));
   followLatest(node, (latest) => {
     reporter.shares(latest);
     view.shared(latest);
@@ -65,14 +66,14 @@ async function followTotals(totals: LogView<Total>, view: ClusterView): Promise<
   for await (const _ of totals.watch()) view.folded(stateOf(totals));
 }
 
-function followLedger(ledger: LedgerGroup, view: ClusterView): void {
-  const look = async (): Promise<void> => {
-    const { value: state } = await ledger.query("state");
+async function followLedger(ledger: LedgerGroup, view: ClusterView): Promise<void> {
+  ledger.status.subscribe((status) => {
+    if (view.ledger) view.agreed(status, view.ledger.state);
+  });
+  await ledger.when.online(); // the aggregators may start long after the dashboard
+  for await (const { value: state } of ledger.watch("state")) {
     view.agreed(ledger.status.value, state);
-  };
-  const follow = (): void => void look().catch(() => {}); // closed: nothing more to see
-  ledger.status.subscribe(follow);
-  follow();
+  }
 }
 
 async function followCatalog(node: Node, view: ClusterView): Promise<void> {
