@@ -93,6 +93,11 @@ export class PreparedCommand {
   }
 }
 
+/** A command that every version rejects. If it is the group's first command, it still decides the version. */
+export function encodeStart(version: number): Uint8Array {
+  return new ByteWriter().raw(mark).u16(version).finish();
+}
+
 /** Returns `undefined` for a bare command. */
 export function decodeVersionedCommand(bytes: Uint8Array): VersionedCommand | undefined {
   if (bytes[0] !== mark[0]) return undefined;

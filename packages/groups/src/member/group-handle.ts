@@ -37,7 +37,7 @@ import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
 import type { Placement } from "../raft/node.ts";
 import type { Outcome } from "../replica/replica.ts";
-import { PreparedCommand } from "../versioned-command.ts";
+import { encodeStart, PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 import { lead } from "./lead.ts";
@@ -97,6 +97,7 @@ export class GroupHandle implements UntypedGroup {
   /** What stops the running calls of `lead` and `watch`. */
   readonly #running = new Set<() => void>();
   readonly #machineUpgrade = new MachineUpgrade();
+  #isBeginning = false;
 
   constructor(init: GroupHandleInit) {
     const member = init.group.present;
@@ -195,7 +196,7 @@ export class GroupHandle implements UntypedGroup {
     }
     const shown = waits ? this.#member : this.#shown;
     const staleMs = waits ? 0 : shown.stateAgeMs;
-    checkName(shown.definition, "query", name, shown.replica.versions?.rules.version);
+    checkName(shown.definition, "query", name, shown.presentVersion);
     try {
       return { value: shown.replica.query({ name, input }), position: shown.position, staleMs };
     } catch (cause) {
@@ -362,23 +363,33 @@ export class GroupHandle implements UntypedGroup {
   #upgrade(): void {
     const { replica, id, overview } = this.#member;
     if (replica.versions === undefined || this.#closing) return;
+    if (this.#member.shouldBegin && !this.#isBeginning) void this.#begin();
     const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
   }
 
+  async #begin(): Promise<void> {
+    this.#isBeginning = true;
+    await this.#tryExecute(encodeStart(this.#member.presentVersion));
+    this.#isBeginning = false;
+  }
+
   async #executeUpgrade(command: VersionCommand): Promise<void> {
-    let isApplied = true;
+    const isApplied = await this.#tryExecute(this.#member.definition.command.codec.encode(command));
+    this.#machineUpgrade.ended(isApplied);
+    if (isApplied) this.#upgrade();
+  }
+
+  async #tryExecute(encoded: Uint8Array): Promise<boolean> {
     try {
       this.#checkMayWrite();
-      const encoded = this.#member.definition.command.codec.encode(command);
       await new Promise((resolve, failed) =>
         this.#session.send([encoded], awaitOutcomes(resolve, failed)),
       );
+      return true;
     } catch {
-      isApplied = false; // tried again after the next change of the status
+      return false; // tried again after the next change of the status
     }
-    this.#machineUpgrade.ended(isApplied);
-    if (isApplied) this.#upgrade();
   }
 
   /** Sends commands; all errors reject the promise. */

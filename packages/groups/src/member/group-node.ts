@@ -11,7 +11,7 @@ import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
-import { orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
+import { bondLimits, orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
@@ -404,6 +404,20 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     return (
       this.definition.versions.findLast(({ version }) => version <= common)?.version ??
       this.oldestVersion
+    );
+  }
+
+  /**
+   * True if this leader should begin the group without waiting for a command. An observer has no bond with some of
+   * the members, so it would never learn that they all have a later version.
+   */
+  get shouldBegin(): boolean {
+    if (!this.#hasChoiceOfVersions) return false;
+    const { role, members } = this.overview.value;
+    return (
+      role === "leader" &&
+      members.length > bondLimits.sourcesMax &&
+      this.presentVersion > this.oldestVersion
     );
   }
 

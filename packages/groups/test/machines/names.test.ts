@@ -13,7 +13,7 @@ import {
 import type { StateMachine } from "../../src/internal.ts";
 import { Tally } from "../cluster.ts";
 import { openModel } from "../model-machine.ts";
-import { read, withHosts } from "./hosts.ts";
+import { Host, read, withHosts } from "./hosts.ts";
 
 const Seats = defineMachine("seats", {
   initial: () => ({ guests: new Map<string, string>() }),
@@ -119,6 +119,27 @@ test("until the switch, new names are refused and old names give the old types",
     expect(await ask()).toEqual([{ wasBooked: false }, ["1A"]]);
     expect((await seats.execute("tip", 5)) satisfies number).toBe(5);
   }));
+
+test("a new query is refused in a group that has had no command, and whose members lack it", () =>
+  withHosts(async (network) => {
+    await network.startAll(() => Seats);
+    const seats = await network.hosts[0].start(SeatsWithTips);
+    await expect(seats.query("tips", undefined, strong)).rejects.toMatchObject({
+      detail: "rollout",
+    });
+  }));
+
+test.each(["before", "after"])(
+  "an observer that starts %s the members of a new group can use their latest names",
+  (order) =>
+    withHosts(async (network) => {
+      if (order === "after") await network.startAll(() => SeatsWithTips);
+      const seats = await new Host(network).start(SeatsWithTips, { preference: "observer" });
+      if (order === "before") for (const host of network.hosts) await host.start(SeatsWithTips);
+      const [tips] = await Promise.all([seats.execute("tip", 5), seats.query("tips")]);
+      expect(tips).toBe(5);
+    }),
+);
 
 test("a member with `open` halts at a command that it lacks, and the next release continues from its files", () =>
   withHosts(async (network) => {
