@@ -5,15 +5,15 @@ import { expect, it } from "vitest";
 import { machines } from "./workload.ts";
 
 it.each([
-  [3, "refusals"],
-  [7, "halts"],
-  [8, "lateRollbacks"],
-  [10, "orderlyDeploys"],
+  [2, ["fieldsRefusedByFolders", "freshReaders", "failedRuns", "slowRuns"]],
+  [9, ["refusals", "halts"]],
+  [10, ["orderlyDeploys"]],
+  [12, ["lateRollbacks", "earlyCommands", "newCommands", "fieldsRefusedByMembers"]],
 ])(
-  "neither callers nor deploys change a machine's past (seed %i, with %s)",
-  async (seed, count) => {
+  "neither callers nor deploys change a machine's past (seed %i, with %j)",
+  async (seed, situations) => {
     const { violations, errors, counts } = await simulate([machines], seed);
     expect([...errors, ...violations]).toEqual([]);
-    expect(counts[count]).toBeGreaterThan(0);
+    for (const name of situations) expect(counts[name], name).toBeGreaterThan(0);
   },
 );

@@ -11,6 +11,8 @@ interface PaymentRecord {
 }
 
 const show = (value: unknown): string => JSON.stringify(value) ?? "a rejection";
+const showPaid = (paid: Paid | undefined): string =>
+  show(paid && [paid.receipt, paid.account, paid.firstTerms]);
 
 /**
  * Knows what every process has computed for every payment, and so whether there is a difference to report.
@@ -20,6 +22,7 @@ const show = (value: unknown): string => JSON.stringify(value) ?? "a rejection";
  * 3. An acknowledged receipt is in all books in the end, unless members have computed different results for it. The
  *    workload checks that books which still differ are reported.
  * 4. Nothing is refused, halted or reported unless some payment has had two results.
+ * 5. A command that was refused during a rollout is never applied.
  */
 export class BankModel {
   /** Whether the operator has done something after which a payment may be applied with two sets of rules. */
@@ -28,6 +31,7 @@ export class BankModel {
   readonly #payments = new Map<string, PaymentRecord>();
   readonly #joined = new Set<Process>();
   readonly #rewrites = new Map<Process, string>();
+  readonly #refused = new Set<string>();
   #hasDiffered = false;
 
   constructor(sim: Simulation) {
@@ -47,19 +51,24 @@ export class BankModel {
     if (record?.sent !== show(payment))
       return this.#sim.violation(`nobody has sent ${show(payment)}`);
     const { results, keeper, acknowledged } = record;
-    if (results.add(show(paid)).size === 1) return;
+    if (results.add(showPaid(paid)).size === 1) return;
     this.#hasDiffered = true;
     if (!this.mayDiffer) this.#sim.violation(`a payment has two results: ${[...results]}`);
-    if (keeper === process.machine && acknowledged?.result !== show(paid))
+    if (keeper === process.machine && acknowledged?.result !== showPaid(paid))
       this.#rewrites.set(process, payment.id);
   }
 
   acknowledged(id: string, paid: Paid | undefined): void {
     const record = this.#payments.get(id);
-    if (!record?.results.has(show(paid)))
-      return this.#sim.violation(`a caller got ${show(paid)}, which apply never returned`);
-    record.acknowledged = { result: show(paid), receipt: show(paid?.receipt) };
+    if (!record?.results.has(showPaid(paid)))
+      return this.#sim.violation(`a caller got ${showPaid(paid)}, which apply never returned`);
+    record.acknowledged = { result: showPaid(paid), receipt: show(paid?.receipt) };
     this.#sim.count(paid ? "payments" : "rejections");
+  }
+
+  refused(id: string): void {
+    this.#refused.add(id);
+    this.#sim.count("earlyCommands");
   }
 
   mustRemember(machine: Machine, ids: readonly string[]): void {
@@ -95,6 +104,8 @@ export class BankModel {
   }
 
   *check(): Generator<string> {
+    for (const id of this.#refused)
+      if (this.#payments.get(id)?.results.size) yield `the refused payment ${id} was applied`;
     for (const [process, id] of this.#rewrites)
       if (this.#joined.has(process))
         yield `${process.machine.name} runs although it has rewritten the payment ${id}`;

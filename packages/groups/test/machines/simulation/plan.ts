@@ -2,7 +2,8 @@ import type { Dice, FaultName } from "@mosaik/simulator";
 
 export interface Plan {
   /**
-   * - `correct`: rules change only with `version` and `previous`, and are rolled out and back at any moment.
+   * - `correct`: rules change only with `version` and `previous`, and are rolled out and back at any moment. Some
+   *   releases add a field without `version`, and must be refused.
    * - `orderly`: rules change without `version`, but all members of a healthy group are closed first.
    * - `careless`: rules change without `version` at any moment. Only here may results differ.
    */
@@ -11,6 +12,8 @@ export interface Plan {
   readonly load: number;
   readonly snapshotEntries: number;
   readonly faults: readonly FaultName[];
+  /** The nodes without a disk. An observer has chosen no storage, and a spare is a member in memory. */
+  readonly guests: readonly ("observer" | "spare")[];
 }
 
 const faults: readonly FaultName[] = [
@@ -36,5 +39,9 @@ export function drawPlan(dice: Dice, seed: number): Plan {
     load: dice.pick([0.02, 0.1, 0.3]),
     snapshotEntries: dice.pick([20, 10_000]),
     faults: deploys === "orderly" ? [] : dice.sample(faults, dice.between(0, 4)),
+    guests:
+      deploys === "careless"
+        ? []
+        : dice.sample(["observer", "observer", "spare"] as const, dice.between(1, 2)),
   };
 }

@@ -9,7 +9,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [{ from: "results.hash !== this.#results.hash &&", to: "false &&" }],
     violation: /runs although it has rewritten/,
     needs: ({ deploys }) => deploys === "careless",
-    seed: 3,
+    seed: 7,
   },
   {
     name: "hashed-rejection",
@@ -18,6 +18,102 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       { from: "this.#hash.number(this.versions?.switchedTo ?? 0);", to: "this.#hash.bytes(body);" },
     ],
     violation: /a false alarm/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 4,
+  },
+  {
+    name: "hashed-field-order",
+    bug: "the order of a result's fields counts, so a release that changes it is stopped",
+    patches: [
+      { from: "return id === superjsonCodec.id || id === jsonCodec.id;", to: "return false;" },
+    ],
+    violation: /a false alarm/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "unchosen-storage",
+    bug: "a node without a storage joins as a member in memory",
+    patches: [
+      { from: "if (chosen !== undefined) return { storage,", to: "if (true) return { storage," },
+    ],
+    violation: /has become a member/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "early-leader",
+    bug: "a leader begins its work before it has applied what earlier leaders acknowledged",
+    patches: [
+      { from: 'if (role !== "leader" || !knowsCommits ||', to: 'if (role !== "leader" ||' },
+    ],
+    violation: /of earlier terms/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "overlapping-lead",
+    bug: "`lead` does not wait for a run whose leadership has ended",
+    patches: [
+      {
+        from: "await leadTerm(init, signal);",
+        to: 'await Promise.race([leadTerm(init, signal), group.when.isFollower().then(() => "interrupted")]);',
+      },
+    ],
+    violation: /two runs/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "repeating-watch",
+    bug: "a watch yields an answer that has not changed",
+    patches: [{ from: "findDifference(last, { value }) !== undefined", to: "true" }],
+    violation: /watches .* after/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "lossy-watch",
+    bug: "a watch misses what was applied while its reader was busy",
+    patches: [
+      {
+        from: "await changed(position, signal);",
+        to: "await changed((await ask(signal)).position, signal);",
+      },
+    ],
+    violation: /latest answer/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 4,
+  },
+  {
+    name: "empty-first-read",
+    bug: "a member without stored state answers before it has caught up",
+    patches: [{ from: "this.#isReadable = hasStoredState ||", to: "this.#isReadable = true ||" }],
+    violation: /first reads/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "kept-refusal",
+    bug: "a command that was refused during a rollout is sent after the switch",
+    patches: [
+      {
+        from: "&& this.#member.knowsVersion) return send();",
+        to: `&& this.#member.knowsVersion) try { return send(); } catch (error) {
+          condition(this.#status, (now) => now.machineVersion === 2).then(send).catch(ignore);
+          throw error;
+        }`,
+      },
+    ],
+    violation: /the refused payment/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 4,
+  },
+  {
+    name: "unchecked-fields",
+    bug: "members do not compare the fields of their machines",
+    patches: [{ from: "if (parts.length === 0) continue;", to: "continue;" }],
+    violation: /with an added field/,
     needs: ({ deploys }) => deploys === "correct",
     seed: 4,
   },

@@ -1,7 +1,20 @@
-import { defineMachine, type MachineDefinition, Rejection } from "@mosaik/groups";
+import {
+  type ApplyContext,
+  defineMachine,
+  type Group,
+  type MachineDefinition,
+  Rejection,
+} from "@mosaik/groups";
 
-/** `reworded` and `versioned` are correct successors of `first`. `careless` changes the fee and keeps the version. */
-export type Release = "first" | "reworded" | "versioned" | "careless";
+/**
+ * The successors of `first`, of which only the first two are correct:
+ *
+ * - `reworded` has another text in its rejection, and another order of fields in its result.
+ * - `versioned` has a second version with a fee, the command `wire` and the query `version`.
+ * - `careless` changes the fee and keeps the version.
+ * - `extended` adds a field and keeps the version.
+ */
+export type Release = "first" | "reworded" | "versioned" | "careless" | "extended";
 
 export interface Payment {
   id: string;
@@ -30,11 +43,28 @@ export interface Paid {
   firstTerms: typeof terms | undefined;
 }
 
+/** A small answer, which every payment changes unless it is rejected. */
+export interface Summary {
+  payments: number;
+  balance: number;
+}
+
 /** What all releases have in common. */
-export type BankMachine = MachineDefinition<
+type BankMachine = MachineDefinition<
   object,
-  { pay(books: Books, payment: Payment): Paid },
-  { books(books: Books): Books }
+  { pay(books: Books, payment: Payment, context: ApplyContext): Paid },
+  { books(books: Books): Books; summary(books: Books): Summary }
+>;
+
+export type Bank = Group<BankMachine>;
+
+/** The names that only the `versioned` release has. */
+export type NewBank = Group<
+  MachineDefinition<
+    object,
+    { wire(books: Books, payment: Payment): Paid },
+    { version(books: Books): number }
+  >
 >;
 
 /** A constant in the state and in the results. A restored member has a copy of it beside the original. */
@@ -43,32 +73,53 @@ const terms = { currency: "EUR" };
 /** Defines the bank of a release. It tells `witness` what each payment has returned, or `undefined` for a rejection. */
 export function defineBank(
   release: Release,
-  witness: (payment: Payment, paid: Paid | undefined) => void,
+  witness: (payment: Payment, paid: Paid | undefined, term: number) => void,
 ): BankMachine {
   const rules = (fee: number) => ({
     initial: (): Books => {
       const account = { balance: 0 };
-      return { version: 1, account, accounts: new Set([account]), receipts: new Map() };
+      const added = release === "extended" && { tips: 0 };
+      return { version: 1, account, accounts: new Set([account]), receipts: new Map(), ...added };
     },
     apply: {
-      pay: ({ account, accounts, receipts }: Books, payment: Payment): Paid => {
+      pay: (
+        { account, accounts, receipts }: Books,
+        payment: Payment,
+        { term }: ApplyContext,
+      ): Paid => {
         const change = payment.amounts.reduce((sum, amount) => sum + amount, -fee);
         if (account.balance + change < 0) {
-          witness(payment, undefined);
+          witness(payment, undefined, term);
           throw new Rejection(`the ${release} release allows no overdraft`);
         }
         for (const same of accounts) same.balance += change;
         const receipt = { payment, number: receipts.size, balance: account.balance, terms };
         receipts.set(payment.id, receipt);
-        const paid = { receipt, account, firstTerms: receipts.values().next().value?.terms };
-        witness(payment, paid);
+        const firstTerms = receipts.values().next().value?.terms;
+        const reordered = { firstTerms, note: undefined, account, receipt };
+        const paid = release === "reworded" ? reordered : { receipt, account, firstTerms };
+        witness(payment, paid, term);
         return paid;
       },
     },
-    query: { books: (books: Books) => books },
+    query: {
+      books: (books: Books) => books,
+      summary: ({ receipts, account }: Books) => ({
+        payments: receipts.size,
+        balance: account.balance,
+      }),
+    },
   });
   const previous = defineMachine("bank", rules(release === "careless" ? 1 : 0));
   if (release !== "versioned") return previous;
   const migrate = (books: Books): Books => ({ ...books, version: 2 });
-  return defineMachine("bank", { ...rules(2), version: 2, previous, migrate });
+  const { initial, apply, query } = rules(2);
+  return defineMachine("bank", {
+    version: 2,
+    previous,
+    migrate,
+    initial: () => migrate(initial()),
+    apply: { ...apply, wire: apply.pay },
+    query: { ...query, version: (books: Books) => books.version },
+  });
 }
