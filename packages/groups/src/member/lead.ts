@@ -49,8 +49,8 @@ async function leadTerm<Value>(
   });
   for (let failures = 1; !leadership.signal.aborted; failures++) {
     const attempt = new AbortController();
+    using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
     try {
-      using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
       const value = await detached(() => run({ signal: attempt.signal, token: term }));
       // A function that returns because the leadership has ended has not finished its work.
       return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };

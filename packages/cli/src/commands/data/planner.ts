@@ -43,15 +43,13 @@ export async function askPlanner(
     const { placement } = await readDataNodes(environment, options, session);
     if (placement.planner !== undefined) {
       if (isDone(placement)) return;
-      try {
-        await using planner = await inspectToWrite(
-          environment,
-          options,
-          session,
-          placement.planner.peer,
-        );
+      const { peer } = placement.planner;
+      const ask = async (): Promise<void> => {
+        await using planner = await inspectToWrite(environment, options, session, peer);
         await send(planner, session.deadline);
-        return;
+      };
+      try {
+        return await ask();
       } catch (cause) {
         if (!isMosaikError(cause) || cause.code === "NOT_ALLOWED") throw cause;
         const hint = "mosaik data status";

@@ -355,7 +355,7 @@ export async function restoreSnapshots(
   const done: ((typeof targets)[number] & { readonly instance: string })[] = [];
   for (const target of targets) {
     const { group, peer, range, title } = target;
-    try {
+    const upload = async (): Promise<void> => {
       await using client = await inspectToWrite(environment, options, session, peer);
       // The question may have been open for long.
       if (spaceOfMachine(group.name) !== undefined && !isTrusted(session.node, { peer }))
@@ -363,6 +363,9 @@ export async function restoreSnapshots(
       const bytes = createReadStream(path, range);
       const instance = await uploadSnapshot(client, group.id as GroupId, bytes, { signal });
       done.push({ ...target, instance });
+    };
+    try {
+      await upload();
     } catch (cause) {
       const isUnknown = isMosaikError(cause, "UNKNOWN_OUTCOME");
       if (!isUnknown && done.length === 0) {

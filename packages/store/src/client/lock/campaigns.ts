@@ -113,12 +113,16 @@ export class Campaigns {
     for (let failures = 0; ; ) {
       const { lease, token } = await this.#win(name, request, stopped);
       const wonMs = clock.monotonic();
-      try {
+      const leadTerm = async (): Promise<{ readonly result: Result } | undefined> => {
         using term = this.#term(name, lease, stopped);
         term.signal.throwIfAborted();
         const result = await detached(() => lead({ token, signal: term.signal, lease }, stopped));
         // A function that returns because it has lost the lease has not finished its work.
-        if (lease.isHeld) return result;
+        return lease.isHeld ? { result } : undefined;
+      };
+      try {
+        const finished = await leadTerm();
+        if (finished) return finished.result;
         continue;
       } catch (error) {
         stopped.throwIfAborted();
