@@ -161,6 +161,46 @@ it.each([0, 1])("a member that is closed %i ms after it began to leave keeps its
   }),
 );
 
+it.each([true, false])(
+  "an observer takes nothing from an ended group into the next (durable: %s)",
+  (isDurable) =>
+    inCluster(
+      async (cluster) => {
+        const { nodes, disks, members } = await settledRoom(cluster, 3, isDurable);
+        const webServers = await cluster.nodes(4);
+        const observers = await Promise.all(
+          webServers.map((node) => cluster.join(node, { preference: "observer" })),
+        );
+        for (const observer of observers) await observer.execute("add", 5);
+        await leaveAll(members);
+
+        const storage = memoryStorage(isDurable ? { disk: at(disks, 0) } : {});
+        const next = await cluster.join(at(nodes, 0), { storage, founders: 1 });
+        await cluster.within(60_000, next.when.online());
+        for (const observer of observers) {
+          await cluster.until(
+            () => observer.status.value.instance === next.status.value.instance,
+            60_000,
+          );
+          expect(await observer.execute("add", 0)).toBe(0);
+        }
+      },
+      { latencyMs },
+    ),
+);
+
+it("the last voter names the absent spare that keeps it from leaving", () =>
+  inCluster(async (cluster) => {
+    const { nodes, members } = await settledRoom(cluster, 4);
+    const spare = at(members, 0).status.value.members.find(({ voting }) => !voting);
+    const place = members.findIndex(({ me }) => me === spare?.id);
+    cluster.kill(at(nodes, place));
+    await expect(leaveAll(members.toSpliced(place, 1))).rejects.toMatchObject({
+      code: "NO_QUORUM",
+      message: expect.stringContaining(at(nodes, place).peer),
+    });
+  }));
+
 it("two calls of leave() on one member both succeed", () =>
   inCluster(async (cluster) => {
     const { members, hasFiles } = await settledRoom(cluster, 3);

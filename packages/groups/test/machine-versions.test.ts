@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine, type GroupStatus, lanTimings } from "../src/index.ts";
-import { memoryStorage } from "../src/storage/memory/index.ts";
+import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { inCluster, type Node, Tally, testKey } from "./cluster.ts";
 
 /** Adds numbers. */
@@ -108,6 +108,25 @@ it("the previous version applies until all members know the next one; then all s
     expect(outdated.status.value.reason).toMatch(
       /switched to version 2 .* install the new release/,
     );
+  }));
+
+it("a node that was down at the switch accepts a new command as soon as it has restarted", () =>
+  inCluster(async (cluster) => {
+    const [server, web] = [await cluster.node(), await cluster.node()];
+    const onDisk = () => options(memoryStorage({ disk: new MemoryDisk() }));
+    const alone = { ...onDisk(), founders: 1 };
+    const observing = { ...onDisk(), preference: "observer" as const };
+    const old = await server.groups.join(First, alone);
+    await old.execute("add", 1);
+    const before = await web.groups.join(Second, observing);
+    await before.execute("add", 2);
+    await before.close();
+    await old.close();
+    const upgraded = await server.groups.join(Second, alone);
+    await cluster.until(() => upgraded.status.value.machineVersion === 2, 20_000);
+
+    const after = await web.groups.join(Second, observing);
+    expect(await after.execute("times", 2)).toBe(6);
   }));
 
 it("a member with too many commands in flight announces its version later", () =>

@@ -51,6 +51,7 @@ export class Departure {
   #hasLeft = Promise.withResolvers<boolean>();
   /** Checks that end a wait which has become useless. */
   readonly #checks = new Set<() => void>();
+  #hasGroupEnded = false;
 
   constructor(init: DepartureInit) {
     this.#init = init;
@@ -134,6 +135,27 @@ export class Departure {
     const { configuration, configurationIndex, commit } = this.#init.driver.status;
     const { members } = configuration;
     return members.length === 1 && members[0]?.id === this.#init.id && configurationIndex <= commit;
+  }
+
+  /**
+   * Tells this member's observers that the group ends, unless another member stays. The last member cannot do that
+   * alone, because an observer has bonds with only a few members.
+   */
+  announceEnd(): void {
+    const { id: me, bonds, driver } = this.#init;
+    const { members } = driver.status.configuration;
+    if (members.every(({ id }) => id === me || driver.isLeaving(id, "removed")))
+      bonds.broadcast({ kind: "ended", instance: driver.status.instance }, "observers");
+  }
+
+  /** Called on an observer when a member has announced the end of the group. */
+  groupEnded(): void {
+    this.#hasGroupEnded = true;
+  }
+
+  /** True if the group's state was given up on purpose. */
+  get hasGroupEnded(): boolean {
+    return this.#hasGroupEnded;
   }
 
   /** Announces that this member is about to stop, so that no spare gets a vote because of it. */

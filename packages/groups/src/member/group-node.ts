@@ -70,6 +70,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   onMixed: (other: MemberId | undefined) => void = () => {};
   /** Called when the stored data is older than what this member had confirmed. */
   onOutdated: () => void = () => {};
+  /** Called when the leader is gone, after a member has announced the end of the group. */
+  onGroupEnded: () => void = () => {};
   /** Called when this member has stopped, but may continue once `mayContinue` resolves. */
   onStopped: (cause: unknown, mayContinue: Promise<void>) => void = () => {};
   readonly reads: ReadIndexQueue;
@@ -421,9 +423,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     );
   }
 
-  /** False while the member has seen neither a command nor a leader, and so cannot tell which of its versions applies. */
+  /** False while the member is offline, and the group may have begun with a later version or switched to one. */
   get knowsVersion(): boolean {
-    return !this.#hasChoiceOfVersions || this.overview.value.online;
+    const { versions } = this.definition;
+    if (versions.length <= 1 || this.overview.value.online) return true;
+    return !this.#hasChoiceOfVersions && this.presentVersion === versions.at(-1)?.version;
   }
 
   get #hasChoiceOfVersions(): boolean {
@@ -666,6 +670,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         return this.#driver.post({ kind: "leave", member: from, wish: frame.wish });
       case "left":
         return this.departure.confirmed();
+      case "ended":
+        return this.departure.groupEnded();
       case "submit":
       case "read":
         this.#driver.expedite(from);
@@ -768,6 +774,8 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#statusSource.show(status, this.#queue.position, this.bonds);
     this.#showMix(status.mixedWith);
     this.departure.review();
+    if (this.departure.hasGroupEnded && status.leader === undefined)
+      this.#init.context.clock.soon(() => this.onGroupEnded());
     if (this.#isOrphaned && this.#driver.hasLongestLog) this.operator.continueAlone();
     if (!this.#leaderClient.update(status, (member) => this.bonds.has(member))) return;
     this.#carryover?.look();

@@ -296,6 +296,7 @@ export class JoinedGroup {
     member.onConflict = (conflict) => this.#met(member, conflict);
     member.onMixed = (other) => this.#problems.showMix(other, this.storage.durable);
     member.onOutdated = () => this.#rejoin(member);
+    member.onGroupEnded = () => this.#forgetGroup(member);
     member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
     reportChanges(context, group, member, this.#problems);
     this.#present = member;
@@ -440,6 +441,7 @@ export class JoinedGroup {
     if (this.isEnding)
       throw new MosaikError("CLOSED", "the group was closed while this member was leaving it");
     if (!hasLeft) this.#stay(member);
+    if (this.#deletesFiles || !this.storage.durable) member.departure.announceEnd();
     // A member that has never reached its group may have the only copy of the state in an archive.
     const wasMember = this.#hasState && member.status.value.instance !== noInstance;
     this.#ending = this.#end({
@@ -464,7 +466,15 @@ export class JoinedGroup {
     if (member.status.value.state === "halted" && member.failure) throw member.failure;
     member.departure.withdraw();
     const { members } = member.status.value;
-    const voters = members.filter(({ voting, id }) => voting && id !== member.id);
+    const others = members.filter(({ id }) => id !== member.id);
+    const voters = others.filter(({ voting }) => voting);
+    if (voters.length === 0 && others.length > 0) {
+      const spares = others.map(({ peer }) => peer).join(", ");
+      const message =
+        `cannot leave: this is the last voter, and no spare can take over (${spares}); start the ` +
+        "spares that are down, let the spares leave first, or use close() to stop this member only";
+      throw new MosaikError("NO_QUORUM", message);
+    }
     const there = voters.filter(({ bonded }) => bonded).length;
     const message =
       `cannot leave: only ${there} of the ${voters.length} other voters can be reached, and a ` +
@@ -503,6 +513,15 @@ export class JoinedGroup {
     if (this.storage.archive === undefined) return member.broken(`${reason}: delete it`);
     this.#init.context.log.warn(`${reason}: it joins as a new member`, { instance });
     this.#track(this.#moveTo(member, instance as InstanceId)); // the status has an instance's id
+  }
+
+  /**
+   * Lets an observer of an ended group start empty. It would otherwise keep the same key from beginning another group,
+   * or take its commands there.
+   */
+  #forgetGroup(member: AnyMember): void {
+    if (this.#hasState || this.isEnding || this.#moving || member !== this.#present) return;
+    this.#track(this.#moveTo(member, noInstance));
   }
 
   /** Reopens the storage after a failure, and sets damaged data aside. */

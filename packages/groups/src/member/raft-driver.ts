@@ -154,8 +154,8 @@ export class RaftDriver {
   }
 
   /** True if a member has said that it is about to stop. */
-  isLeaving(member: MemberId): boolean {
-    return this.#init.node.isLeaving(member);
+  isLeaving(member: MemberId, wish?: "removed"): boolean {
+    return this.#init.node.isLeaving(member, wish);
   }
 
   /** Log entries from a position on, as far as they are in memory. */

@@ -132,6 +132,7 @@ const frames: fc.Arbitrary<Frame> = fc.oneof(
   fc
     .constantFrom("stays" as const, "retired" as const, "removed" as const)
     .map((wish): Frame => ({ kind: "leave", wish, instance: own })),
+  fc.constant<Frame>({ kind: "ended", instance: own }),
   fc.constant<Frame>({ kind: "left", instance: own }),
   member.map(({ id }): Frame => ({ kind: "transfer", to: id })),
   fc

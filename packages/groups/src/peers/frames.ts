@@ -102,6 +102,8 @@ export type Frame =
   | { readonly kind: "leave"; readonly wish: LeaveRequest; readonly instance: InstanceId }
   /** The leader's answer to `leave`, once the change is committed. */
   | { readonly kind: "left"; readonly instance: InstanceId }
+  /** Tells an observer that all members leave for good, and that the sender has given up its state. */
+  | { readonly kind: "ended"; readonly instance: InstanceId }
   /** Asks the leader to transfer leadership. */
   | { readonly kind: "transfer"; readonly to: MemberId }
   /** Asks the leader to change settings of the group. */
@@ -123,6 +125,7 @@ const kinds = [
   "transfer",
   "left",
   "configure",
+  "ended",
 ] as const satisfies readonly Frame["kind"][];
 const refusals = [
   "not-leader",
@@ -282,6 +285,7 @@ function writeBody(writer: ByteWriter, frame: Exclude<Frame, { kind: "raft" }>):
       writer.u8(wishes.indexOf(frame.wish)).text(frame.instance);
       return;
     case "left":
+    case "ended":
       writer.text(frame.instance);
       return;
     case "configure":
@@ -338,6 +342,7 @@ function readBody(reader: ByteReader, number: number): Frame | undefined {
     case "leave":
       return { kind, wish: reader.oneOf(wishes), instance: readInstance(reader) };
     case "left":
+    case "ended":
       return { kind, instance: readInstance(reader) };
     case "configure": {
       const all = settingNames.map((name) => [name, reader.u32()] as const);

@@ -194,8 +194,9 @@ export class RaftNode {
   }
 
   /** True if a member has said that it is about to stop. */
-  isLeaving(member: MemberId): boolean {
-    return this.#core.leaving.has(member);
+  isLeaving(member: MemberId, wish?: "removed"): boolean {
+    const { leaving } = this.#core;
+    return wish === undefined ? leaving.has(member) : leaving.get(member) === wish;
   }
 
   /** True if this node has accepted a genesis record, so that the group may have begun without its knowledge. */
