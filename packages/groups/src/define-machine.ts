@@ -6,6 +6,7 @@ import {
   checkSchemas,
   checkType,
   encodeOutput,
+  encodeUtf8,
   type OptionNames,
   validate,
 } from "@mosaik/primitives/internal";
@@ -256,6 +257,7 @@ function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): M
   checkInteger("the version of a machine", version, 0, 0xffff);
   const names = { command: Object.keys(apply).sort(), query: Object.keys(query).sort() };
   const schemas = new Map(Object.entries(commands));
+  const encodedNames = new Map(names.command.map((name) => [name, encodeUtf8(name)]));
   let fields: readonly string[] | undefined;
   return {
     ...form,
@@ -267,11 +269,12 @@ function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): M
       return open ? undefined : { fields, commands: names.command };
     },
     encode: ({ name, input }: NamedCall) => {
-      if (!Object.hasOwn(apply, name))
+      const encodedName = encodedNames.get(name);
+      if (encodedName === undefined)
         throw new MosaikError("INVALID_VALUE", `it has no command "${name}"`);
       const schema = schemas.get(name);
       const isEmpty = input === undefined && staysUndefined(schema);
-      return encodeCall(name, isEmpty ? undefined : encodeOutput(schema, inputCodec, input));
+      return encodeCall(encodedName, isEmpty ? undefined : encodeOutput(schema, inputCodec, input));
     },
   };
 }

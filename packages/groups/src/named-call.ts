@@ -1,5 +1,10 @@
 import { type Codec, fail, MosaikError, ok } from "@mosaik/primitives";
-import { decodeTotal, writeBytes } from "@mosaik/primitives/internal";
+import {
+  allocateBytes,
+  type ByteReader,
+  decodeTotal,
+  encodeUtf8,
+} from "@mosaik/primitives/internal";
 import type { MachineVersion, RawDefinition } from "./machine-definition.ts";
 
 /** A command or a query, as a member passes it to its machine. */
@@ -11,16 +16,22 @@ export interface NamedCall {
 /** The longest name of a machine, a command or a query, in characters. */
 export const maxNameLength = 128;
 
+/** The bytes before the name of an encoded command. */
+const headerBytes = 3;
+
 /**
  * Puts the name of a command before its encoded input, so that the application's codec sees only inputs.
  *
- *     has an input 1 | length of the name 2 | name | input
+ *     has an input 1 | length of the name 2 | name in UTF-8 | input
  */
-export function encodeCall(name: string, input: Uint8Array | undefined): Uint8Array {
-  return writeBytes((writer) => {
-    writer.u8(Number(input !== undefined)).text(name);
-    if (input !== undefined) writer.raw(input);
-  });
+export function encodeCall(name: Uint8Array, input: Uint8Array | undefined): Uint8Array {
+  const bytes = allocateBytes(headerBytes + name.length + (input?.length ?? 0));
+  bytes[0] = Number(input !== undefined);
+  bytes[1] = name.length >>> 8;
+  bytes[2] = name.length;
+  bytes.set(name, headerBytes);
+  if (input !== undefined) bytes.set(input, headerBytes + name.length);
+  return bytes;
 }
 
 /** The codec of commands whose inputs have the given codec. */
@@ -28,18 +39,23 @@ export function callCodec(inputs: Codec): Codec<NamedCall> {
   return {
     id: inputs.id,
     encode: ({ name, input }) =>
-      encodeCall(name, input === undefined ? undefined : inputs.encode(input)),
+      encodeCall(encodeUtf8(name), input === undefined ? undefined : inputs.encode(input)),
     decode: (bytes) => {
-      const call = decodeTotal(bytes, (reader) => ({
-        hasInput: reader.u8() === 1,
-        name: reader.text(3 * maxNameLength),
-        input: reader.raw(reader.left),
-      }));
+      const call = decodeTotal(bytes, splitCall);
       if (call === undefined)
         return fail(new MosaikError("INVALID_VALUE", "the command has no name"));
       const input = call.hasInput ? inputs.decode(call.input) : ok(undefined);
       return input.ok ? ok({ name: call.name, input: input.value }) : input;
     },
+  };
+}
+
+function splitCall(reader: ByteReader): { hasInput: boolean; name: string; input: Uint8Array } {
+  // `reader.text` remembers one text, which should stay the session of the frame around this command.
+  return {
+    hasInput: reader.u8() === 1,
+    name: reader.utf8(reader.u16()),
+    input: reader.raw(reader.left),
   };
 }
 
