@@ -7,6 +7,7 @@ const runs: Readonly<Record<string, string>> = {
   all: "../../packages/mosaik/test/soak/main.ts",
   operations: "../../packages/mosaik/test/soak/main.ts",
   memory: "../../packages/mosaik/test/soak/memory/main.ts",
+  names: "../../packages/mosaik/test/soak/memory/names.ts",
   groups: "../../packages/groups/test/processes/main.ts",
 };
 

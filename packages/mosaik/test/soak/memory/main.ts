@@ -1,5 +1,5 @@
 // `pnpm soak memory` checks that the memory of data nodes reaches a plateau while clients come and go.
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -11,6 +11,7 @@ import { checkInteger } from "@mosaik/primitives/internal";
 import { createNode } from "mosaik";
 import { Chores, Visits, visit } from "./clients.ts";
 import { growthMax, growthPerHour, type Sample } from "./plateau.ts";
+import { print, repeat, start } from "./processes.ts";
 
 const { values } = parseArgs({
   args: process.argv.slice(3),
@@ -30,14 +31,9 @@ const seeds: string[] = [];
 const secret = randomBytes(32).toString("hex");
 const access = { network: "memory", secret, listen: ["127.0.0.1:0"], seeds };
 const dataNodes: { name: string; child: ChildProcess; samples: Sample[] }[] = [];
-const children = new Set<ChildProcess>();
 const counts = { closed: 0, vanished: 0, writes: 0, failures: 0 };
 
-for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
-process.on("exit", () => {
-  for (const child of children) child.kill("SIGKILL");
-  rmSync(folder, { recursive: true, maxRetries: 5 });
-});
+process.on("exit", () => rmSync(folder, { recursive: true, maxRetries: 5 }));
 
 for (const name of ["a", "b", "c"]) {
   const child = start("data-node.ts", { ...access, dir: join(folder, name) });
@@ -53,15 +49,15 @@ for (const name of ["a", "b", "c"]) {
 const steady = await createNode(access);
 const visits = await steady.open(Visits);
 (await steady.open(Chores)).work(() => {});
-void repeat(150, async () => {
+void repeat(150, counts, async () => {
   await visits.set(`key-${counts.writes % 100}`, counts.writes);
   counts.writes++;
 });
-void repeat(clientsPerMinute - vanishingPerMinute, async () => {
+void repeat(clientsPerMinute - vanishingPerMinute, counts, async () => {
   await (await visit(access)).close();
   counts.closed++;
 });
-void repeat(1, async (round) => {
+void repeat(1, counts, async (round) => {
   // The sockets of a killed process are closed, whereas those of a frozen process only fall silent.
   const frozenMs = round % 2 === 0 ? 0 : 45_000;
   const child = start("vanishing.ts", { access, count: vanishingPerMinute, frozenMs });
@@ -102,26 +98,3 @@ if (counts.closed + counts.vanished < 0.75 * minutes * clientsPerMinute || count
   problems.push("too few clients did their work");
 print(problems.length === 0 ? "Memory has reached a plateau." : `Failed: ${problems.join("; ")}.`);
 process.exit(problems.length === 0 ? 0 : 1);
-
-function start(program: string, argument: object): ChildProcess {
-  const child = fork(join(import.meta.dirname, program), [JSON.stringify(argument)], {
-    execArgv: [...process.execArgv, "--expose-gc", "--heapsnapshot-signal=SIGUSR2"],
-  });
-  children.add(child);
-  return child.on("exit", () => children.delete(child));
-}
-
-/** Runs one round at a time and outlasts failures, so an overloaded machine only slows it down. */
-async function repeat(perMinute: number, run: (round: number) => Promise<void>): Promise<void> {
-  for (let round = 0; ; round++) {
-    const done = run(round).catch((error: unknown) => {
-      counts.failures++;
-      print(String(error));
-    });
-    await Promise.all([done, sleep(60_000 / perMinute)]);
-  }
-}
-
-function print(line: string): void {
-  process.stdout.write(`${line}\n`);
-}

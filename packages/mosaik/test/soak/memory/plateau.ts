@@ -1,3 +1,5 @@
+import { getHeapCodeStatistics, getHeapSpaceStatistics } from "node:v8";
+
 /** The memory of a process, in megabytes. */
 export interface Sample {
   /** The heap after a full collection. */
@@ -9,6 +11,24 @@ export interface Sample {
   readonly resident: number;
   /** The part of the resident memory that V8 has taken for its young generation. */
   readonly young: number;
+}
+
+/** Collects the garbage of this process, and measures its memory. */
+export function measureMemory(): Sample {
+  // Resident memory includes the garbage, as it does for an operator.
+  const resident = process.memoryUsage.rss();
+  const young = getHeapSpaceStatistics().find((space) => space.space_name === "new_space");
+  gc?.();
+  gc?.(); // buffers are counted until the collection after the one that found them
+  const { heapUsed, external } = process.memoryUsage();
+  const code = getHeapCodeStatistics();
+  return {
+    heap: heapUsed / 1e6,
+    code: (code.code_and_metadata_size + code.bytecode_and_metadata_size) / 1e6,
+    external: external / 1e6,
+    resident: resident / 1e6,
+    young: (young?.physical_space_size ?? 0) / 1e6,
+  };
 }
 
 /**
