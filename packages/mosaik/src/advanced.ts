@@ -72,6 +72,8 @@ export {
   InvariantError,
   type MessageDefinition,
   type Meter,
+  type MeterRegistry,
+  type MeterScope,
   type Metric,
   networkId,
   ok,

@@ -54,6 +54,8 @@ export {
   type Gauge,
   type Histogram,
   type Meter,
+  type MeterRegistry,
+  type MeterScope,
   type Metric,
 } from "./meter.ts";
 export { type Random, seededRandom } from "./random.ts";

@@ -58,6 +58,7 @@ export {
   silentMeter,
   teeMeter,
 } from "./meter.ts";
+export { NodeMeter, seriesRetentionMs } from "./node-meter.ts";
 export {
   givenName,
   isNameTag,

@@ -62,6 +62,21 @@ export interface Meter {
   remove?(metric: Metric, label: string): void;
 }
 
+/**
+ * The meter of something that ends, such as a producer. It owns every series that it hands out, until it is disposed of.
+ * A gauge is removed with its last owner. A counter or histogram stays for two more minutes, so that its last value is
+ * scraped, unless another series needs the room.
+ */
+export interface MeterScope extends Omit<Meter, "remove">, Disposable {}
+
+/** The meter of a node. Its own series last as long as the node, so use a scope for label values that come and go. */
+export interface MeterRegistry extends Meter {
+  /** Creates an owner of series. Dispose of it when the thing that it measures has ended. */
+  scope(): MeterScope;
+  /** Removes a series at once, whoever owns it, because its subject was deleted. Its instruments must not be used again. */
+  remove(metric: Metric, label: string): void;
+}
+
 const metricOptions: OptionNames<Omit<Metric, "name">> = {
   kind: true,
   help: true,
@@ -110,10 +125,12 @@ export function defineMetric<const M extends Omit<Metric, "name">>(
 }
 
 /** A meter that discards everything. */
-export const silentMeter: Meter = {
+export const silentMeter: MeterRegistry = {
   counter: () => ({ add: () => {} }),
   gauge: () => ({ set: () => {} }),
   histogram: () => ({ observe: () => {} }),
+  scope: () => ({ ...silentMeter, [Symbol.dispose]: () => {} }),
+  remove: () => {},
 };
 
 /** Creates a meter that records everything in two other meters. */
@@ -173,7 +190,8 @@ export interface Distribution {
 }
 
 /** The maximum number of values of one label. Further values are counted under `other`. */
-const labelsMax = 1_024;
+export const labelsMax = 1_024;
+export const overflowLabel = "other";
 
 /** A meter that keeps its numbers in memory. */
 export class InMemoryMeter implements Meter {
@@ -245,6 +263,7 @@ export class InMemoryMeter implements Meter {
 
   #room(metric: Metric, known: ReadonlyMap<string, unknown>, label: string): string {
     if (known.size < labelsMax || known.has(label)) return label;
+    if (known.size === labelsMax && known.has(overflowLabel)) return label; // that series takes no room
     const kept = this.#keep(metric);
     if (!kept.isFull) {
       kept.isFull = true;
@@ -252,7 +271,7 @@ export class InMemoryMeter implements Meter {
         `${metric.name} has ${labelsMax} label values, so further ones count as "other"`,
       );
     }
-    return "other";
+    return overflowLabel;
   }
 
   #keep(metric: Metric): MetricValues {

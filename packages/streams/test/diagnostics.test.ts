@@ -269,6 +269,6 @@ test("the gauge of producers adds up the subscriptions of all consumers of a str
     await first.close();
     expect(await gauge()).toEqual({ text: 1 });
     await second.close();
-    expect(await gauge()).toEqual({ text: 0 });
+    expect(await gauge()).toEqual({});
   });
 });

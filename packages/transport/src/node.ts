@@ -23,6 +23,7 @@ import {
   hideOptions,
   isId,
   isNameTag,
+  NodeMeter,
   type OptionNames,
   onAbort,
   processTag,
@@ -539,7 +540,11 @@ async function startNode<const M extends ServiceFactories>(
   checkType("telemetry", "the result of calling openTelemetry()", init.telemetry, isTelemetry);
   const telemetry = givenTelemetry && guardedTelemetry(givenTelemetry, log.child("telemetry"));
   cleanup.add(() => telemetry?.close?.());
-  const meter = telemetry?.meter ? teeMeter(diagnostics.meter, telemetry.meter) : diagnostics.meter;
+  const meter = new NodeMeter(
+    telemetry?.meter ? teeMeter(diagnostics.meter, telemetry.meter) : diagnostics.meter,
+    clock,
+  );
+  cleanup.add(() => meter[Symbol.dispose]());
   countProblems(diagnostics, meter);
   const transport = await init.transport({
     ...context,

@@ -3,7 +3,7 @@ import type {
   Ed25519,
   Identity,
   Logger,
-  Meter,
+  MeterRegistry,
   MosaikError,
   NetworkId,
   PeerId,
@@ -64,7 +64,7 @@ export interface ServiceContext {
   /** A logger that is named after the service. */
   readonly log: Logger;
   /** Records the metrics of the service. */
-  readonly meter: Meter;
+  readonly meter: MeterRegistry;
   /**
    * Records spans. It is `undefined` unless the node has `telemetry`, so that tracing costs nothing
    * while it is off.

@@ -1,4 +1,4 @@
-import { defineMetric, type LogFacts } from "@mosaik/primitives";
+import { defineMetric, type LogFacts, type MeterScope } from "@mosaik/primitives";
 import { inspectable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
 import { OutboxCopied, OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
@@ -34,6 +34,7 @@ const metrics = {
 export class RelayReport implements Disposable {
   readonly #context: KeyspaceClient["context"];
   readonly #table: string;
+  readonly #meter: MeterScope;
   readonly #problems: ProblemReporter;
   #hasWarnedOfMemory = false;
   #hasNotedPolling = false;
@@ -42,22 +43,22 @@ export class RelayReport implements Disposable {
     this.#context = context;
     this.#problems = context.diagnostics.problems();
     this.#table = table;
+    this.#meter = context.meter.scope();
   }
 
   delivered(rows: number): void {
-    this.#context.meter.counter(metrics.delivered, this.#table).add(rows);
+    this.#meter.counter(metrics.delivered, this.#table).add(rows);
   }
 
   lateSignal(facts: LogFacts): void {
-    const { meter, log } = this.#context;
-    meter.counter(metrics.lateSignals, this.#table).add();
+    this.#meter.counter(metrics.lateSignals, this.#table).add();
     const message = "a signal from the outbox has come too late for its job, and was dropped";
-    log.warn(message, { table: this.#table, ...facts });
+    this.#context.log.warn(message, { table: this.#table, ...facts });
   }
 
   /** @param error - the error of one of the rows. */
   held(rows: number, error: string | null = null): void {
-    this.#context.meter.gauge(metrics.held, this.#table).set(rows);
+    this.#meter.gauge(metrics.held, this.#table).set(rows);
     if (rows === 0) this.#problems.clear(OutboxHeld);
     else {
       const message =
@@ -68,7 +69,7 @@ export class RelayReport implements Disposable {
   }
 
   failed(error: unknown): void {
-    this.#context.meter.counter(metrics.failures, this.#table).add();
+    this.#meter.counter(metrics.failures, this.#table).add();
     // A connection that was refused at several addresses fails with an `AggregateError` that has no message.
     const cause = error instanceof AggregateError ? error.errors[0] : error;
     const reason = cause instanceof Error ? cause.message : String(cause);
@@ -129,5 +130,6 @@ export class RelayReport implements Disposable {
 
   [Symbol.dispose](): void {
     this.#problems[Symbol.dispose]();
+    this.#meter[Symbol.dispose]();
   }
 }

@@ -3,6 +3,7 @@ import { allRules, checkRule } from "@mosaik/discovery/internal";
 import {
   condition,
   fail,
+  type MeterScope,
   MosaikError,
   ok,
   type PeerId,
@@ -105,6 +106,7 @@ export type PeerResult<Output> = Result<Output, unknown> & { readonly peer: Peer
 interface Called {
   readonly handlers: KnownHandlers;
   readonly outcomes: Map<string, number>;
+  readonly meter: MeterScope;
   readonly seconds: { observe(value: number): void };
   readonly span: SpanDescription;
   pending: number;
@@ -359,10 +361,11 @@ export class Caller implements CallerContext {
   #calledOf(definition: AnyFunction): Called {
     const known = this.#called.get(definition.id);
     if (known !== undefined) return known;
-    const { meter } = this.#environment.context;
+    const meter = this.#environment.context.meter.scope();
     const called: Called = {
       handlers: new KnownHandlers(this.#environment, definition, (peer) => this.#linkTo(peer)),
       outcomes: new Map(),
+      meter,
       seconds: meter.histogram(functionMetrics.called, definition.name),
       span: callSpan("client", definition.name),
       pending: 0,

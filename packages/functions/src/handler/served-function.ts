@@ -5,6 +5,7 @@ import {
   type LogFacts,
   type Logger,
   type Meter,
+  type MeterScope,
   type PeerId,
   type SpanDescription,
 } from "@mosaik/primitives";
@@ -132,6 +133,7 @@ export class FunctionServer implements ServedFunction {
   readonly #onClose: (closing: Promise<void>) => void;
   /** The calls that run, each with the function that sends its answer. */
   readonly #running = new Map<RunningCall, Send>();
+  readonly #meter: MeterScope;
   readonly #metrics: ReturnType<typeof metersOf>;
   readonly #span: SpanDescription;
   readonly #figures = { calls: 0, failed: 0, refused: 0, totalMs: 0 };
@@ -180,11 +182,12 @@ export class FunctionServer implements ServedFunction {
       rule: allRules(definition.allow?.call, options.allow),
       log: { error: (message, facts = {}) => this.#report(message, facts) },
     };
-    this.#metrics = metersOf(environment.context.meter, definition.name);
     this.#span = callSpan("server", definition.name);
     this.#offer = environment.discovery.offer(handlerOffer, definition.id);
-    // This comes last, so that nothing is left behind if there is no room for the offer.
+    // These come last, so that nothing is left behind if there is no room for the offer.
     this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
+    this.#meter = environment.context.meter.scope();
+    this.#metrics = metersOf(this.#meter, definition.name);
   }
 
   get running(): number {
@@ -302,6 +305,7 @@ export class FunctionServer implements ServedFunction {
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
     if (!isOver) await this.#finish(context.lifecycle.limitMs(closeDeadlineMs));
     this.#reviews[Symbol.dispose]();
+    this.#meter[Symbol.dispose]();
   }
 
   /** Waits for the running calls, and aborts them if they take too long. */

@@ -1,4 +1,10 @@
-import { type GroupId, isMosaikError, MosaikError, WatchSource } from "@mosaik/primitives";
+import {
+  type GroupId,
+  isMosaikError,
+  type MeterScope,
+  MosaikError,
+  WatchSource,
+} from "@mosaik/primitives";
 import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
@@ -17,7 +23,7 @@ import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
-import { countStorageError, removeMetrics, reportChanges } from "./status.ts";
+import { countStorageError, groupMeter, removeMetrics, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id
@@ -98,6 +104,7 @@ export class JoinedGroup {
   #present: AnyMember | undefined;
   #handles = 0;
   readonly #problems: GroupProblems;
+  readonly #meter: MeterScope;
   #ending: Promise<void> | undefined;
   #moving: Promise<void> | undefined;
   /** The attempt to leave, which all callers share. */
@@ -125,6 +132,7 @@ export class JoinedGroup {
     this.outlines = init.outlines;
     this.readiness = init.readiness;
     this.#problems = new GroupProblems(init.context, init.group, init.machineName, !this.#hasState);
+    this.#meter = groupMeter(init.context.meter, init.group);
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it
   }
@@ -298,7 +306,12 @@ export class JoinedGroup {
     member.onOutdated = () => this.#rejoin(member);
     member.onGroupEnded = () => this.#forgetGroup(member);
     member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
-    reportChanges(context, group, member, this.#problems);
+    reportChanges(
+      { diagnostics: context.diagnostics, meter: this.#meter },
+      group,
+      member,
+      this.#problems,
+    );
     this.#present = member;
     for (const follow of [...this.#followers]) follow(member);
     return member;
@@ -381,7 +394,8 @@ export class JoinedGroup {
       await steps.after?.();
     } finally {
       this.#problems.close();
-      removeMetrics(this.#init.context.meter, this.#init.group);
+      this.#meter[Symbol.dispose]();
+      if (this.#deletesFiles) removeMetrics(this.#init.context.meter, this.#init.group);
       this.#init.over();
     }
   }

@@ -2,6 +2,9 @@ import {
   type Clock,
   type GroupId,
   isMosaikError,
+  type Meter,
+  type MeterRegistry,
+  type MeterScope,
   type MosaikError,
   type PeerId,
   type Watch,
@@ -461,7 +464,7 @@ function positionAt(position: number | undefined, lastIndex: number): FollowerPo
 
 /** Emits events and metrics for changes of a group's status, and shows its problems, until it closes. */
 export function reportChanges(
-  { diagnostics, meter }: ServiceContext,
+  { diagnostics, meter }: Pick<ServiceContext, "diagnostics"> & { readonly meter: Meter },
   group: GroupId,
   { id, overview: status }: { readonly id: MemberId; readonly overview: Watch<GroupStatus> },
   problems: GroupProblems,
@@ -484,7 +487,7 @@ function haveSameProblems(one: GroupStatus, other: GroupStatus): boolean {
   return isSame && one.conflicts === other.conflicts && one.alarms === other.alarms;
 }
 
-function groupCounts(meter: ServiceContext["meter"], group: GroupId) {
+function groupCounts(meter: Meter, group: GroupId) {
   const metrics = groupsMetrics;
   const stood = meter.counter(metrics.elections, group);
   const changed = meter.counter(metrics.leaderChanges, group);
@@ -523,27 +526,35 @@ function groupCounts(meter: ServiceContext["meter"], group: GroupId) {
   };
 }
 
-/** Removes the series of a group, so that ended groups do not use up the label values of a meter. */
-export function removeMetrics(meter: ServiceContext["meter"], group: GroupId): void {
+/** Creates the owner of a group's series. It also owns the histograms, which one member hands on to the next. */
+export function groupMeter(meter: MeterRegistry, group: GroupId): MeterScope {
+  const scope = meter.scope();
+  scope.histogram(groupsMetrics.commandTime, group);
+  scope.histogram(groupsMetrics.logWriteTime, group);
+  return scope;
+}
+
+/** Removes the series of a deleted group at once. */
+export function removeMetrics(meter: MeterRegistry, group: GroupId): void {
   for (const metric of Object.values(groupsMetrics)) {
-    if (metric.label === "group") meter.remove?.(metric, group);
+    if (metric.label === "group") meter.remove(metric, group);
   }
 }
 
 /** A recorder for the duration of commands, ms. */
-export function commandTime(meter: ServiceContext["meter"], group: GroupId): (ms: number) => void {
+export function commandTime(meter: Meter, group: GroupId): (ms: number) => void {
   const seconds = meter.histogram(groupsMetrics.commandTime, group);
   return (ms) => seconds.observe(ms / 1_000);
 }
 
 /** A recorder for the duration of writes to the log, ms. */
-export function logWriteTime(meter: ServiceContext["meter"], group: GroupId): (ms: number) => void {
+export function logWriteTime(meter: Meter, group: GroupId): (ms: number) => void {
   const seconds = meter.histogram(groupsMetrics.logWriteTime, group);
   return (ms) => seconds.observe(ms / 1_000);
 }
 
 /** Counts a failure of the storage. */
-export function countStorageError(meter: ServiceContext["meter"], error: unknown): void {
+export function countStorageError(meter: Meter, error: unknown): void {
   const detail = isMosaikError(error, "STORAGE_FAILED") ? error.detail : undefined;
   const failure = isMosaikError(error, "STORAGE_LOCKED") ? "locked" : (detail ?? "io");
   meter.counter(groupsMetrics.storageErrors, failure).add();

@@ -2,6 +2,7 @@ import {
   type Counter,
   isMosaikError,
   type Logger,
+  type Meter,
   MosaikError,
   type PeerId,
   type StreamId,
@@ -77,11 +78,12 @@ export class ConsumerStats {
   gaps = 0;
   /** Items that the filter left out. */
   filtered = 0;
-  readonly #items: Counter;
-  readonly #bytes: Counter;
-  readonly #missed: Counter;
+  #items: Counter | undefined;
+  #bytes: Counter | undefined;
+  #missed: Counter | undefined;
 
-  constructor({ meter }: StreamsEnvironment["context"], stream: string) {
+  /** Creates the series. This waits until the consumer has started, because one that fails to start is never closed. */
+  measure(meter: Meter, stream: string): void {
     this.#items = meter.counter(streamsMetrics.itemsConsumed, stream);
     this.#bytes = meter.counter(streamsMetrics.bytesConsumed, stream);
     this.#missed = meter.counter(streamsMetrics.itemsMissed, stream);
@@ -90,13 +92,13 @@ export class ConsumerStats {
   countReceived(items: number, bytes: number): void {
     this.items += items;
     this.bytes += bytes;
-    this.#items.add(items);
-    this.#bytes.add(bytes);
+    this.#items?.add(items);
+    this.#bytes?.add(bytes);
   }
 
   countLost(items: number): void {
     this.gaps += items;
-    this.#missed.add(items);
+    this.#missed?.add(items);
   }
 }
 

@@ -1,6 +1,12 @@
 import type { PeerEntry, PeerInfo, PeerPreference, PeerRule } from "@mosaik/discovery";
 import { checkRule, LimitReached } from "@mosaik/discovery/internal";
-import { encodeId, type PeerId, type Timer, WatchSource } from "@mosaik/primitives";
+import {
+  encodeId,
+  type MeterScope,
+  type PeerId,
+  type Timer,
+  WatchSource,
+} from "@mosaik/primitives";
 import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import {
@@ -149,6 +155,7 @@ export class RawConsumer {
   readonly #reviews: Disposable | undefined;
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
+  readonly #meter: MeterScope;
   readonly #offer: Disposable;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
@@ -215,7 +222,7 @@ export class RawConsumer {
       log,
       listener,
       member: membership?.listener,
-      stats: new ConsumerStats(context, definition.name),
+      stats: new ConsumerStats(),
       sampler: new Sampler(context.clock, definition),
       request: {
         stream: encodeId(definition.id),
@@ -256,6 +263,8 @@ export class RawConsumer {
     this.#problems = environment.context.diagnostics.problems(this.#consumer.log);
     environment.consumerCounts.change(definition.id, own, 1);
     this.#offer = discovery.offer("stream.consumer", definition.id);
+    this.#meter = context.meter.scope();
+    this.#consumer.stats.measure(this.#meter, definition.name);
     this.#reviews = this.#needs.length > 0 ? gate.onReview(() => this.review()) : undefined;
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
@@ -371,6 +380,7 @@ export class RawConsumer {
     this.#subscriptions.clear();
     this.#problems[Symbol.dispose]();
     this.#updateConnected();
+    this.#meter[Symbol.dispose]();
     this.#connected.close();
     this.caughtUp.close();
     this.#consumer.listener.onClose?.();
@@ -491,11 +501,11 @@ export class RawConsumer {
     const established = [...this.#subscriptions.values()].filter(
       ({ stream }) => stream !== undefined,
     );
-    const { context, consumerCounts } = this.#consumer.environment;
+    const { consumerCounts } = this.#consumer.environment;
     const { name } = this.definition;
     const total = consumerCounts.changeSubscriptions(name, established.length - this.#counted);
     this.#counted = established.length;
-    context.meter.gauge(streamsMetrics.producers, name).set(total);
+    this.#meter.gauge(streamsMetrics.producers, name).set(total);
     this.#connected.set(established.map(({ info }) => info));
     this.#updateCaughtUp();
   }

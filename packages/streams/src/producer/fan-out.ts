@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import type { Timer } from "@mosaik/primitives";
+import type { MeterScope, Timer } from "@mosaik/primitives";
 import { ByteWriter, encodeHex, keepBorrowed } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { afterIdle, frameHeaderBytes, payloadBytes } from "@mosaik/transport/internal";
@@ -99,6 +99,7 @@ export class FanOut {
    * at all.
    */
   #needsNoOthers = false;
+  readonly #meter: MeterScope;
   #producerStats: ProducerStats | undefined;
   #sequence = 0;
   /** The sequence at the start of this turn of the event loop. */
@@ -124,6 +125,7 @@ export class FanOut {
   ) {
     this.definition = definition;
     this.#environment = environment;
+    this.#meter = environment.context.meter.scope();
     const { clock, tracer } = environment.context;
     this.#settings = producerSettings(options, clock, tracer !== undefined);
     this.traces = this.#settings.traces;
@@ -158,7 +160,11 @@ export class FanOut {
   }
 
   get #stats(): ProducerStats {
-    this.#producerStats ??= new ProducerStats(this.#environment.context, this.definition.name);
+    this.#producerStats ??= new ProducerStats(
+      this.#environment.context,
+      this.#meter,
+      this.definition.name,
+    );
     return this.#producerStats;
   }
 
@@ -364,6 +370,7 @@ export class FanOut {
     this.#subscribers?.close(reason);
     this.#resolveFlushes(); // a group without members has no subscription whose end would do that
     this.connected.close();
+    this.#meter[Symbol.dispose]();
   }
 
   #progressed(): void {

@@ -1,4 +1,4 @@
-import type { Counter, LogFacts, PeerId } from "@mosaik/primitives";
+import type { Counter, LogFacts, MeterScope, PeerId } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { refusedMax, stateErrorIntervalMs } from "../config.ts";
@@ -12,6 +12,7 @@ import type { OutgoingStream } from "./outgoing-stream.ts";
 export class ProducerStats {
   readonly #context: ServiceContext;
   readonly #stream: string;
+  readonly #meter: MeterScope;
   readonly items: Counter;
   /** Bytes of the produced items, without framing. */
   readonly bytes: Counter;
@@ -25,11 +26,12 @@ export class ProducerStats {
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
 
-  constructor(context: ServiceContext, stream: string) {
+  constructor(context: ServiceContext, meter: MeterScope, stream: string) {
+    this.#meter = meter;
     this.#context = context;
     this.#stream = stream;
-    this.items = context.meter.counter(streamsMetrics.itemsProduced, stream);
-    this.bytes = context.meter.counter(streamsMetrics.bytesProduced, stream);
+    this.items = meter.counter(streamsMetrics.itemsProduced, stream);
+    this.bytes = meter.counter(streamsMetrics.bytesProduced, stream);
   }
 
   get refused(): ProducedStream["refused"] {
@@ -56,7 +58,7 @@ export class ProducerStats {
   }
 
   countTooSlow(consumer: PeerId): void {
-    this.#context.meter.counter(streamsMetrics.tooSlow, this.#stream).add();
+    this.#meter.counter(streamsMetrics.tooSlow, this.#stream).add();
     if (!this.#context.names.isTool(consumer)) this.#emit("stream.too-slow", { consumer });
   }
 
@@ -116,7 +118,7 @@ export class ProducerStats {
   /** Counts the items that a member of a consumer group left to the others. */
   countReturned({ info, group }: MemberStream, items: number): void {
     if (items === 0) return;
-    this.#context.meter.counter(streamsMetrics.itemsReturned, this.#stream).add(items);
+    this.#meter.counter(streamsMetrics.itemsReturned, this.#stream).add(items);
     this.#emit("stream.returned", { consumer: info.peer, group, items: String(items) });
   }
 
@@ -126,13 +128,13 @@ export class ProducerStats {
    */
   measureUnacknowledged(read: () => number): void {
     this.#measurement ??= new OncePerTurn(this.#context.clock, () =>
-      this.#context.meter.gauge(streamsMetrics.itemsUnacknowledged, this.#stream).set(read()),
+      this.#meter.gauge(streamsMetrics.itemsUnacknowledged, this.#stream).set(read()),
     );
     this.#measurement.schedule();
   }
 
   setConsumers(count: number): void {
-    this.#context.meter.gauge(streamsMetrics.consumers, this.#stream).set(count);
+    this.#meter.gauge(streamsMetrics.consumers, this.#stream).set(count);
   }
 
   accept(consumer: PeerId): void {

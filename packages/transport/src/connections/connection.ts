@@ -3,7 +3,7 @@ import {
   InvariantError,
   isMosaikError,
   type Logger,
-  type Meter,
+  type MeterRegistry,
   MosaikError,
   type NetworkId,
   type PeerId,
@@ -697,7 +697,7 @@ export interface ConnectionEnvironment {
   readonly random: Random;
   readonly log: Logger;
   readonly diagnostics: Diagnostics;
-  readonly meter: Meter;
+  readonly meter: MeterRegistry;
   readonly options: Required<ConnectionTuning>;
   readonly coordinates: CoordinateEstimator;
   /** Aborts when the node closes. */

@@ -1,4 +1,11 @@
-import { type Clock, type Infer, isMosaikError, type Meter, type PeerId } from "@mosaik/primitives";
+import {
+  type Clock,
+  type Infer,
+  isMosaikError,
+  type MeterRegistry,
+  type MeterScope,
+  type PeerId,
+} from "@mosaik/primitives";
 import { TokenBucket } from "@mosaik/primitives/internal";
 import { refusalEvents } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
@@ -24,10 +31,13 @@ type RefusedConnection = Infer<typeof RefusalsSection.value>[number];
 export class ConnectionHistory {
   readonly #clock: Clock;
   readonly #diagnostics: Diagnostics;
-  readonly #meter: Meter;
+  readonly #meter: MeterRegistry;
   readonly #names: PeerNames;
-  /** The traffic of each connection that was counted already. */
-  readonly #counted = new WeakMap<ManagedConnection, ManagedConnection["traffic"]>();
+  /** The traffic of each connection that was counted already, and the owner of its series: each space has a protocol. */
+  readonly #counted = new WeakMap<
+    ManagedConnection,
+    { readonly traffic: ManagedConnection["traffic"]; readonly meter: MeterScope }
+  >();
   readonly #dials = new DialLog();
   readonly #refusalEvents: TokenBucket;
   #refusals: RefusedConnection[] = [];
@@ -35,7 +45,7 @@ export class ConnectionHistory {
   constructor(init: {
     readonly clock: Clock;
     readonly diagnostics: Diagnostics;
-    readonly meter: Meter;
+    readonly meter: MeterRegistry;
     readonly names: PeerNames;
     /** The admitted connections, by peer. */
     readonly admitted: () => readonly ManagedConnection[];
@@ -88,6 +98,7 @@ export class ConnectionHistory {
   closed(managed: ManagedConnection, { name, by }: CloseReason): void {
     const { peer } = managed.connection;
     this.#countTraffic(managed);
+    this.#counted.get(managed)?.meter[Symbol.dispose]();
     this.#meter.counter(transportMetrics.closed, name).add();
     if (this.#names.isTool(peer)) return;
     this.#diagnostics.emit("connection.closed", { peer, reason: name, by });
@@ -105,14 +116,16 @@ export class ConnectionHistory {
   }
 
   #countTraffic(managed: ManagedConnection): void {
-    const before = this.#counted.get(managed) ?? {};
+    const counted = this.#counted.get(managed);
+    const before = counted?.traffic ?? {};
+    const meter = counted?.meter ?? this.#meter.scope();
     const now = managed.traffic;
-    this.#counted.set(managed, now);
+    this.#counted.set(managed, { traffic: now, meter });
     for (const [protocol, { bytesSent, bytesReceived }] of Object.entries(now)) {
       const then = before[protocol] ?? { bytesSent: 0, bytesReceived: 0 };
       const { bytesSent: sent, bytesReceived: received } = transportMetrics;
-      this.#meter.counter(sent, protocol).add(bytesSent - then.bytesSent);
-      this.#meter.counter(received, protocol).add(bytesReceived - then.bytesReceived);
+      meter.counter(sent, protocol).add(bytesSent - then.bytesSent);
+      meter.counter(received, protocol).add(bytesReceived - then.bytesReceived);
     }
   }
 

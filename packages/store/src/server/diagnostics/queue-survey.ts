@@ -1,4 +1,4 @@
-import type { Gauge, Metric, Timer } from "@mosaik/primitives";
+import type { Gauge, MeterScope, Metric, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import {
   metricsIntervalMs,
@@ -16,7 +16,7 @@ import {
   isHeldAtLimit,
   waitsForRoom,
 } from "../../work/event-log/operations/feed.ts";
-import { queueMetrics } from "../../work/jobs/metrics.ts";
+import { queueMetrics, removeWorkerMetrics } from "../../work/jobs/metrics.ts";
 import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
 import { readQueueHead } from "../../work/jobs/queue/operations/queue-head.ts";
@@ -38,7 +38,8 @@ type GaugeReading = readonly [gauge: Gauge, value: number];
 
 /** What one pass over all queues has noted, by name. Both are bounded. */
 class SurveyRound {
-  readonly measured = new Map<string, readonly GaugeReading[]>();
+  /** The owner of the gauges of each name. */
+  readonly measured = new Map<string, MeterScope>();
   troubled: readonly Trouble[] = [];
 }
 
@@ -62,6 +63,8 @@ export class QueueSurvey implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer.cancel();
+    for (const { measured } of [this.#previous, this.#current])
+      for (const meter of measured.values()) meter[Symbol.dispose]();
   }
 
   /** The queues that need attention now. A queue beyond the first page is included once a round has noticed it. */
@@ -92,15 +95,19 @@ export class QueueSurvey implements Disposable {
         this.#warnOfGauges(report.name);
         break;
       }
-      // The name may have had another kind, with other gauges.
-      reset(this.#previous.measured.get(report.name));
-      const readings = this.#readingsOf(report);
-      for (const [gauge, value] of readings) gauge.set(value);
-      measured.set(report.name, readings);
+      const meter = this.#context.meter.scope();
+      for (const [gauge, value] of this.#readingsOf(report, meter)) gauge.set(value);
+      // The name may have had another kind, with other gauges. A round that failed has begun again.
+      for (const round of [this.#previous, this.#current])
+        round.measured.get(report.name)?.[Symbol.dispose]();
+      measured.set(report.name, meter);
     }
     if (next !== undefined) return next;
-    for (const [name, readings] of this.#previous.measured)
-      if (!measured.has(name)) reset(readings);
+    for (const [name, meter] of this.#previous.measured) {
+      meter[Symbol.dispose]();
+      const exists = measured.has(name) || this.#page(name, 1).collections[0]?.name === name;
+      if (!exists) removeWorkerMetrics(this.#context.meter, name);
+    }
     this.#previous = this.#current;
     this.#current = new SurveyRound();
     return undefined;
@@ -172,9 +179,11 @@ export class QueueSurvey implements Disposable {
     return deadLetters > 0 || isUrgent(trouble) ? trouble : undefined;
   }
 
-  #readingsOf({ name, size, bytes, queue, log, group }: CollectionReport): GaugeReading[] {
-    const gauge = (metric: Metric & { kind: "gauge"; label: string }) =>
-      this.#context.meter.gauge(metric, name);
+  #readingsOf(
+    { name, size, bytes, queue, log, group }: CollectionReport,
+    meter: MeterScope,
+  ): GaugeReading[] {
+    const gauge = (metric: Metric & { kind: "gauge"; label: string }) => meter.gauge(metric, name);
     if (log !== undefined) {
       return [
         [gauge(logMetrics.events), size],
@@ -219,9 +228,4 @@ function worstOf(troubles: readonly Trouble[]): Trouble[] {
   return troubles
     .toSorted((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)))
     .slice(0, reportLimits.troubledQueues);
-}
-
-/** A gauge cannot be removed, so the gauges of what was dropped are set to zero. */
-function reset(readings: readonly GaugeReading[] = []): void {
-  for (const [gauge] of readings) gauge.set(0);
 }

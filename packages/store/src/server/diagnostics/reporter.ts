@@ -1,3 +1,4 @@
+import type { MeterScope } from "@mosaik/primitives";
 import { every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { metricsIntervalMs } from "../../config.ts";
@@ -31,12 +32,13 @@ export class Reporter implements Disposable {
   readonly #node: ReportedNode;
   readonly #stopMeasuring: () => void;
   readonly #queues: QueueSurvey;
-  /** The labels of the schedules at the last measurement. A gauge cannot be removed, only set to zero. */
-  readonly #schedules: string[] = [];
+  /** Owns the gauges of the last measurement. */
+  #meter: MeterScope;
 
   constructor(context: ServiceContext, node: ReportedNode) {
     this.#context = context;
     this.#node = node;
+    this.#meter = context.meter.scope();
     this.#stopMeasuring = every(context.clock, metricsIntervalMs, () =>
       unlessEngineFails(() => this.#measure()),
     );
@@ -47,14 +49,7 @@ export class Reporter implements Disposable {
     this.#stopMeasuring();
     this.#queues[Symbol.dispose]();
     // The space may have moved to another data node, and must not be counted twice.
-    const { collections, entries, bytes, leases, clients, watches, quotaUsed, quota } =
-      keyspaceMetrics;
-    const label = this.#node.space === defaultSpace ? "" : this.#node.space;
-    for (const metric of [collections, entries, bytes, leases, clients, watches, quotaUsed, quota])
-      this.#context.meter.gauge(metric, label).set(0);
-    for (const schedule of this.#schedules.splice(0))
-      for (const metric of [keyspaceMetrics.scheduleLast, keyspaceMetrics.scheduleNext])
-        this.#context.meter.gauge(metric, schedule).set(0);
+    this.#meter[Symbol.dispose]();
   }
 
   report(): DataNodeReport {
@@ -99,26 +94,24 @@ export class Reporter implements Disposable {
     };
   }
 
-  #measureSchedules(): void {
-    const { meter } = this.#context;
-    const set = (label: string, lastMs = 0, nextMs = 0) => {
-      meter.gauge(keyspaceMetrics.scheduleLast, label).set(lastMs / 1_000);
-      meter.gauge(keyspaceMetrics.scheduleNext, label).set(nextMs / 1_000);
-    };
-    for (const label of this.#schedules.splice(0)) set(label);
+  #measureSchedules(meter: MeterScope): void {
     // The name of a queue is unique in the network, but two spaces may each have a schedule of the same name.
     const prefix = this.#node.space === defaultSpace ? "" : `${this.#node.space}:`;
     const { schedules } = schedulePage(this.#node.machine.view(schedulesCollection), {});
     for (const { queue, name, lastMs, nextMs } of schedules) {
       const label = queue === "" ? `${prefix}${name}` : `${queue}/${name}`;
-      set(label, lastMs ?? 0, nextMs === unplannedMs || nextMs === noNextMs ? 0 : nextMs);
-      this.#schedules.push(label);
+      const plannedMs = nextMs === unplannedMs || nextMs === noNextMs ? 0 : nextMs;
+      meter.gauge(keyspaceMetrics.scheduleLast, label).set((lastMs ?? 0) / 1_000);
+      meter.gauge(keyspaceMetrics.scheduleNext, label).set(plannedMs / 1_000);
     }
   }
 
   #measure(): void {
-    this.#measureSchedules();
-    const { meter } = this.#context;
+    // Gauges that are not set again end with the previous measurement.
+    using _previous = this.#meter;
+    const meter = this.#context.meter.scope();
+    this.#meter = meter;
+    this.#measureSchedules(meter);
     const report = this.report();
     const space = report.space === defaultSpace ? "" : report.space;
     for (const name of ["collections", "entries", "bytes", "leases", "clients", "watches"] as const)

@@ -1,4 +1,4 @@
-import { defineMetric } from "@mosaik/primitives";
+import { defineMetric, type MeterRegistry } from "@mosaik/primitives";
 import type { JobState } from "./queue/operations/job-record.ts";
 
 const jobs = (state: JobState, help: string) =>
@@ -58,3 +58,9 @@ export const queueMetrics = {
     buckets: seconds,
   }),
 } as const;
+
+/** Removes what workers have counted for a queue that was dropped. */
+export function removeWorkerMetrics(meter: MeterRegistry, queue: string): void {
+  const { failures, waitTime, runTime } = queueMetrics;
+  for (const metric of [failures, waitTime, runTime]) meter.remove(metric, queue);
+}

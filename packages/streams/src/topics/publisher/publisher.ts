@@ -1,5 +1,11 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { type Counter, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import {
+  type Counter,
+  type MeterScope,
+  MosaikError,
+  type PeerId,
+  type Timer,
+} from "@mosaik/primitives";
 import { detached, OncePerTurn, waitAtMost } from "@mosaik/primitives/internal";
 import type { CloseReason } from "@mosaik/transport";
 import { afterIdle, itemCost } from "@mosaik/transport/internal";
@@ -42,6 +48,7 @@ export class Publisher {
   readonly #reviews: Disposable;
   readonly #warnings: Warnings;
   readonly #turnEnd: OncePerTurn;
+  readonly #meter: MeterScope;
   readonly #counters: { readonly published: Counter; readonly dropped: Counter };
   /** The first messages, until `ready`. */
   #held: WaitingMessage[] | undefined;
@@ -76,9 +83,10 @@ export class Publisher {
     this.#offer = discovery.offer(offerKinds.publish, topic.id);
     this.#warnings = new Warnings(context, topic);
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#endTurn());
+    this.#meter = context.meter.scope();
     this.#counters = {
-      published: context.meter.counter(topicsMetrics.published, topic.name),
-      dropped: context.meter.counter(topicsMetrics.dropped, topic.name),
+      published: this.#meter.counter(topicsMetrics.published, topic.name),
+      dropped: this.#meter.counter(topicsMetrics.dropped, topic.name),
     };
     this.#reviews = context.gate.onReview(() => {
       for (const link of [...this.#links.values()]) link.review();
@@ -218,6 +226,7 @@ export class Publisher {
         afterIdle(context.clock, { idleMs: drainMs, watched, limit: context.lifecycle }, giveUp),
     );
     this.#reviews[Symbol.dispose]();
+    this.#meter[Symbol.dispose]();
     for (const link of [...this.#links.values()]) {
       const message = "the node closes before a subscriber has confirmed its last messages";
       this.#warnings.warn(message, { peer: link.peer, ...link.describe() });

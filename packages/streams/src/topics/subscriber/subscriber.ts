@@ -64,14 +64,16 @@ export class Subscriber {
     this.listener = listener;
     this.warnings = new Warnings(context, topic);
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#sendChange());
-    this.#metrics = {
-      received: context.meter.counter(topicsMetrics.received, topic.name),
-      subscriptions: context.meter.gauge(topicsMetrics.subscriptions, topic.name),
-    };
+    const meter = context.meter.scope();
     this.#resources = [
       discovery.offer(offerKinds.subscribe, topic.id),
       context.gate.onReview(() => this.#review()),
+      meter,
     ];
+    this.#metrics = {
+      received: meter.counter(topicsMetrics.received, topic.name),
+      subscriptions: meter.gauge(topicsMetrics.subscriptions, topic.name),
+    };
     void detached(() => this.#findPublishers());
   }
 

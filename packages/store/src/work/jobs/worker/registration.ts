@@ -5,6 +5,7 @@ import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { type Entry, keyAfter, prefixRange } from "../../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
+import { removeWorkerMetrics } from "../metrics.ts";
 import {
   decodeMail,
   type JobAssignment,
@@ -78,8 +79,10 @@ export class Registration {
           changes: (changes) => {
             this.#receive(changes.flatMap((change) => (change.kind === "put" ? change.entry : [])));
             for (const change of changes) {
-              if (change.kind === "cleared") this.lease.lose("its queue was dropped");
-              else if (change.kind !== "put" && change.key === mailboxPrefix(this.number))
+              if (change.kind === "cleared") {
+                this.lease.lose("its queue was dropped");
+                removeWorkerMetrics(this.#client.context.meter, this.#queue.name);
+              } else if (change.kind !== "put" && change.key === mailboxPrefix(this.number))
                 this.lease.lose("the data nodes have ended it");
             }
           },

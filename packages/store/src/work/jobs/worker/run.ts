@@ -1,4 +1,4 @@
-import { MosaikError, type Span, type Timer } from "@mosaik/primitives";
+import { type MeterScope, MosaikError, type Span, type Timer } from "@mosaik/primitives";
 import { checkType, detached, inspectable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
@@ -76,6 +76,8 @@ export interface RunFormat<Value>
 /** What all runs of a worker share. */
 export interface RunInit<Value> {
   readonly client: KeyspaceClient;
+  /** Owns the series of the worker. */
+  readonly meter: MeterScope;
   readonly queue: CollectionRef;
   readonly format: RunFormat<Value>;
   readonly handler: JobHandler<Value, unknown>;
@@ -277,8 +279,8 @@ export class Run<Value> {
   }
 
   #takeSlot(): void {
-    const { client, queue, format } = this.#init;
-    const { clock, meter, tracer } = client.context;
+    const { client, queue, format, meter } = this.#init;
+    const { clock, tracer } = client.context;
     const { attempt, waitedMs, trace } = this.#assignment;
     const { timeoutMs } = this.#settings;
     if (timeoutMs !== undefined)
@@ -300,7 +302,7 @@ export class Run<Value> {
     this.#startedMs = undefined;
     this.#scope.worker = undefined;
     this.#listener.returned(this.#token, tookMs);
-    client.context.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
+    this.#init.meter.histogram(queueMetrics.runTime, queue.name).observe(tookMs / 1_000);
   }
 
   /** Reads what has happened to the job's step log, because a signal has arrived or a child has ended. */
@@ -365,6 +367,7 @@ export class Run<Value> {
     });
     const steps = new Steps({
       ...shared,
+      meter: this.#init.meter,
       stepLog,
       id: this.#id,
       key: id,
@@ -669,8 +672,8 @@ export class Run<Value> {
     if (!this.#end({ error: thrown })) return;
     const isFinal = severity !== "transient";
     const isShelved = severity === "shelved";
-    const { client, queue } = this.#init;
-    const { log, meter, random } = client.context;
+    const { client, queue, meter } = this.#init;
+    const { log, random } = client.context;
     const { attempt, failures, postponements } = this.#assignment;
     const later = isFinal
       ? undefined

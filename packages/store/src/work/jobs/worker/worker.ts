@@ -73,7 +73,7 @@ import type { CloseWorkerOptions, JobWorker, WorkerEvent, WorkOptions } from "./
 import { WorkerLease } from "./worker-lease.ts";
 
 /** The settings of a {@link Worker}. */
-export interface WorkerInit<Value> extends RunInit<Value> {
+export interface WorkerInit<Value> extends Omit<RunInit<Value>, "meter"> {
   readonly rules: StatedRules;
   readonly concurrency: number;
   readonly leaseMs: number;
@@ -148,7 +148,7 @@ interface PendingStep {
  *    given back. If it holds a lock, it continues without a slot instead.
  */
 export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> {
-  readonly #init: WorkerInit<Value>;
+  readonly #init: WorkerInit<Value> & RunInit<Value>;
   readonly #held = new Map<number, HeldJob<Value>>();
   /** The tokens of the runs whose handlers have not returned. */
   readonly #handlers = new Set<number>();
@@ -215,7 +215,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
 
   constructor(init: WorkerInit<Value>) {
     const { clock, lifecycle } = init.client.context;
-    this.#init = init;
+    this.#init = { ...init, meter: init.client.context.meter.scope() };
     this.#problems = init.client.context.diagnostics.problems();
     this.#groupStart = init.start;
     this.#startDeadline = new StartDeadline(clock, init.leaseMs, () =>
@@ -376,6 +376,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
 
   #end(): void {
     this.#state = "closed";
+    this.#init.meter[Symbol.dispose]();
     this.#work[Symbol.dispose]();
     this.#init.onEnd?.();
     this.#pause?.cancel();
@@ -663,7 +664,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       this.#unreportedStops.delete(worker);
     for (const left of leftovers) {
       logLeftovers(client.context.log, queue.name, left);
-      if (left.isDeadLetter) client.context.meter.counter(queueMetrics.failures, queue.name).add();
+      if (left.isDeadLetter) this.#init.meter.counter(queueMetrics.failures, queue.name).add();
     }
     for (const [log, report] of logs) {
       log.confirm(report);

@@ -1,4 +1,4 @@
-import { isMosaikError, MosaikError, type Span } from "@mosaik/primitives";
+import { isMosaikError, type MeterScope, MosaikError, type Span } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -53,6 +53,7 @@ export const handlerEnded: MosaikError = new MosaikError(
 /** What {@link Steps} need to know of their run. */
 export interface StepsInit {
   readonly client: KeyspaceClient;
+  readonly meter: MeterScope;
   readonly queue: CollectionRef;
   readonly stepLog: StepLog;
   /** The id of the job, and its encoded form. */
@@ -755,8 +756,8 @@ export class Steps {
   }
 
   async #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
-    const { client, queue, id } = this.#init;
-    const { log, meter, random } = client.context;
+    const { client, queue, id, meter } = this.#init;
+    const { log, random } = client.context;
     const { step, number, before } = attempt;
     this.#stepLog.throwIfEnded();
     if (attempt.committed !== undefined) {
