@@ -1,4 +1,5 @@
 import { hash, timingSafeEqual } from "node:crypto";
+import { addAbortListener } from "node:events";
 import { readFile } from "node:fs/promises";
 import { Readable } from "node:stream";
 import { createInspector } from "@mosaik/cli/inspector";
@@ -63,9 +64,13 @@ app.get("/invoices/:id/progress", async (request, reply) => {
   const invoice = await findInvoice(Params.parse(request.params).id);
   if (invoice === undefined) return reply.callNotFound();
   const left = new AbortController();
-  reply.raw.once("close", () => left.abort());
-  // A deploy ends the stream, and the browser then connects to the next release.
-  const signal = AbortSignal.any([left.signal, node.closing]);
+  // A deploy drops the connection, and the browser then connects to the next release.
+  const dropping = addAbortListener(node.closing, () => reply.raw.destroy());
+  reply.raw.once("close", () => {
+    dropping[Symbol.dispose]();
+    left.abort();
+  });
+  const { signal } = left;
   return reply.type("text/event-stream").send(Readable.from(progressEvents(invoice.id, signal)));
 });
 

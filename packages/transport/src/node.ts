@@ -373,7 +373,8 @@ export interface NodeHandle {
   connect(seed: string, options?: { readonly signal?: AbortSignal }): Promise<PeerId>;
   /**
    * Aborts as soon as the node begins to close. Pass it as the `signal` of work that should end
-   * with the node.
+   * with the node. Do not pass it to a loop that feeds a client's subscription, because the client
+   * would take the end as final. Drop its connection instead, as `drainOnClose` does.
    *
    * @example
    * ```ts
@@ -383,7 +384,8 @@ export interface NodeHandle {
   readonly closing: AbortSignal;
   /**
    * Registers a hook that runs first when the node closes, while the node still works as usual. Use
-   * it to let your HTTP server finish its requests.
+   * it to let your HTTP server finish its requests. For a `node:http` server, prefer `drainOnClose`,
+   * which also drops the connections that never finish.
    *
    * All hooks run concurrently. They get half of the `timeoutMs` of {@link close}, and then their
    * signal aborts. If a hook throws, the node logs the error and continues to close.

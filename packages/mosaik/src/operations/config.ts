@@ -44,8 +44,11 @@ export const networkWatchLimits = {
 /** How often a draining HTTP server closes the connections whose last request has ended, in milliseconds. */
 export const idleSweepMs = 25;
 
-/** How long a server that has stopped listening waits for the first byte of a connection, in milliseconds. */
-export const firstRequestMs = 250;
+/**
+ * How long a draining server keeps its sockets after its last request, in milliseconds. This is a
+ * long round trip, in which a new connection can send its request and a WebSocket can close.
+ */
+export const drainGraceMs = 250;
 
 /** Catalog entries are refused if two clocks differ by more than this, in milliseconds. */
 export const driftMs = 10_000;

@@ -175,5 +175,7 @@ test("node --watch waits neither for an open event stream nor for a job that doe
   await expect.poll(runs, { timeout: 60_000 }).toHaveLength(1);
   save();
   await expect.poll(runs, { timeout: 60_000 }).toHaveLength(2);
-  expect(output.stderr).toContain("end event streams and WebSockets when node.closing aborts");
+  expect(output.stderr).toContain(
+    "drop the connections of endless responses when node.closing aborts",
+  );
 });

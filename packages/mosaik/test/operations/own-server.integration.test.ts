@@ -7,6 +7,7 @@ import { composeNode, diagnostics } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import express from "express";
 import { expect, onTestFinished, test } from "vitest";
+import { drainGraceMs } from "../../src/operations/config.ts";
 import { drainOnClose, healthHandler, metricsHandler } from "../../src/operations/index.ts";
 
 function startNode() {
@@ -111,3 +112,28 @@ test("a connection that has sent no request does not delay the shutdown", async 
   await node.close({ timeoutMs: Number.POSITIVE_INFINITY });
   expect(await ended).toEqual([false]);
 });
+
+test.each([
+  ["request", {}],
+  ["checkContinue", { expect: "100-continue" }],
+])(
+  "an upgraded connection is dropped only after a slow %s has finished",
+  async (event, headers) => {
+    const node = await startNode();
+    const { server, url } = await listen(() => {});
+    drainOnClose(node, server);
+    const upgrading = once(server, "upgrade");
+    const dropped = once(
+      get(url, { headers: { connection: "upgrade", upgrade: "chat" } }),
+      "error",
+    );
+    const [, upgraded] = await upgrading;
+    const answered = once(get(url, { headers }), "response");
+    const [, response] = await once(server, event);
+
+    const closed = node.close({ timeoutMs: Number.POSITIVE_INFINITY });
+    setTimeout(() => response.end(`destroyed: ${upgraded.destroyed}`), 2 * drainGraceMs);
+    expect(await text((await answered)[0])).toBe("destroyed: false");
+    await Promise.all([closed, dropped]);
+  },
+);

@@ -1,15 +1,23 @@
+import type { Timer } from "@mosaik/primitives";
 import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
-import { firstRequestMs, idleSweepMs } from "../config.ts";
+import { drainGraceMs, idleSweepMs } from "../config.ts";
 import { checkNode } from "../node.ts";
 
 /** What {@link drainOnClose} uses of a socket. */
 interface DrainableSocket {
-  readonly bytesRead: number;
   destroy(): unknown;
   once(event: "close", listener: () => void): unknown;
 }
+
+type RequestListener = (
+  request: { readonly socket: DrainableSocket },
+  response: {
+    setHeader(name: string, value: string): unknown;
+    once(event: "close", listener: () => void): unknown;
+  },
+) => void;
 
 /** What {@link drainOnClose} uses of a server of `node:http` or `node:https`. */
 interface DrainableServer {
@@ -24,13 +32,9 @@ interface DrainableServer {
     event: "connection" | "secureConnection",
     listener: (socket: DrainableSocket) => void,
   ): unknown;
-  prependListener(
-    event: "request",
-    listener: (
-      request: unknown,
-      response: { setHeader(name: string, value: string): unknown },
-    ) => void,
-  ): unknown;
+  off(event: "request" | "checkContinue", listener: RequestListener): unknown;
+  prependListener(event: "request" | "checkContinue", listener: RequestListener): unknown;
+  listenerCount(event: "checkContinue"): number;
 }
 
 /** Options of {@link drainOnClose}. */
@@ -46,12 +50,14 @@ export interface DrainOptions {
 /**
  * Shuts your HTTP server down gracefully when the node closes. This happens before the node stops
  * working, so the last requests can still use it. The server tells keep-alive clients to
- * disconnect, stops listening after `delayMs`, and finishes its requests. Requests that are still
- * running after half of the `timeoutMs` of `node.close()` are cut off.
+ * disconnect, stops listening after `delayMs`, and finishes its requests. A quarter of a second
+ * after the last request, or after half of the `timeoutMs` of `node.close()`, every remaining
+ * socket is destroyed, including WebSockets. Their clients then reconnect, as after a crash.
  *
- * Call this before the server accepts connections, so that it can close those that never send a
- * request. Close WebSockets and endless responses, such as server-sent events, yourself when
- * `node.closing` aborts.
+ * Call this before the server accepts connections, so that it knows all sockets. An endless
+ * response, such as server-sent events, counts as a running request. To shut down sooner, destroy
+ * it when `node.closing` aborts. Do not end its loop instead: graphql-ws and tRPC would tell their
+ * clients that the subscription is complete, and the clients would not come back.
  *
  * @param server - A `node:http` or `node:https` server, such as the result of `app.listen()` in
  * Express.
@@ -79,33 +85,61 @@ export function drainOnClose(
   const { delayMs = 0 } = options ?? {};
   checkInteger("delayMs", delayMs, 0);
   const sockets = new Set<DrainableSocket>();
+  /** The last response of each socket that has a request under way. */
+  const responses = new Map<DrainableSocket, unknown>();
+  let grace: Timer | undefined;
+  const destroySockets = (): void => {
+    for (const socket of sockets) socket.destroy();
+  };
   const hook = node.beforeClose(async (signal) => {
+    // The node goes on to end the application's loops, and no client may hear of that.
+    using _cutting = onAbort(signal, () => {
+      destroySockets();
+      server.closeAllConnections(); // some may be older than this call of drainOnClose()
+    });
     // `close()` alone would keep serving a client that always has a request under way.
     server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
     if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-    // Requests that began earlier leave their connections open when they end.
-    const sweep = setInterval(() => server.closeIdleConnections(), idleSweepMs).unref();
-    using _cutting = onAbort(signal, () => server.closeAllConnections());
-    // Node.js does not count a connection as idle before its first request, such as one that a browser opens in advance.
-    const closingUnused = setTimeout(() => {
-      for (const socket of sockets) if (socket.bytesRead === 0) socket.destroy();
-    }, firstRequestMs).unref();
+    const sweep = setInterval(() => {
+      // Requests that began earlier leave their connections open when they end.
+      server.closeIdleConnections();
+      // Node.js counts neither an upgraded connection as idle, nor one that a browser has opened in advance.
+      if (responses.size === 0) grace ??= systemClock.after(drainGraceMs, destroySockets);
+    }, idleSweepMs).unref();
     await closed;
     clearInterval(sweep);
-    clearTimeout(closingUnused);
+    grace?.cancel();
   });
+  const trackRequest: RequestListener = ({ socket }, response) => {
+    grace?.cancel();
+    grace = undefined;
+    responses.set(socket, response);
+    response.once("close", () => {
+      if (responses.get(socket) === response) responses.delete(socket);
+    });
+  };
   const track = (socket: DrainableSocket): void => {
     sockets.add(socket);
-    socket.once("close", () => sockets.delete(socket));
+    socket.once("close", () => {
+      sockets.delete(socket);
+      responses.delete(socket); // a pipelined response that has not begun never closes
+    });
+    // With a listener, this event replaces "request" for some uploads, so ours must not be the only listener.
+    server.off("checkContinue", trackRequest);
+    if (server.listenerCount("checkContinue") > 0)
+      server.prependListener("checkContinue", trackRequest);
   };
-  // With TLS, only the second socket tells whether anything has followed the handshake.
+  server.prependListener("request", trackRequest);
+  // With TLS, the requests belong to the second socket.
   const events = ["connection", "secureConnection"] as const;
   for (const event of events) server.on(event, track);
   return {
     [Symbol.dispose]: () => {
       hook[Symbol.dispose]();
       for (const event of events) server.off(event, track);
+      server.off("request", trackRequest);
+      server.off("checkContinue", trackRequest);
     },
   };
 }
