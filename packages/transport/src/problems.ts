@@ -22,3 +22,11 @@ export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
   remedy:
     "restart it, and stop no other data node until it has caught up; if no other node has its data, make a backup first",
 });
+
+/** This node could not open a channel to `peer`, and no channel has been freed since. */
+export const ChannelsExhausted = defineProblem<{ peer: string }>("connection.full", {
+  severity: "warning",
+  title: (_, node) => `${node} has a connection without free channels`,
+  remedy:
+    "close the consumers and subscriptions that are no longer needed, or use fewer streams and topics",
+});

@@ -24,9 +24,11 @@ import {
   waitingChannelsMax,
 } from "../config.ts";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
+import type { ProblemReporter } from "../diagnostics/problem.ts";
 import { FramedLink } from "../link.ts";
 import { type LinkOwner, type MigratableLink, migrateLink } from "../link-migration.ts";
 import type { PeerNames } from "../peer-names.ts";
+import { ChannelsExhausted } from "../problems.ts";
 import {
   type CloseReason,
   closeReason,
@@ -84,6 +86,9 @@ export class ManagedConnection implements LinkOwner {
   readonly #links = new Set<MigratableLink>();
   /** Links that this node is about to open, each with the means to give up. */
   readonly #opening = new Set<AbortController>();
+  /** True from when a channel is refused for lack of room, until there is a sign of room. */
+  #isFull = false;
+  #problems: ProblemReporter | undefined;
   readonly #traffic = new Traffic();
   readonly #scheduler: SendScheduler;
   readonly #since: number;
@@ -231,9 +236,15 @@ export class ManagedConnection implements LinkOwner {
     const opening = new AbortController();
     const listening = onAbort(signal, (reason) => opening.abort(reason));
     this.#opening.add(opening);
+    const wasFull = this.#isFull;
     try {
       const channel = await openNewest(this.connection, protocol, opening.signal);
+      // A channel that was requested before the refusal says nothing about the room that is left.
+      if (wasFull) this.#isFull = false;
       return this.link(protocol, channel, "outbound");
+    } catch (error) {
+      if (isMosaikError(error, "OVERLOADED")) this.#isFull = true;
+      throw error;
     } finally {
       this.#opening.delete(opening);
       listening[Symbol.dispose]();
@@ -264,6 +275,7 @@ export class ManagedConnection implements LinkOwner {
   left(link: MigratableLink): void {
     this.#traffic.closed(link);
     if (!this.#links.delete(link)) return;
+    this.#isFull = false;
     this.#emptySince = this.#environment.clock.monotonic();
     if (this.#lingering !== undefined && this.#links.size === 0) this.#stopLingering();
   }
@@ -568,6 +580,7 @@ export class ManagedConnection implements LinkOwner {
     const { clock, options } = this.#environment;
     const now = clock.monotonic();
     this.#scheduler.window.age();
+    this.#reportChannels();
     const { ping, dead } = this.#liveness?.tick(now) ?? {};
     if (ping !== undefined) {
       const coordinate = this.#tellCoordinate();
@@ -615,6 +628,15 @@ export class ManagedConnection implements LinkOwner {
     this.#environment.retired(this, reason);
   }
 
+  /** Runs with the pings, so that neither a short burst nor the refusals of a closing peer fill the log. */
+  #reportChannels(): void {
+    if (!this.#isFull || !this.isAdmitted) return this.#problems?.clear(ChannelsExhausted);
+    const message =
+      "the connection to a peer has no free channel, so new subscriptions and calls to that peer fail or wait: each consumer and each topic needs a channel";
+    this.#problems ??= this.#environment.diagnostics.problems();
+    this.#problems.set(ChannelsExhausted, { peer: this.connection.peer }, message);
+  }
+
   #awaitTick(): void {
     const { clock } = this.#environment;
     const waitMs = (this.#liveness?.dueAt ?? 0) - clock.monotonic();
@@ -658,6 +680,7 @@ export class ManagedConnection implements LinkOwner {
     this.#deadline.cancel();
     this.#timer?.cancel();
     this.#scheduler.release();
+    this.#problems?.[Symbol.dispose]();
     for (const channel of this.#waiting.splice(0)) channel.abort();
     for (const confirm of this.#confirmations.splice(0)) confirm(0);
     this.#admission.reject(admissionError(reason));
