@@ -87,7 +87,8 @@ export const subscribeTimeoutMs = 10_000;
 /**
  * How long a new producer waits for the other known consumers after the first has subscribed, in
  * milliseconds. If this is too short, consumers that need a new connection get a gap instead of the
- * first items. If it is too long, a consumer that never subscribes delays the first item.
+ * first items. If it is too long, a consumer that never subscribes delays the first item. With
+ * `recent`, it limits the wait of `flush()` and `close()` instead.
  */
 export const firstConsumersMs = 1_000;
 

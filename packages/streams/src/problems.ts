@@ -11,6 +11,16 @@ export const StreamIncompatible = defineProblem<{ stream: string; producer: stri
   },
 );
 
+/** The peer `producer` refuses a consumer, because this node has used up its share of consumers or filters. */
+export const TooManyConsumers = defineProblem<{ stream: string; producer: string }>(
+  "stream.too-many-consumers",
+  {
+    severity: "warning",
+    title: ({ stream }, node) => `${node} has too many consumers of ${stream}`,
+    remedy: "close or share consumers, or increase maxConsumersPerPeer of the producer",
+  },
+);
+
 export const MemberStuck = defineProblem<{ stream: string; group: string; member: string }>(
   "stream.member-stuck",
   {

@@ -103,8 +103,7 @@ export class Streams implements Service {
   readonly #workers = new Set<StreamWorker>();
   #lastNumber = 0;
   /** Producers that are closing: they still send what is queued. */
-  readonly #closingProducers = new Set<Promise<void>>();
-  readonly #server: Disposable;
+  readonly #closingProducers = new Map<FanOut, Promise<void>>();
   readonly #discoveryListeners: readonly Disposable[];
   /** Combines all catalog changes in one turn of the event loop into a single review. */
   readonly #nextReview: OncePerTurn;
@@ -121,7 +120,9 @@ export class Streams implements Service {
       (stream) => this.#producers.get(decodeId<StreamId>(stream))?.fanOut.consumers.length ?? 0,
     );
     this.#environment = environment;
-    this.#server = context.serve(StreamProtocol, (link) => acceptor.accept(link));
+    // This is served for as long as the node has connections. Consumers would take a closing node
+    // without the protocol for an incompatible one.
+    context.serve(StreamProtocol, (link) => acceptor.accept(link));
     this.#addDiagnostics();
     const review = () => this.#nextReview.schedule();
     this.#discoveryListeners = [
@@ -171,8 +172,8 @@ export class Streams implements Service {
     }
     const onClose = (closing: Promise<void>): void => {
       this.#producers.delete(id);
-      this.#closingProducers.add(closing);
-      void closing.then(() => this.#closingProducers.delete(closing));
+      this.#closingProducers.set(fanOut, closing);
+      void closing.then(() => this.#closingProducers.delete(fanOut));
     };
     const translation = translationOf(definition, () => this.#environment.context.log.child(name));
     const fanOut = new FanOut(this.#environment, definition, options, onClose, translation);
@@ -365,19 +366,22 @@ export class Streams implements Service {
     if (this.#workers.size > 0) await waitAtMost(clock, lifecycle.limitMs(Infinity), finished);
     for (const consumer of [...this.#consumers.keys()]) consumer.close();
     for (const { fanOut } of [...this.#producers.values()]) void fanOut.close("going-away");
-    await Promise.all(this.#closingProducers);
-    this.#server[Symbol.dispose]();
+    await Promise.all(this.#closingProducers.values());
   }
 
   #subscribe(link: StreamLink, message: Subscribe): ReturnType<FanOut["subscribe"]> {
-    const produced = this.#producers.get(decodeId<StreamId>(message.stream));
-    if (produced === undefined) {
+    const id = decodeId<StreamId>(message.stream);
+    // A closing producer may still wait for the consumers of its recent items.
+    const fanOut =
+      this.#producers.get(id)?.fanOut ??
+      [...this.#closingProducers.keys()].findLast(({ definition }) => definition.id === id);
+    if (fanOut === undefined) {
       link.close("not-found");
       return undefined;
     }
     const info = this.#consumerInfo(link, message);
     if (info === "outdated") return void link.close("going-away");
-    return produced.fanOut.subscribe(link, message, info);
+    return fanOut.subscribe(link, message, info);
   }
 
   /**

@@ -277,6 +277,8 @@ export const StreamProtocol = defineProtocol("streams", {
     "no-capacity": 202,
     "too-slow": 203,
     "state-failed": 204,
+    // Applications see this as `no-capacity`. Unlike a full producer, it is reported as a problem.
+    "peer-limit": 205,
   },
 });
 

@@ -378,3 +378,55 @@ it("invalid options for late consumers are refused", () =>
     const lag = { sample: { everyMs: 100 } };
     expect(() => streams.consume(Ticks, { start: "initial-state", lag })).toThrow("lag.sample");
   }));
+
+describe("a short answer with recent items", () => {
+  async function answer(cluster: Cluster, isWanted = true) {
+    const [worker, web] = await pair(cluster);
+    const seen = [web, web, await cluster.node()].map(({ streams }) =>
+      read(streams.consume(Ticks, { start: "first", peers: () => isWanted })),
+    );
+    const { catalog } = worker.discovery;
+    await cluster.until(
+      () => [...catalog.value.offering("stream.consumer", Ticks.id)].length === 2,
+    );
+    const producer = worker.streams.produce(Ticks, { recent: { items: 100 } });
+    for (const tick of ticks(0, 3)) expect(producer.trySend(tick)).toBe("sent");
+    return { worker, producer, seen };
+  }
+
+  it.each(["producer", "node"])("reaches the known consumers if its %s closes at once", (closing) =>
+    inCluster(async (cluster) => {
+      const { worker, producer, seen } = await answer(cluster);
+      await cluster.within(900, closing === "node" ? worker.close() : producer.close());
+      await cluster.until(() => seen.flat().length === 9);
+      expect(seen).toEqual([range(0, 3), range(0, 3), range(0, 3)]);
+    }),
+  );
+
+  it("has been sent to the known consumers when flush() resolves", () =>
+    inCluster(async (cluster) => {
+      const { producer } = await answer(cluster);
+      await cluster.within(900, producer.flush());
+      expect(producer.consumers.map(({ items }) => items)).toEqual([3, 3, 3]);
+    }));
+
+  it("waits only once for consumers that never come", () =>
+    inCluster(async (cluster) => {
+      const { producer } = await answer(cluster, false);
+      await cluster.within(1_100, producer.flush());
+      await cluster.within(10, producer.flush());
+      await cluster.within(10, producer.close());
+    }));
+
+  it("takes no more items and frees its name while close() waits", () =>
+    inCluster(async (cluster) => {
+      const { worker, producer } = await answer(cluster, false);
+      const closed = producer.close();
+      expect(producer.trySend({ n: 3 })).toBe("closed");
+      worker.streams.produce(Ticks);
+      await cluster.within(1_100, closed);
+      expect(worker.discovery.catalog.value.me.offers.get("stream.producer")?.has(Ticks.id)).toBe(
+        true,
+      );
+    }));
+});

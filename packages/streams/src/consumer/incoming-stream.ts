@@ -255,6 +255,8 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #incarnation = "";
   #version: number;
   #isOver = false;
+  /** True if the producer has refused this attempt because of its limit for one node. */
+  isOverPeerLimit = false;
   #hasRequested = false;
   /** Reads the runs of selected items, if the consumer asked for a selection. */
   readonly #runs: ItemRuns | undefined;
@@ -551,6 +553,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     // A closing producer counts what it leaves out, but on a slow link its process may end before that count arrives.
     const isCutOff = reason.by === "transport" && this.#events.isProducerClosing;
     if (isCutOff && this.subscribed && this.#assignments === undefined) this.#reportGap(undefined);
+    this.isOverPeerLimit = reason.name === "peer-limit";
     this.close(reasonOfClose(reason));
   }
 
@@ -681,6 +684,7 @@ function reasonOfClose(reason: CloseReason): RefusalReason {
     case "state-failed":
     case "incompatible":
       return reason.name;
+    case "peer-limit":
     case "overloaded":
       return "no-capacity";
     case "protocol-violation":

@@ -30,7 +30,7 @@ import { type StreamDefinition, type StreamIdentity, versionsRead } from "../def
 import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
-import { StreamIncompatible } from "../problems.ts";
+import { StreamIncompatible, TooManyConsumers } from "../problems.ts";
 import { isRestricted, type PeerRight, StreamRights } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
 import type { StreamStart } from "../start.ts";
@@ -352,14 +352,16 @@ export class RawConsumer {
     }
     this.#best?.choose(this.#candidates(offering));
     for (const entry of offering) {
-      this.#subscriptions.get(entry.peer)?.update(entry, areOwnClaimsNew);
+      const subscription = this.#subscriptions.get(entry.peer);
+      subscription?.update(entry, areOwnClaimsNew);
+      if (subscription?.refusal === "not-wanted") this.#clearProblemsWith(entry.peer);
     }
     for (const peer of gone) {
       const subscription = this.#subscriptions.get(peer);
       if (subscription?.stream && !this.#consumer.matchesPeers(subscription.info))
         subscription.close();
       else subscription?.withdraw();
-      this.#problems.clear(StreamIncompatible, { producer: peer });
+      this.#clearProblemsWith(peer);
     }
     if (!this.#isSlotNeeded) this.#problems.clear(LimitReached);
     this.#forgetOldest();
@@ -424,7 +426,7 @@ export class RawConsumer {
     const { listener, log } = this.#consumer;
     listener.onSubscribed?.(stream);
     log.debug("subscribed", { producer: peer });
-    this.#problems.clear(StreamIncompatible, { producer: peer });
+    this.#clearProblemsWith(peer);
     this.#emit("stream.connected", { producer: peer });
     this.#slotFreed();
   }
@@ -434,6 +436,7 @@ export class RawConsumer {
     const { listener } = this.#consumer;
     if (stream.subscribed) listener.onUnsubscribed?.(stream);
     else this.#attempts--;
+    if (!stream.isOverPeerLimit) this.#problems.clear(TooManyConsumers, { producer: peer });
     if (refusal === "incompatible" && !stream.subscribed) {
       const text =
         "a producer has another codec or version of this stream: use the same definition on both nodes";
@@ -442,10 +445,19 @@ export class RawConsumer {
         { stream: this.definition.name, producer: peer },
         text,
       );
+    } else if (refusal === "no-capacity" && stream.isOverPeerLimit) {
+      const text =
+        "a producer has no room for another consumer or filter of this node, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumersPerPeer of the producer";
+      this.#problems.set(TooManyConsumers, { stream: this.definition.name, producer: peer }, text);
     } else this.#logEnd(peer, refusal);
     const reason = refusal === undefined ? {} : { reason: refusal };
     this.#emit("stream.disconnected", { producer: peer, ...reason });
     this.#slotFreed();
+  }
+
+  #clearProblemsWith(producer: PeerId): void {
+    this.#problems.clear(StreamIncompatible, { producer });
+    this.#problems.clear(TooManyConsumers, { producer });
   }
 
   #logEnd(producer: PeerId, reason: RefusalReason | undefined): void {
@@ -528,7 +540,7 @@ function warningAbout(reason: RefusalReason | undefined, isMember: boolean): str
     case "no-capacity":
       return isMember
         ? "a producer has no room for this member or its consumer group, so the member gets no items from it yet: use fewer groups or consumers for the stream"
-        : "a producer has no room for this consumer or its filter, so the consumer gets no items from it yet: use fewer consumers or smaller filters, or increase maxConsumers or maxConsumersPerPeer of the producer";
+        : "a producer has no room for this consumer, so the consumer gets no items from it yet: use fewer consumers, or increase maxConsumers of the producer";
     default:
       return undefined;
   }

@@ -62,6 +62,10 @@ export class FanOut {
   #subscribers: Subscribers | undefined;
   /** The consumers that a new producer waits for. Undefined once that wait is over, or if it needs no consumer. */
   #firstConsumers: FirstConsumers | undefined;
+  /** The consumers that `flush()` and `close()` wait for, if the producer has `recent` and `send()` does not wait. */
+  #expected: FirstConsumers | undefined;
+  /** Set during that wait. */
+  #arrival: PromiseWithResolvers<void> | undefined;
   /** Set if the producer has `recent` or `initialState`. */
   readonly #lateJoiners: LateJoiners | undefined;
   readonly #startedAtMs: number;
@@ -150,6 +154,8 @@ export class FanOut {
         this.#stopWaitingForFirst();
         this.#changed();
       });
+    } else if (recent !== undefined) {
+      this.#expected = new FirstConsumers(environment, definition.id, () => this.#stopExpecting());
     }
     this.#incarnation = newIncarnation(environment.context);
     this.#writer = new BatchWriter(environment.buffers);
@@ -290,7 +296,7 @@ export class FanOut {
     info: PeerInfo | undefined,
     isOwnTurn = false,
   ): Subscribed | Promise<Subscribed> {
-    if (!this.#isOpen) {
+    if (!this.#isOpen && this.#arrival === undefined) {
       link.close("not-found");
       this.#stats.refuse(link.peer, "not-found");
       return undefined;
@@ -313,7 +319,10 @@ export class FanOut {
     });
     const subscribed = this.#subscribers.subscribe(link, message, info, isOwnTurn);
     // With a promise, this method is called again later.
-    if (this.#firstConsumers !== undefined && !(subscribed instanceof Promise)) {
+    if (subscribed instanceof Promise) return subscribed;
+    this.#expected?.arrive(link.peer, message.consumers ?? 1);
+    if (this.#arrival !== undefined && this.#expected?.haveAllArrived()) this.#stopExpecting();
+    if (this.#firstConsumers !== undefined) {
       this.#firstConsumers.arrive(link.peer, message.consumers ?? 1);
       this.#changed();
     }
@@ -328,6 +337,7 @@ export class FanOut {
   /** Waits until all items so far were written to the links of the remaining consumers. */
   flush(signal?: AbortSignal): Promise<void> {
     this.#distribute();
+    if (this.#isOpen) this.#expectConsumers();
     this.#flushes ??= new PendingCalls();
     const flushed = this.#flushes.add(this.#sequence, signal);
     this.#resolveFlushes();
@@ -353,6 +363,8 @@ export class FanOut {
     this.#stopWaitingForFirst();
     this.#updateOutcome();
     this.#distribute();
+    this.#expectConsumers();
+    if (this.#arrival !== undefined) await this.#arrival.promise;
     this.#offer[Symbol.dispose]();
     this.connected.goOffline();
     this.#subscribers?.finish();
@@ -408,6 +420,21 @@ export class FanOut {
   #stopWaitingForFirst(): void {
     this.#firstConsumers?.close();
     this.#firstConsumers = undefined;
+  }
+
+  /** Begins to wait for the known consumers that have not yet come for the recent items. */
+  #expectConsumers(): void {
+    if (this.#sequence > 0 && this.#expected?.keepsWaiting())
+      this.#arrival ??= Promise.withResolvers();
+  }
+
+  #stopExpecting(): void {
+    this.#expected?.close();
+    // A consumer that prefers other producers must not delay every flush.
+    if (!this.#expected?.haveAllArrived()) this.#expected = undefined;
+    this.#arrival?.resolve();
+    this.#arrival = undefined;
+    this.#resolveFlushes();
   }
 
   readonly #endTurn = (): void => {
@@ -531,7 +558,7 @@ export class FanOut {
   }
 
   #resolveFlushes(): void {
-    if (!this.#flushes?.size) return;
+    if (!this.#flushes?.size || this.#arrival !== undefined) return;
     const { direct = [], groups } = this.#subscribers ?? {};
     const positions = [...direct].map(({ position }) => position);
     const sent = Math.min(...positions, groups?.position ?? Number.POSITIVE_INFINITY);

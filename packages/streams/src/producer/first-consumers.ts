@@ -4,7 +4,8 @@ import { firstConsumersMs, rememberedMax, type StreamsEnvironment } from "../con
 /**
  * The consumers that were waiting for a stream when its producer started. They all learn of the producer at about the
  * same time, but one of them is the first to subscribe. If the producer went online then, the others would miss its
- * first items, so it waits until each consumer in its catalog has subscribed or was refused.
+ * first items, so it waits until each consumer in its catalog has subscribed or was refused. A producer with
+ * `recent` sends at once, and waits for them in `flush()` and `close()` instead.
  *
  * Some never come: they have died, or they prefer other producers. So the wait ends after {@link firstConsumersMs}.
  */
@@ -40,24 +41,26 @@ export class FirstConsumers {
 
   /** True while a consumer is still expected. The time limit runs from the first call that returns true. */
   keepsWaiting(): boolean {
-    if (this.#haveAllArrived()) return false;
+    if (this.haveAllArrived()) return false;
     if (this.#timer !== undefined) return true;
     const { context, discovery } = this.#environment;
-    this.#timer = context.clock.after(firstConsumersMs, this.#onEnd);
+    this.#timer = context.clock.after(context.lifecycle.limitMs(firstConsumersMs), this.#onEnd);
     // The wait can also end without an arrival: the node finishes joining, or an expected consumer leaves.
     const review = (): void => {
-      if (this.#haveAllArrived()) this.#onEnd();
+      if (this.haveAllArrived()) this.#onEnd();
     };
     this.#subscriptions = [discovery.joined.subscribe(review), discovery.catalog.subscribe(review)];
     return true;
   }
 
+  /** Ends the current wait. */
   close(): void {
     this.#timer?.cancel();
+    this.#timer = undefined;
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]();
   }
 
-  #haveAllArrived(): boolean {
+  haveAllArrived(): boolean {
     const { context, discovery, consumerCounts } = this.#environment;
     // A node that has just started does not know yet who is waiting, while its own consumers subscribe at once.
     if (!discovery.joined.value) return false;

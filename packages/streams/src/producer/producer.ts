@@ -174,6 +174,9 @@ export class Producer<Item, Input = Item> {
    * the producer gives that group up after ten minutes and logs the loss. Pass a `signal` to limit
    * the wait, because an item whose handler keeps throwing is never finished.
    *
+   * With `recent`, it first waits up to a second for consumers that the catalog shows and that have
+   * not subscribed yet. Once such a wait has timed out, the producer does not wait again.
+   *
    * @throws The reason of `signal` if it aborts.
    * @example
    * ```ts
@@ -212,6 +215,8 @@ export class Producer<Item, Input = Item> {
    * the deadline of `node.close()`. **Items that are still
    * queued then are lost**, and the producer logs a warning. To avoid this, call
    * {@link flush} first. It is safe to call more than once.
+   *
+   * With `recent`, it first waits up to a second for known consumers, as {@link flush} does.
    */
   close(): Promise<void> {
     return this.#fanOut.close("done");

@@ -138,7 +138,10 @@ export class Subscribers {
       return new Promise((resolve) => environment.context.clock.soon(() => resolve(again(true))));
     }
     const choice = group ? undefined : readSelectionRequest(message);
-    if (!this.#hasRoomFor(link.peer, message, choice)) return this.#refuse(link, "no-capacity");
+    if (group && this.groups?.hasRoomFor(group.name, link.peer) === false) {
+      return this.#refuse(link, "no-capacity");
+    }
+    if (!this.#hasRoomFor(link.peer, choice)) return this.#refuse(link, "peer-limit");
     const version = agreedVersion(this.#admission.offered, message) ?? definition.version; // otherwise it was refused
     const isSame = version === definition.version;
     // The filter and the key are about items of the consumer's version.
@@ -233,10 +236,9 @@ export class Subscribers {
     this.selections.close();
   }
 
-  /** True if a peer stays within its share of consumers, groups and filters with one more consumer. */
-  #hasRoomFor(peer: PeerId, { group }: Subscribe, choice: SelectionRequest | undefined): boolean {
+  /** True if a peer stays within its share of consumers and filters with one more consumer. */
+  #hasRoomFor(peer: PeerId, choice: SelectionRequest | undefined): boolean {
     const { environment, settings } = this.#producer;
-    if (group && this.groups?.hasRoomFor(group.name, peer) === false) return false;
     if (peer === environment.context.peer) return true;
     const present = this.all.filter(({ info }) => info.peer === peer);
     if (present.length >= settings.consumersPerPeerMax) return false;
@@ -246,9 +248,9 @@ export class Subscribers {
     return this.selections.makeRoom(choice, peer, used, budget);
   }
 
-  #refuse(link: StreamLink, reason: StreamReason): undefined {
+  #refuse(link: StreamLink, reason: StreamReason | "peer-limit"): undefined {
     link.close(reason);
-    this.#producer.stats.refuse(link.peer, reason);
+    this.#producer.stats.refuse(link.peer, reason === "peer-limit" ? "no-capacity" : reason);
   }
 
   /** The time since the producer started, in milliseconds. */
