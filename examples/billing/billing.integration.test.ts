@@ -132,9 +132,10 @@ test.skipIf(postgresVersion() === undefined)(
     await until(() => expect(before.text()).toContain('"sleeping","progress":"Waiting for'));
     const old = [api, worker];
     [api] = await Promise.all([startApi(variables), startWorker()]);
+    const dropped = expect(before.ended).rejects.toThrow("terminated");
     for (const one of old) one.terminate();
     expect(await Promise.all(old.map(({ ended }) => ended))).toEqual([0, 0]);
-    await before.ended;
+    await dropped;
     const after = await api.follow("deployed");
     await api.pay("deployed");
     await after.ended;
