@@ -88,12 +88,10 @@ function openOrders(source: Node, sink: Node, isRich: boolean) {
   return async (count: number): Promise<number> => {
     const beforeUs = ownCpuUs();
     const sending = inLanes(count, 1, (nonce) => producer.send({ nonce, ...order }));
-    let received = 0;
-    for await (const item of consumer) {
-      assert.equal(item.nonce, received);
-      if (++received < count) continue;
-      assert.deepEqual(item, { nonce: count - 1, ...order });
-      break;
+    for (let nonce = 0; nonce < count; nonce++) {
+      const item = await consumer.receive();
+      assert.equal(item?.nonce, nonce);
+      if (nonce === count - 1) assert.deepEqual(item, { nonce, ...order });
     }
     await sending;
     return (ownCpuUs() - beforeUs) / count;

@@ -6,6 +6,7 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  closeOnAbort,
   hideOptions,
   type OptionNames,
 } from "@mosaik/primitives/internal";
@@ -199,12 +200,15 @@ export class Functions implements Service {
       throw new MosaikError("ALREADY_EXISTS", message, { data: { served: existing } });
     }
     const run = handler as Handler<unknown, unknown>; // the definition's schema checks its input
+    let aborting: Disposable | undefined;
     const served = new FunctionServer(this.#environment, definition, run, options, (closing) => {
+      aborting?.[Symbol.dispose]();
       this.#served.delete(id);
       this.#closingFunctions.add(closing);
       void closing.then(() => this.#closingFunctions.delete(closing));
     });
     this.#served.set(id, served);
+    aborting = closeOnAbort(options.signal, served, this.#environment.context.log);
     return served;
   }
 

@@ -1,3 +1,5 @@
+import { onAbort } from "./cleanup.ts";
+
 /**
  * An async iterator that is already subscribed, so it also yields what happens before your loop
  * begins. Leaving the loop or disposing of the iterator ends the subscription.
@@ -7,22 +9,54 @@ export interface ChangeStream<Item> extends AsyncIterableIterator<Item>, Disposa
   return(): Promise<IteratorResult<Item>>;
 }
 
+const done = { done: true, value: undefined } as const;
+
 /**
- * Wraps a generator so that `stop` runs as soon as the caller gives up. A generator alone would notice that only after
- * its next item, and not at all if it had never been started.
+ * Makes an endless iterator end at once and without an error when `signal` aborts or its reader leaves. A generator
+ * alone would notice that only after its next item, and not at all if it had never been started.
+ *
+ * @param open - Is called at once. Its argument aborts when the iteration has ended for any reason. The iterator must
+ * then stop waiting, and whatever it still yields or throws is ignored.
  */
 export function changeStream<Item>(
-  items: AsyncGenerator<Item, void>,
-  stop: () => void,
+  open: (ended: AbortSignal) => AsyncIterator<Item, unknown>,
+  signal?: AbortSignal,
 ): ChangeStream<Item> {
-  const iterator: ChangeStream<Item> = {
-    next: () => items.next(),
-    return: () => {
-      stop();
-      return items.return();
-    },
-    [Symbol.asyncIterator]: () => iterator,
-    [Symbol.dispose]: stop,
+  const ended = new AbortController();
+  const items = open(ended.signal);
+  /** The pending calls of `next()`. An iterator answers them in order. */
+  const reads: PromiseWithResolvers<IteratorResult<Item>>[] = [];
+  const end = (): void => ended.abort();
+  const answer = (result: IteratorResult<Item>): void => {
+    if (result.done) end();
+    else reads.shift()?.resolve(result);
   };
-  return iterator;
+  const fail = (error: unknown): void => {
+    reads.shift()?.reject(error);
+    end();
+  };
+  const aborting = onAbort(signal, end);
+  onAbort(ended.signal, () => {
+    aborting[Symbol.dispose]();
+    // This runs the `finally` blocks of a generator that rests at a `yield`.
+    items.return?.().catch(fail);
+    for (const read of reads.splice(0)) read.resolve(done);
+  });
+
+  const stream: ChangeStream<Item> = {
+    next: () => {
+      if (ended.signal.aborted) return Promise.resolve(done);
+      const read = Promise.withResolvers<IteratorResult<Item>>();
+      reads.push(read);
+      items.next().then(answer, fail);
+      return read.promise;
+    },
+    return: async () => {
+      end();
+      return done;
+    },
+    [Symbol.asyncIterator]: () => stream,
+    [Symbol.dispose]: end,
+  };
+  return stream;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { Cleanup } from "./cleanup.ts";
+import { Cleanup, closeOnAbort } from "./cleanup.ts";
 
 describe("Cleanup", () => {
   it("undoes the last first, each step after the one before it is through", async () => {
@@ -79,4 +79,13 @@ describe("Cleanup", () => {
     expect(undone).toBe(true);
     expect(error).toHaveProperty("errors", [early, late]);
   });
+});
+
+it("closeOnAbort logs the failure of close()", async () => {
+  const error = new Error("stuck");
+  const facts = await new Promise((resolve) => {
+    const resource = { close: () => Promise.reject(error) };
+    closeOnAbort(AbortSignal.abort(), resource, { error: (_message, facts) => resolve(facts) });
+  });
+  expect(facts).toEqual({ error });
 });

@@ -1,3 +1,6 @@
+import { detached } from "./detached.ts";
+import type { Logger } from "./log.ts";
+
 /**
  * A stack of cleanup steps. They run once, in reverse order, and each is awaited before the next. A
  * step that fails does not keep the others from running.
@@ -71,6 +74,33 @@ export function onAbort(
   if (signal?.aborted) listener();
   else signal?.addEventListener("abort", listener, { once: true });
   return { [Symbol.dispose]: () => signal?.removeEventListener("abort", listener) };
+}
+
+/**
+ * Begins to close a resource when a signal aborts, or immediately if it has already aborted. Nobody
+ * awaits that, so a failure is logged. Dispose of the result when the resource closes.
+ */
+export function closeOnAbort(
+  signal: AbortSignal | undefined,
+  resource: { close(): Promise<void> },
+  log: Pick<Logger, "error">,
+): Disposable {
+  return onAbort(signal, () => {
+    detached(async () => resource.close()).catch((error: unknown) =>
+      log.error("close() has failed after its signal had aborted", { error }),
+    );
+  });
+}
+
+/** Waits for a promise, but resolves early if the signal aborts. */
+export function waitUnlessAborted(
+  promise: Promise<unknown>,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  if (signal === undefined) return promise;
+  return abortable(promise, signal).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+  });
 }
 
 /**

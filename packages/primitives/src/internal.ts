@@ -24,7 +24,14 @@ export {
   formatBytes,
 } from "./bytes.ts";
 export { changeStream } from "./change-stream.ts";
-export { abortable, Cleanup, isPromise, onAbort } from "./cleanup.ts";
+export {
+  abortable,
+  Cleanup,
+  closeOnAbort,
+  isPromise,
+  onAbort,
+  waitUnlessAborted,
+} from "./cleanup.ts";
 export { ClockSteps, every } from "./clock.ts";
 export { type Binary, binaryTypeOf, createBinary, isBinary, viewBytes } from "./codec/binary.ts";
 export { encodeBorrowed, keepBorrowed } from "./codec/borrowed.ts";

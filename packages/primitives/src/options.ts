@@ -108,6 +108,10 @@ export function checkOptions(owner: string, options: unknown, known: object): vo
     ) {
       checkType(`the option "${name}" of ${owner}`, "true or false", value, false);
     }
+    // Otherwise a controller in place of its signal would fail only after the call had started something.
+    if (name === "signal" && value && !("addEventListener" in Object(value))) {
+      checkType(`the option "signal" of ${owner}`, "an AbortSignal", value, false);
+    }
     if (typeof value === "string" && name.endsWith("Ms")) {
       checkType(`the option "${name}" of ${owner}`, "a number of milliseconds", value, false);
     }

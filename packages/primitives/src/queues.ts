@@ -63,7 +63,7 @@ export interface EventStreamInit<Event> {
   readonly lagged: (missed: number) => Event;
   /** Called once, when the stream has ended for any reason. */
   readonly onEnd?: (stream: EventStream<Event>) => void;
-  /** Ends the stream when it aborts. */
+  /** Ends the stream when it aborts, and discards the events that wait. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -102,7 +102,7 @@ export class EventStream<Event> implements AsyncIterableIterator<Event> {
     checkOptions("EventStream", init, initNames);
     this.#backlog = new BoundedQueue(init.backlogMax);
     this.#init = init;
-    this.#aborting = onAbort(init.signal, () => this.end());
+    this.#aborting = onAbort(init.signal, () => void this.return());
   }
 
   /** True once the stream has ended. */

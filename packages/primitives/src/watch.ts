@@ -1,3 +1,4 @@
+import { type ChangeStream, changeStream } from "./change-stream.ts";
 import { onAbort } from "./cleanup.ts";
 import { detached } from "./detached.ts";
 import { MosaikError } from "./error.ts";
@@ -113,9 +114,12 @@ export class WatchSource<Value> implements Watch<Value> {
     return { [Symbol.dispose]: () => void this.#subscriptions.delete(subscription) };
   }
 
-  async *changes(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<Value> {
+  changes(options: { readonly signal?: AbortSignal } = {}): ChangeStream<Value> {
     checkOptions("changes()", options, waitOptions);
-    const { signal } = options;
+    return changeStream((ended) => this.#values(ended), options.signal);
+  }
+
+  async *#values(signal: AbortSignal): AsyncGenerator<Value> {
     let fresh = true;
     let wake: (() => void) | undefined;
     const notify = (): void => wake?.();
@@ -125,7 +129,7 @@ export class WatchSource<Value> implements Watch<Value> {
     }, notify);
     const aborting = onAbort(signal, notify);
     try {
-      while (!signal?.aborted) {
+      while (!signal.aborted) {
         if (fresh) {
           fresh = false;
           yield this.value;

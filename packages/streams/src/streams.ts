@@ -4,8 +4,10 @@ import {
   checkDefinition,
   checkOptions,
   checkType,
+  closeOnAbort,
   OncePerTurn,
   type OptionNames,
+  onAbort,
   waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { Service, ServiceFactory } from "@mosaik/transport";
@@ -92,6 +94,8 @@ interface Produced {
   readonly hasOwnRule: boolean;
   readonly producer: Producer<unknown>;
   readonly fanOut: FanOut;
+  /** Listens to the signal of the latest `produce()`. */
+  aborting?: Disposable;
 }
 
 /** Produces and consumes streams. Available as `node.streams`. */
@@ -161,6 +165,7 @@ export class Streams implements Service {
       // Modules that were not reloaded still use this producer, so keep it and give it the new
       // schema and the new source of its state.
       existing.fanOut.reload(definition, options);
+      this.#closeOnAbort(existing, options.signal);
       const producer = existing.producer as Producer<Item, Input>; // it gets this definition now
       return Object.assign(producer, { definition });
     }
@@ -170,6 +175,7 @@ export class Streams implements Service {
       throw new MosaikError("ALREADY_EXISTS", message, { data });
     }
     const onClose = (closing: Promise<void>): void => {
+      this.#producers.get(id)?.aborting?.[Symbol.dispose]();
       this.#producers.delete(id);
       this.#closingProducers.add(closing);
       void closing.then(() => this.#closingProducers.delete(closing));
@@ -177,8 +183,15 @@ export class Streams implements Service {
     const translation = translationOf(definition, () => this.#environment.context.log.child(name));
     const fanOut = new FanOut(this.#environment, definition, options, onClose, translation);
     const producer = new Producer(definition, fanOut, this.#environment.context.tracer);
-    this.#producers.set(id, { producer, fanOut, hasOwnRule: options.allow !== undefined });
+    const produced = { producer, fanOut, hasOwnRule: options.allow !== undefined };
+    this.#producers.set(id, produced);
+    this.#closeOnAbort(produced, options.signal);
     return producer;
+  }
+
+  #closeOnAbort(produced: Produced, signal: AbortSignal | undefined): void {
+    produced.aborting?.[Symbol.dispose]();
+    produced.aborting = closeOnAbort(signal, produced.producer, this.#environment.context.log);
   }
 
   /**
@@ -199,7 +212,7 @@ export class Streams implements Service {
    * await node.streams.produce(Orders).send({ id: 1, customer: "ann" });
    * for await (const order of annsOrders) {
    *   console.log(order.id); // 1
-   *   break;
+   *   break; // leaving the loop closes the consumer
    * }
    * ```
    */
@@ -230,7 +243,7 @@ export class Streams implements Service {
       spans,
     );
     const raw = this.#addConsumer(definition, untyped, inbox);
-    return new Consumer(definition, inbox, raw, spans);
+    return new Consumer(definition, inbox, raw, spans, options.signal);
   }
 
   /**
@@ -276,12 +289,16 @@ export class Streams implements Service {
       ...(windowBytes !== undefined && { tuning: { windowBytes } }),
     };
     const raw = this.#addConsumer(definition, choices, listener, { group, listener });
-    const closed = () => this.#workers.delete(worker);
+    const closed = (): void => {
+      aborting[Symbol.dispose]();
+      this.#workers.delete(worker);
+    };
     const worker: StreamWorker = new StreamWorker(listener, raw, closed, {
       lifecycle: context.lifecycle,
       name: `stream ${definition.id} ${options.group}`,
     });
     this.#workers.add(worker);
+    const aborting = closeOnAbort(options.signal, worker, context.log);
     return worker;
   }
 
@@ -334,7 +351,11 @@ export class Streams implements Service {
   ): RawConsumer {
     this.#checkOpen();
     const number = ++this.#lastNumber;
-    const onClose = () => this.#consumers.delete(consumer);
+    let aborting: Disposable | undefined;
+    const onClose = (): void => {
+      aborting?.[Symbol.dispose]();
+      this.#consumers.delete(consumer);
+    };
     const consumer: RawConsumer = new RawConsumer(
       this.#environment,
       definition,
@@ -344,6 +365,7 @@ export class Streams implements Service {
       membership,
     );
     this.#consumers.set(consumer, number);
+    aborting = onAbort(options.signal, () => consumer.close());
     return consumer;
   }
 

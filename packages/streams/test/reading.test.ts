@@ -15,7 +15,7 @@ async function pair(
 }
 
 describe("reading a stream", () => {
-  it("continues after `break` with the next item in another iteration", () =>
+  it("closes the consumer at `break`, after which every further loop throws", () =>
     inCluster(async (cluster) => {
       const { producer, consumer } = await pair(cluster);
       for (const item of ["a", "b", "c", "d"]) await producer.send(item);
@@ -24,11 +24,13 @@ describe("reading a stream", () => {
         got.push(item);
         if (item === "b") break;
       }
-      for await (const item of consumer) {
-        got.push(item);
-        if (item === "d") break;
-      }
-      expect(got).toEqual(["a", "b", "c", "d"]);
+      expect(got).toEqual(["a", "b"]);
+      await cluster.within(1_000, producer.when.subscribed().inverse());
+      const closed = { code: "CLOSED" };
+      for (const loop of [consumer, consumer.deliveries(), consumer.batches()])
+        await expect(loop[Symbol.asyncIterator]().next()).rejects.toMatchObject(closed);
+      await expect(consumer.readable().getReader().read()).rejects.toMatchObject(closed);
+      expect(await consumer.receive()).toBe("c");
     }));
 
   it("gives each item to one of several readers, in the order in which they started to wait", () =>
@@ -90,15 +92,5 @@ describe("reading a stream", () => {
         { kind: "item", item: "c", sequence: 0, producer: other.peer },
       ]);
       expect(a.value.producer).toBe(b.value.producer);
-    }));
-
-  it("ends for an iterator after its return()", () =>
-    inCluster(async (cluster) => {
-      const { producer, consumer } = await pair(cluster);
-      const iterator = consumer[Symbol.asyncIterator]();
-      await iterator.return?.();
-      await producer.send("a");
-      expect(await iterator.next()).toEqual({ done: true, value: undefined });
-      expect(await consumer.receive()).toBe("a");
     }));
 });

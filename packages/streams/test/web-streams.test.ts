@@ -31,13 +31,13 @@ it("streams of the web platform read, transform and write items", () =>
     expect(await texts.consumer.receive()).toBe("it is still open");
   }));
 
-it("a canceled stream leaves the next item to others", () =>
+it("a canceled stream closes its consumer", () =>
   inCluster(async (cluster) => {
     const { numbers } = await pair(cluster);
     const reader = numbers.consumer.readable().getReader();
     const pending = reader.read();
     await reader.cancel();
     expect(await pending).toEqual({ done: true, value: undefined });
-    await numbers.producer.send(7);
-    expect(await numbers.consumer.receive()).toBe(7);
+    expect(await numbers.consumer.receive()).toBeUndefined();
+    await cluster.within(1_000, numbers.producer.when.subscribed().inverse());
   }));

@@ -546,6 +546,7 @@ async function startNode<const M extends ServiceFactories>(
   );
   cleanup.add(() => meter[Symbol.dispose]());
   countProblems(diagnostics, meter);
+  cleanup.add(() => diagnostics.problemRegistry.status.close());
   const transport = await init.transport({
     ...context,
     isProtected: secrets.length > 0 || init.admit !== undefined,

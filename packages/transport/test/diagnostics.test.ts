@@ -248,7 +248,7 @@ describe("an inspection", () => {
       { total: 5, parts: { b: 2 } },
     ]);
     stop.abort();
-    await expect(world.settle(following)).rejects.toBe(stop.signal.reason);
+    await expect(world.settle(following)).resolves.toBeUndefined();
     const described = two.tally.described;
     await world.run(5_000);
     expect(two.tally.described).toBe(described);

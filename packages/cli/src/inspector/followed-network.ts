@@ -146,6 +146,7 @@ export class FollowedNetwork {
           this.peers.get(client.peer)?.sections.set(section.name, { at: systemClock.now(), value });
       }),
     );
+    signal.throwIfAborted();
   }
 
   #keep(event: NodeEvent): void {

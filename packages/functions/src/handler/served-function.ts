@@ -68,12 +68,15 @@ export interface ServeOptions {
    * function. Default: 4,096.
    */
   readonly maxConcurrentPerPeer?: number;
+  /** Begins the graceful `close()` of the served function when it aborts, so running calls may finish. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export const serveOptions: OptionNames<ServeOptions> = {
   allow: true,
   maxConcurrent: true,
   maxConcurrentPerPeer: true,
+  signal: true,
 };
 
 /**

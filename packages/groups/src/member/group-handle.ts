@@ -225,7 +225,8 @@ export class GroupHandle implements UntypedGroup {
       },
       changed: (position, signal) =>
         condition(this.#status, () => hasChanged(position), { signal }),
-      link: (stop) => this.#link(stop, options.signal),
+      link: (stop, ended) => this.#link(stop, ended),
+      signal: options.signal,
     });
   }
 

@@ -8,8 +8,9 @@ interface WatchedQuery<Answer> {
   readonly ask: (signal: AbortSignal) => Promise<Answered<Answer>>;
   /** Waits until the state is no longer the state that gave the last answer, at `position`. */
   readonly changed: (position: number, signal: AbortSignal) => PromiseLike<void>;
-  /** Makes a controller abort when the caller gives up or the group closes. */
-  readonly link: (stop: AbortController) => Disposable;
+  /** Makes a controller abort when `ended` aborts or the group closes. */
+  readonly link: (stop: AbortController, ended: AbortSignal) => Disposable;
+  readonly signal: AbortSignal | undefined;
 }
 
 /** Yields the answer of a query, and again whenever it differs. It asks only while its reader waits. */
@@ -17,12 +18,13 @@ export function watchQuery<Answer>({
   ask,
   changed,
   link,
+  signal: callerSignal,
 }: WatchedQuery<Answer>): ChangeStream<Answered<Answer>> {
   const stop = new AbortController();
   const { signal } = stop;
 
-  async function* answers(): AsyncGenerator<Answered<Answer>, void> {
-    using _linked = link(stop);
+  async function* answers(ended: AbortSignal): AsyncGenerator<Answered<Answer>, void> {
+    using _linked = link(stop, ended);
     let last: { readonly value: Answer } | undefined;
     try {
       for (;;) {
@@ -40,5 +42,5 @@ export function watchQuery<Answer>({
     }
   }
 
-  return changeStream(answers(), () => stop.abort());
+  return changeStream(answers, callerSignal);
 }

@@ -58,9 +58,11 @@ async function startWorker(): Promise<string> {
 /** Answers a request when its order has been paid. */
 async function startApi(): Promise<string> {
   const paid = node.streams.consume(Paid);
+  const deliveries = paid.deliveries()[Symbol.asyncIterator]();
   const server = createServer(async (_, response) => {
     await node.functions.call(PlaceOrder, "order-1");
-    for await (const delivery of paid.deliveries()) {
+    for (let next = await deliveries.next(); !next.done; next = await deliveries.next()) {
+      const delivery = next.value;
       if (delivery.kind === "item")
         return void response.end(paid.process(delivery, (order) => `paid ${order}`));
     }

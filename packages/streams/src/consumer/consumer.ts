@@ -13,7 +13,13 @@ import type { StreamPosition, StreamStart } from "../start.ts";
 import { readableOf } from "../web-streams.ts";
 import type { RefusalReason } from "../wire.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
-import { type Delivery, emptyInbox, type Inbox, type InitialState } from "./inbox.ts";
+import {
+  type Delivery,
+  emptyInbox,
+  type Inbox,
+  type InitialState,
+  type LoopOwner,
+} from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
 
 /** The conditions of a {@link Consumer}. */
@@ -44,7 +50,8 @@ export type ConsumerFrom<Item, Start extends StreamStart> = Consumer<
 
 /**
  * The receiving side of a stream, created by {@link Streams.consume}. Iterate over the consumer to
- * read its items. `break` ends only the loop. Call {@link close} to end the subscriptions too.
+ * read its items. Leaving any of its loops closes the consumer, and a further loop then throws
+ * `CLOSED`. {@link receive} reads without closing it.
  *
  * @example
  * ```ts
@@ -58,6 +65,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   readonly when: ConsumerConditions;
   readonly #inbox: Inbox<Item>;
   readonly #raw: RawConsumer;
+  readonly #owner: LoopOwner;
   readonly #spans: ConsumerSpans | undefined;
 
   constructor(
@@ -65,10 +73,12 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     inbox: Inbox<Item>,
     raw: RawConsumer,
     spans: ConsumerSpans | undefined,
+    signal: AbortSignal | undefined,
   ) {
     this.definition = definition;
     this.#inbox = inbox;
     this.#raw = raw;
+    this.#owner = { name: definition.name, signal, close: () => raw.close() };
     this.#spans = spans;
     this.when = {
       ...raw.when,
@@ -164,10 +174,12 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
 
   /**
    * Iterates over the items until the consumer is closed. Gaps are skipped: use {@link deliveries}
-   * to see them.
+   * to see them. Leaving the loop closes the consumer.
+   *
+   * @throws `CLOSED` if an earlier loop was left.
    */
   [Symbol.asyncIterator](): AsyncIterator<Item> {
-    return this.#inbox.reader.items();
+    return this.#inbox.reader.items(this.#owner);
   }
 
   /**
@@ -185,7 +197,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    */
   deliveries(): AsyncIterable<Delivery<Item> | State> {
     // Only a consumer that has asked for states accepts them from its producers.
-    const iterate = () => this.#inbox.reader.deliveries() as AsyncIterator<Delivery<Item> | State>;
+    const iterate = () =>
+      this.#inbox.reader.deliveries(this.#owner) as AsyncIterator<Delivery<Item> | State>;
     return { [Symbol.asyncIterator]: iterate };
   }
 
@@ -234,11 +247,11 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     checkOptions("batches()", options, { max: true });
     const { max = batchItemsDefault } = options;
     checkInteger("max", max, 1);
-    return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(max) };
+    return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(this.#owner, max) };
   }
 
   /**
-   * Returns a `ReadableStream` of the items, with backpressure. Canceling the stream does not close
+   * Returns a `ReadableStream` of the items, with backpressure. Canceling the stream closes
    * the consumer. For a Node.js stream, use `Readable.fromWeb(consumer.readable())`.
    *
    * @example

@@ -1,4 +1,4 @@
-import type { PeerId, TraceContext } from "@mosaik/primitives";
+import { MosaikError, type PeerId, type TraceContext } from "@mosaik/primitives";
 import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
 import { rememberedMax } from "../config.ts";
@@ -394,6 +394,16 @@ function sum(left: number | undefined, right: number | undefined): number | unde
 /** A function that takes something from an inbox, or returns {@link emptyInbox}. */
 type TakeFromInbox<Value> = () => Value | typeof emptyInbox;
 
+/** The consumer as its loops see it. */
+export interface LoopOwner {
+  /** The name of the stream. */
+  readonly name: string;
+  /** Once it has aborted, loops take no more items. */
+  readonly signal: AbortSignal | undefined;
+  /** Closes the consumer, and thereby ends the pending reads. */
+  close(): void;
+}
+
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
 class InboxReader<Item> {
   readonly #inbox: Inbox<Item>;
@@ -404,6 +414,7 @@ class InboxReader<Item> {
   >();
   readonly #waking = new OncePerTurn(microtasks, () => this.#serve());
   #isEnded = false;
+  #wasLoopLeft = false;
 
   constructor(inbox: Inbox<Item>) {
     this.#inbox = inbox;
@@ -447,29 +458,34 @@ class InboxReader<Item> {
   }
 
   /** Iterates over single items. */
-  items(): AsyncIterator<Item> {
-    return this.#iterate(() => this.#inbox.take());
+  items(owner: LoopOwner): AsyncIterator<Item> {
+    return this.#iterate(owner, () => this.#inbox.take());
   }
 
   /** Iterates over items and gaps with their origin. */
-  deliveries(): AsyncIterator<Delivery<Item> | InitialState<Item>> {
-    return this.#iterate(() => this.#inbox.takeDelivery() ?? emptyInbox);
+  deliveries(owner: LoopOwner): AsyncIterator<Delivery<Item> | InitialState<Item>> {
+    return this.#iterate(owner, () => this.#inbox.takeDelivery() ?? emptyInbox);
   }
 
   /** Iterates over arrays of up to `max` items. */
-  batches(max: number): AsyncIterator<readonly Item[]> {
-    return this.#iterate(() => {
+  batches(owner: LoopOwner, max: number): AsyncIterator<readonly Item[]> {
+    return this.#iterate(owner, () => {
       const batch = this.#inbox.takeBatch(max);
       return batch.length === 0 ? emptyInbox : batch;
     });
   }
 
   /** Creates the iterator by hand: an async generator would cost several promises per item. */
-  #iterate<Value>(take: TakeFromInbox<Value>): AsyncIterator<Value> {
+  #iterate<Value>(owner: LoopOwner, take: TakeFromInbox<Value>): AsyncIterator<Value> {
+    const { name, signal } = owner;
+    if (this.#wasLoopLeft) {
+      const message = `this consumer of "${name}" was closed when an earlier loop over it was left; call consume() again, or read with receive(), which leaves it open`;
+      return { next: () => Promise.reject(new MosaikError("CLOSED", message)) };
+    }
     const done = { done: true, value: undefined } as const;
     let isOver = false;
     const takeResult: TakeFromInbox<IteratorResult<Value>> = () => {
-      if (isOver) return done; // a read was pending at the end: it takes nothing
+      if (isOver || signal?.aborted) return done; // a read was pending at the end: it takes nothing
       const value = take();
       return value === emptyInbox ? emptyInbox : { done: false, value };
     };
@@ -483,6 +499,8 @@ class InboxReader<Item> {
       },
       return: () => {
         isOver = true;
+        this.#wasLoopLeft = true;
+        owner.close();
         return Promise.resolve(done);
       },
     };

@@ -94,6 +94,8 @@ export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "lat
    * them. Default: `"nearest"`.
    */
   readonly prefer?: PeerPreference;
+  /** Closes the consumer when it aborts. Its loops end at once and without an error, even if items are unread. */
+  readonly signal?: AbortSignal | undefined;
   /** Advanced settings. */
   readonly tuning?: {
     /**
@@ -114,6 +116,7 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   lag: true,
   best: true,
   prefer: true,
+  signal: true,
   tuning: true,
 };
 

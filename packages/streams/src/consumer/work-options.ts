@@ -58,6 +58,8 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
    * Default: a warning is logged if `count` is known.
    */
   readonly onGap?: (gap: { readonly producer: PeerId; readonly count: number | undefined }) => void;
+  /** Begins the graceful `close()` of the worker when it aborts, so running handlers may finish. */
+  readonly signal?: AbortSignal | undefined;
   /** Advanced settings. */
   readonly tuning?: {
     /**
@@ -82,6 +84,7 @@ const workOptions: OptionNames<StreamWorkOptions> = {
   onGap: true,
   peers: true,
   own: "boolean",
+  signal: true,
   tuning: true,
 };
 

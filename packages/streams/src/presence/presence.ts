@@ -74,7 +74,7 @@ export interface PresenceWatch<Metadata>
 
 /** Options of {@link Presence.list} and {@link Presence.watch}. */
 export interface PresenceReadOptions {
-  /** Rejects the call with the signal's reason, or ends a watch that has begun. */
+  /** Makes `list()` reject with the signal's reason. A watch ends without an error, even while it is still opening. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -86,6 +86,8 @@ export interface Presence extends Service {
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards.
    * @param key - Any text of 1 to 1,024 characters, such as the id of a user.
+   * @param options - `signal` closes the entry when it aborts. If the call is still waiting then,
+   * it resolves with the closed entry.
    * @throws `TypeError` or `RangeError` if the subject or the key is invalid. `INVALID_VALUE` if
    * the metadata does not match the schema. `TOO_LARGE` if the metadata exceeds 16 KiB, or if this
    * node's entries for the definition would exceed 16 MiB. `CLOSED` if the node is closed.
@@ -102,6 +104,7 @@ export interface Presence extends Service {
     subject: string,
     key: string,
     metadata: NoInfer<Input>,
+    options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<TrackedEntry<Input>>;
   /**
    * Lists the entries whose subjects match a pattern, from all connected nodes and in no particular
@@ -131,7 +134,7 @@ export interface Presence extends Service {
    * Watches the entries whose subjects match a pattern. Resolves when the current entries have
    * arrived, as `list` does. The watch yields a `join` for each of them, and then every change.
    *
-   * @throws The same errors as {@link Presence.list}.
+   * @throws `TypeError` or `RangeError` if the pattern is invalid. `CLOSED` if the node is closed.
    * @example
    * ```ts
    * await node.presence.track(Online, "room.42", "ann", { typing: false });

@@ -1,10 +1,10 @@
 import { type Digest, MosaikError } from "@mosaik/primitives";
 import {
-  abortable,
   checkDefinition,
   checkOptions,
   checkType,
   onAbort,
+  waitUnlessAborted,
 } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { presenceLimits } from "../topics/config.ts";
@@ -54,10 +54,12 @@ class PresenceService implements Presence {
     subject: string,
     key: string,
     metadata: Input,
+    options: { readonly signal?: AbortSignal | undefined } = {},
   ): Promise<TrackedEntry<Input>> {
     checkPresence(definition);
     checkSubject(subject);
     checkKey(key);
+    checkOptions("track()", options, { signal: true });
     const bytes = encodeMetadata(definition, metadata);
     this.#checkOpen();
     const { id } = definition;
@@ -66,7 +68,7 @@ class PresenceService implements Presence {
       new Tracker(this.#exchange, definition, (change) => this.#replicas.get(id)?.applyOwn(change));
     this.#trackers.set(id, tracker);
     this.#exchange.publisher(definition); // refuses a definition whose codec or rules differ from those in use
-    return tracker.track(definition, subject, key, bytes);
+    return tracker.track(definition, subject, key, bytes, options.signal);
   }
 
   async list<Metadata, Input>(
@@ -92,26 +94,25 @@ class PresenceService implements Presence {
     checkPattern(pattern);
     checkOptions("watch()", options, { signal: true });
     const { signal } = options;
-    signal?.throwIfAborted();
     this.#checkOpen();
     const replica =
       this.#replicas.get(definition.id) ?? new PresenceReplica(this.#exchange, definition);
     this.#replicas.set(definition.id, replica);
     this.#exchange.subscriber(definition); // refuses a definition whose codec or rules differ from those in use
 
+    let aborting: Disposable | undefined;
     const watch: EntryWatch<Metadata> = new EntryWatch({
       held: () => replica.matching(pattern),
       decode: (held) => decodeEntry(definition, held, replica),
       release: () => {
-        aborting[Symbol.dispose]();
+        aborting?.[Symbol.dispose]();
         replica.remove(pattern, watch);
       },
     });
-    const aborting = onAbort(signal, () => watch.end());
     const own = this.#trackers.get(definition.id)?.entries.matching(pattern) ?? [];
     const answered = replica.add(pattern, watch, own);
-    await (signal === undefined ? answered : abortable(answered, signal));
-    this.#checkOpen();
+    aborting = onAbort(signal, () => watch.end());
+    await waitUnlessAborted(answered, signal);
     return watch;
   }
 

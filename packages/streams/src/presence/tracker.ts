@@ -1,5 +1,11 @@
 import { MosaikError } from "@mosaik/primitives";
-import { encodeHex, equalBytes, formatBytes } from "@mosaik/primitives/internal";
+import {
+  closeOnAbort,
+  encodeHex,
+  equalBytes,
+  formatBytes,
+  waitUnlessAborted,
+} from "@mosaik/primitives/internal";
 import { presenceLimits } from "../topics/config.ts";
 import { encodeTopicValue, type TopicFormat } from "../topics/define-topic.ts";
 import type { Exchange } from "../topics/exchange.ts";
@@ -21,6 +27,8 @@ export class Tracker {
   readonly entries: EntryTable<EncodedEntry> = new EntryTable();
   readonly #publisher: Publisher;
   readonly #tellOwnNode: (announcement: Announcement) => void;
+  /** The listeners on the signals of entries, by the ids of the entries. */
+  readonly #aborting = new Map<string, Disposable>();
   #isClosed = false;
 
   constructor(
@@ -37,11 +45,10 @@ export class Tracker {
     subject: string,
     key: string,
     metadata: Uint8Array,
+    signal: AbortSignal | undefined,
   ): Promise<TrackedEntry<unknown>> {
-    const { peer, random } = this.#publisher.environment.context;
+    const { peer, random, log } = this.#publisher.environment.context;
     const first = { id: encodeHex(random.bytes(idBytes)), subject, key, metadata };
-    await Promise.all([this.#set(first), this.#publisher.ready]);
-    this.#checkOpen();
 
     const update = async (input: unknown): Promise<void> => {
       this.#checkOpen();
@@ -54,14 +61,24 @@ export class Tracker {
       const entry = this.entries.get(first.id);
       if (entry === undefined || this.#isClosed) return;
       this.entries.delete(entry);
+      this.#aborting.get(entry.id)?.[Symbol.dispose]();
+      this.#aborting.delete(entry.id);
       await this.#announce({ kind: "removed", entry });
     };
+
+    if (!signal?.aborted) {
+      const announced = Promise.all([this.#set(first), this.#publisher.ready]);
+      if (signal) this.#aborting.set(first.id, closeOnAbort(signal, { close }, log));
+      await waitUnlessAborted(announced, signal);
+      this.#checkOpen();
+    }
     return { id: entryId(peer, first), subject, key, update, close, [Symbol.asyncDispose]: close };
   }
 
   /** Other nodes need no message for each entry: they drop all entries of a node when its link ends. */
   close(): void {
     this.#isClosed = true;
+    for (const aborting of this.#aborting.values()) aborting[Symbol.dispose]();
   }
 
   #checkOpen(): void {

@@ -1,4 +1,4 @@
-import { equalBytes } from "@mosaik/primitives/internal";
+import { changeStream, equalBytes, onAbort } from "@mosaik/primitives/internal";
 import type { PresenceEntry, PresenceEvent, PresenceWatch } from "./presence.ts";
 import type { EntryReader, HeldEntry } from "./replica.ts";
 
@@ -63,12 +63,10 @@ export class EntryWatch<Metadata> implements PresenceWatch<Metadata>, EntryReade
   }
 
   [Symbol.asyncIterator](): AsyncIterator<PresenceEvent<Metadata>, undefined> {
-    const events = this.#events();
-    return {
-      next: () => events.next(),
-      // The generator's own `return` would wait behind a `next` that is pending.
-      return: () => this.close().then(() => ({ done: true, value: undefined })),
-    };
+    return changeStream((ended) => {
+      onAbort(ended, () => this.end());
+      return this.#events();
+    });
   }
 
   async *#events(): AsyncGenerator<PresenceEvent<Metadata>, undefined> {

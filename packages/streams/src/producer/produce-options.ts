@@ -137,6 +137,8 @@ export interface ProduceOptions<Input = never> {
   readonly lag?: LagOptions;
   /** The bandwidth limits. Default: no limits. */
   readonly egress?: EgressOptions;
+  /** Begins the graceful `close()` of the producer when it aborts, so queued items are still sent. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const produceOptions: OptionNames<ProduceOptions> = {
@@ -148,6 +150,7 @@ const produceOptions: OptionNames<ProduceOptions> = {
   initialState: true,
   lag: true,
   egress: true,
+  signal: true,
 };
 
 const lagOptions: OptionNames<LagOptions> = {

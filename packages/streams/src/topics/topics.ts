@@ -1,13 +1,12 @@
 import type { Discovery } from "@mosaik/discovery";
-import { MosaikError } from "@mosaik/primitives";
 import {
-  abortable,
   checkDefinition,
   checkInteger,
   checkOptions,
   checkType,
   type OptionNames,
   readTuning,
+  waitUnlessAborted,
 } from "@mosaik/primitives/internal";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
@@ -129,12 +128,12 @@ export class Topics implements Service {
    * Subscribes to the subjects that match a pattern. Once this has resolved, the subscription
    * receives everything that a connected node publishes, or is told that it has missed messages.
    * The call waits 2 seconds for a publisher that does not answer, or up to 15 seconds while the
-   * first link to that publisher is being set up.
+   * first link to that publisher is being set up. If `signal` aborts or the node closes meanwhile,
+   * the call resolves with a subscription that has ended.
    *
    * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
    * tokens.
-   * @throws `RangeError` if the pattern is invalid, `CLOSED` if the node is closed, and the reason
-   * of `signal` if it aborts first.
+   * @throws `RangeError` if the pattern is invalid, and `CLOSED` if the node is closed.
    * @example
    * ```ts
    * const rooms = await node.topics.subscribe(Chat, "room.*");
@@ -154,16 +153,15 @@ export class Topics implements Service {
     checkPattern(pattern);
     checkSubscribeOptions(options);
     const { onMessage, signal } = options;
-    signal?.throwIfAborted();
     const subscriber = this[exchange].subscriber(definition);
     const subscription =
       onMessage === undefined
         ? new BufferedSubscription(subscriber, definition, pattern, options, this.#buffers)
         : new HandledSubscription(subscriber, definition, pattern, options, onMessage);
     const applied = subscriber.add(pattern, subscription);
-    await (signal === undefined ? applied : abortable(applied, signal));
-    if (this.#closing === undefined) return subscription;
-    throw new MosaikError("CLOSED", "the topics service was closed before the subscription began");
+    subscription.closeOnAbort(signal);
+    await waitUnlessAborted(applied, signal);
+    return subscription;
   }
 
   /**

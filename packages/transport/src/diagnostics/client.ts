@@ -1,4 +1,5 @@
 import {
+  type ChangeStream,
   type Clock,
   type ErrorCode,
   type ErrorDetail,
@@ -7,6 +8,7 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 import {
+  changeStream,
   checkOptions,
   EventStream,
   type OptionNames,
@@ -196,16 +198,26 @@ export class DiagnosticsClient implements AsyncDisposable {
   /**
    * Iterates over the current value of a section and its later values. It yields at most one value
    * every `everyMs` milliseconds (default and minimum: 100), and fewer if the section is expensive.
-   * A slow reader gets the latest value. Only the differences are sent over the network.
+   * A slow reader gets the latest value. Only the differences are sent over the network. The loop
+   * ends without an error when `signal` aborts.
    *
    * @throws The errors of {@link read}, and `TOO_LARGE` if the value grows too large to be read at once.
    */
-  async *follow<Value, Query>(
-    { name, version, value: schema }: Section<Value, Query>,
+  follow<Value, Query>(
+    section: Section<Value, Query>,
     options: ReadSectionOptions<Query> & { readonly everyMs?: number } = {},
-  ): AsyncGenerator<Value> {
+  ): ChangeStream<Value> {
     checkOptions("follow()", options, { ...readNames, everyMs: true });
     const { query, signal, everyMs = diagnosticsLimits.freshMs } = options;
+    return changeStream((ended) => this.#follow(section, query, everyMs, ended), signal);
+  }
+
+  async *#follow<Value, Query>(
+    { name, version, value: schema }: Section<Value, Query>,
+    query: unknown,
+    everyMs: number,
+    signal: AbortSignal,
+  ): AsyncGenerator<Value> {
     const latest = new WatchSource<{ readonly value: Plain } | undefined>(undefined);
     let failure: MosaikError | undefined;
     let unmeasuredBytes = 0;
@@ -237,10 +249,9 @@ export class DiagnosticsClient implements AsyncDisposable {
     const request = { kind: "follow", id, name, version, everyMs } as const;
     try {
       this.#send({ ...request, query: query as Plain }); // the encoder refuses what is not
-      for await (const now of latest.changes(signal ? { signal } : {})) {
+      for await (const now of latest.changes({ signal })) {
         if (now !== undefined) yield checked(schema, this.#filtered(name, now.value));
       }
-      signal?.throwIfAborted();
       if (failure !== undefined) throw failure;
     } finally {
       this.#stop(id);

@@ -1,4 +1,3 @@
-import { onAbort } from "@mosaik/primitives/internal";
 import type { Consumer, StreamDefinition } from "@mosaik/streams";
 import { streamWindowBytes } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
@@ -41,9 +40,9 @@ export function streamRoutes(
       // An HTTP client must never hold up a producer, whatever the producer's own lag policy is.
       const consumer = node.streams.consume(definition, {
         lag: "drop-oldest",
+        signal: request.signal,
         tuning: { windowBytes: streamWindowBytes },
       });
-      onAbort(request.signal, () => void consumer.close());
       return { events: eventsOf(consumer, request.text(lastEventId) !== undefined) };
     },
   };

@@ -157,7 +157,7 @@ export interface EventRun extends EventInfo {
 export type EventHandler<Value> = (event: Value, run: EventRun) => unknown;
 
 /** Options of {@link EventLog.work}. */
-export interface WorkEventsOptions extends Pick<WorkOptions, "leaseMs"> {
+export interface WorkEventsOptions extends Pick<WorkOptions, "leaseMs" | "signal"> {
   /** The maximum number of handlers that this worker runs at the same time, from 1 to 1,000. Default: 1. */
   readonly concurrency?: number | undefined;
   /**

@@ -1,3 +1,4 @@
+import type { ChangeStream } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -131,8 +132,8 @@ export class EventLog<Value, Input = Value> {
    * }
    * ```
    */
-  read(options?: ReadEventsOptions): AsyncIterableIterator<LoggedEvent<Value>> {
-    return new EventReader(this.#client, this.#log, this.#format, options);
+  read(options?: ReadEventsOptions): ChangeStream<LoggedEvent<Value>> {
+    return new EventReader(this.#client, this.#log, this.#format, options).events;
   }
 
   /**
@@ -225,7 +226,7 @@ export class EventLog<Value, Input = Value> {
     options: ReadEventsOptions,
     onFallback: FallbackListener | undefined,
   ): AsyncIterableIterator<LoggedEvent<Value>> {
-    return new EventReader(this.#client, this.#log, this.#format, options, onFallback);
+    return new EventReader(this.#client, this.#log, this.#format, options, onFallback).events;
   }
 
   #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {

@@ -1,5 +1,18 @@
-import { condition, isMosaikError, type MosaikError, WatchSource } from "@mosaik/primitives";
-import { checkOptions, checkType, layout, onAbort, waitOptions } from "@mosaik/primitives/internal";
+import {
+  type ChangeStream,
+  condition,
+  isMosaikError,
+  type MosaikError,
+  WatchSource,
+} from "@mosaik/primitives";
+import {
+  changeStream,
+  checkOptions,
+  checkType,
+  layout,
+  onAbort,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadResult } from "../../engine/requests.ts";
@@ -24,14 +37,14 @@ export type FallbackListener = (offset: number, fields: readonly string[]) => vo
  * Reads a log one page at a time, whenever the caller's loop asks for more. At the end of the log, it waits until the
  * head changes. Nothing is buffered for a slow reader, and old and new events are read by the same code.
  */
-export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Value>> {
+export class EventReader<Value> {
+  readonly events: ChangeStream<LoggedEvent<Value>>;
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
   readonly #head = new WatchSource<HeadChanges>({ changes: 0 });
-  readonly #events: AsyncGenerator<LoggedEvent<Value>>;
 
   constructor(
     client: KeyspaceClient,
@@ -53,29 +66,20 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     this.#log = log;
     this.#format = format;
     this.#onFallback = onFallback;
-    const subscription = follow ? this.#subscribe() : undefined;
-    const aborting = onAbort(signal, () => this.#ended.abort());
-    onAbort(this.#ended.signal, () => {
-      subscription?.[Symbol.dispose]();
-      aborting[Symbol.dispose]();
-    });
-    const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
-    first.catch(() => {}); // the iteration reports it, if it is ever begun
-    this.#events = this.#iterate(first, follow, onGap, signal);
-  }
-
-  next(): Promise<IteratorResult<LoggedEvent<Value>>> {
-    return this.#events.next();
-  }
-
-  /** Aborts first, because a generator does not react to `return()` while it waits for the next event. */
-  return(): Promise<IteratorResult<LoggedEvent<Value>>> {
-    this.#ended.abort();
-    return this.#events.return(undefined);
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
+    const open = (ended: AbortSignal): AsyncGenerator<LoggedEvent<Value>> => {
+      const subscription = follow ? this.#subscribe() : undefined;
+      const aborting = onAbort(signal, (reason) => this.#ended.abort(reason));
+      onAbort(ended, () => {
+        this.#ended.abort();
+        subscription?.[Symbol.dispose]();
+        aborting[Symbol.dispose]();
+      });
+      const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
+      first.catch(() => {}); // the iteration reports it, if it is ever begun
+      return this.#iterate(first, follow, onGap);
+    };
+    // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
+    this.events = changeStream(open, follow ? signal : undefined);
   }
 
   #subscribe(): Disposable {
@@ -106,7 +110,6 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
     first: Promise<Start>,
     follows: boolean,
     onGap: ReadEventsOptions["onGap"],
-    callerSignal: AbortSignal | undefined,
   ): AsyncGenerator<LoggedEvent<Value>> {
     const { signal } = this.#ended;
     try {
@@ -134,11 +137,8 @@ export class EventReader<Value> implements AsyncIterableIterator<LoggedEvent<Val
         if (offset >= page.next) await this.#untilHeadChanges(changes);
       }
     } catch (error) {
-      // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
-      if (!follows && signal.aborted) callerSignal?.throwIfAborted();
-      if (!signal.aborted && !(follows && isMosaikError(error, "CLOSED"))) throw error;
-    } finally {
-      this.#ended.abort();
+      signal.throwIfAborted();
+      if (!(follows && isMosaikError(error, "CLOSED"))) throw error;
     }
   }
 

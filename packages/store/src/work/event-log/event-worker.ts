@@ -49,6 +49,7 @@ const workOptions: OptionNames<WorkEventsOptions> = {
   interrupted: true,
   timeoutMs: true,
   onGap: true,
+  signal: true,
 };
 
 /** Starts the worker of a job queue for a consumer group. */
@@ -61,7 +62,7 @@ export function startEventWorker<Value>(
 ): JobWorker<Value | undefined> {
   checkType("the handler of work()", "a function", handler, typeof handler === "function");
   checkOptions("work()", options, workOptions);
-  const { concurrency, leaseMs } = readWorkOptions(options);
+  const { concurrency, leaseMs, signal } = readWorkOptions(options);
   const { onGap, keyBatchSize = logLimits.keyBatchEvents } = options;
   checkInteger("keyBatchSize", keyBatchSize, 1, logLimits.keyBatchEvents);
   checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
@@ -84,6 +85,7 @@ export function startEventWorker<Value>(
     rules: { interrupted: options.interrupted },
     concurrency,
     leaseMs,
+    signal,
     start,
     keyBatchSize,
     onEnd: () => ended.abort(),

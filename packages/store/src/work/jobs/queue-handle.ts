@@ -39,7 +39,7 @@ import { readTimeline } from "./workflow/timeline.ts";
 /** The options of a queue definition that workers apply. */
 export type WorkerRules = Pick<WorkerInit<unknown>, "rules" | "settings">;
 
-const workOptions = { concurrency: true, leaseMs: true } as const;
+const workOptions = { concurrency: true, leaseMs: true, signal: true } as const;
 const signalOptions = { id: true, ...waitOptions } as const;
 const signalledJob = { value: true, ...commonJobOptions };
 

@@ -1,5 +1,11 @@
-import { type Condition, condition, MosaikError, WatchSource } from "@mosaik/primitives";
-import { checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
+import {
+  type ChangeStream,
+  type Condition,
+  condition,
+  MosaikError,
+  WatchSource,
+} from "@mosaik/primitives";
+import { changeStream, checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyRange } from "@mosaik/primitives/internal/sorted-tree";
 import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
@@ -199,20 +205,17 @@ export abstract class View<Value> implements ViewEntries<Value> {
    * }
    * ```
    */
-  watch(options: { readonly signal?: AbortSignal } = {}): AsyncGenerator<ViewChange<Value>> {
+  watch(options: { readonly signal?: AbortSignal } = {}): ChangeStream<ViewChange<Value>> {
     checkOptions("watch()", options, waitOptions);
-    return this.#changes(this.#revision, options);
+    return changeStream((ended) => this.#changes(this.#revision, ended), options.signal);
   }
 
-  async *#changes(
-    revision: number,
-    options: { readonly signal?: AbortSignal },
-  ): AsyncGenerator<ViewChange<Value>> {
+  async *#changes(revision: number, signal: AbortSignal): AsyncGenerator<ViewChange<Value>> {
     // A generator starts only when its loop does, and nobody has noted the keys that changed before that.
     const unseen: Unseen = { keys: new Set(), isResync: this.#revision > revision };
     this.#watchers.add(unseen);
     try {
-      for await (const _ of this.#turns.changes(options)) {
+      for await (const _ of this.#turns.changes({ signal })) {
         if (this.error !== undefined) throw this.error;
         if (this.ended.aborted) return;
         const { keys, isResync } = unseen;

@@ -37,7 +37,7 @@ export interface TopicSubscribeOptions<Value> {
    * Whether the subscription also receives the messages that this node publishes. Default: true.
    */
   readonly own?: boolean | undefined;
-  /** Closes the subscription when it aborts. */
+  /** Closes the subscription when it aborts, without an error, even while `subscribe()` is still waiting. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -75,7 +75,7 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
   readonly #onMissed: TopicSubscribeOptions<Value>["onMissed"];
   /** The publisher whose messages are left out. */
   readonly #ignored: PeerId | undefined;
-  readonly #aborting: Disposable | undefined;
+  #aborting: Disposable | undefined;
   #missed = 0;
   #isClosed = false;
 
@@ -83,13 +83,17 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
     subscriber: Subscriber,
     format: TopicFormat<Value>,
     pattern: string,
-    { onMissed, own = true, signal }: TopicSubscribeOptions<Value>,
+    { onMissed, own = true }: TopicSubscribeOptions<Value>,
   ) {
     this.pattern = pattern;
     this.#subscriber = subscriber;
     this.#format = format;
     this.#onMissed = onMissed;
     this.#ignored = own ? undefined : subscriber.environment.context.peer;
+  }
+
+  /** Closes the subscription when the signal aborts, or now if it has already aborted. */
+  closeOnAbort(signal: AbortSignal | undefined): void {
     this.#aborting = signal && onAbort(signal, () => void this.close());
   }
 

@@ -125,7 +125,7 @@ export function snapshotSource(collection: CollectionRef, table: ReplicaTable): 
     collection,
     table: () => snapshot,
     staleMs: () => 0,
-    changes: () => changeStream<number>(nothing(), () => {}),
+    changes: () => changeStream<number>(nothing),
     close: () => {},
   };
 }
@@ -199,16 +199,16 @@ class FeedSource implements ReplicaSource {
   }
 
   changes(signal: AbortSignal | undefined): ChangeStream<number> {
-    const ended = new AbortController();
-    const aborting = onAbort(signal, () => ended.abort());
-    if (this.#isClosed) ended.abort();
-    this.#iterations.add(ended);
-    const stop = (): void => {
-      ended.abort();
-      aborting[Symbol.dispose]();
-      this.#iterations.delete(ended);
-    };
-    return changeStream(this.#versions(this.#feed.revision, ended.signal, stop), stop);
+    return changeStream((ended) => {
+      const stop = new AbortController();
+      if (this.#isClosed) stop.abort();
+      this.#iterations.add(stop);
+      onAbort(ended, () => {
+        stop.abort();
+        this.#iterations.delete(stop);
+      });
+      return this.#versions(this.#feed.revision, stop.signal);
+    }, signal);
   }
 
   close(): void {
@@ -217,22 +217,14 @@ class FeedSource implements ReplicaSource {
     this.#feed.leave(this.#follower);
   }
 
-  async *#versions(
-    revision: number,
-    signal: AbortSignal,
-    stop: () => void,
-  ): AsyncGenerator<number, void> {
+  async *#versions(revision: number, signal: AbortSignal): AsyncGenerator<number, void> {
     const feed = this.#feed;
-    try {
-      for (let seen = revision; ; ) {
-        await feed.until(() => feed.revision !== seen, signal);
-        if (signal.aborted) return;
-        if (feed.failure !== undefined) return throwUnlessClosed(feed);
-        seen = feed.revision;
-        yield this.table().version;
-      }
-    } finally {
-      stop();
+    for (let seen = revision; ; ) {
+      await feed.until(() => feed.revision !== seen, signal);
+      if (signal.aborted) return;
+      if (feed.failure !== undefined) return throwUnlessClosed(feed);
+      seen = feed.revision;
+      yield this.table().version;
     }
   }
 }

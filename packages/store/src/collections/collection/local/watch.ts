@@ -77,8 +77,10 @@ export function watchChanges<View, Event>(
   options: WatchOptions | undefined,
   prefix: Key = "",
 ): ChangeStream<WatchEvent<View, Event>> {
-  const watcher = new Watcher(client, collection, tracking, options ?? {}, prefix);
-  return changeStream(watcher.events(), () => watcher.stop());
+  return changeStream(
+    (ended) => new Watcher(client, collection, tracking, options ?? {}, prefix).open(ended),
+    options?.signal,
+  );
 }
 
 class Watcher<View, Event> implements Follower {
@@ -87,8 +89,6 @@ class Watcher<View, Event> implements Follower {
   readonly #collection: CollectionRef;
   readonly #tracking: Tracking<View, Event>;
   readonly #feed: Feed;
-  readonly #ended = new AbortController();
-  readonly #aborting: Disposable | undefined;
   /** Bounded by `#waitingBytes`. */
   readonly #waiting = new BoundedQueue<Commit>(Number.MAX_SAFE_INTEGER);
   #waitingBytes = 0;
@@ -99,7 +99,7 @@ class Watcher<View, Event> implements Follower {
     client: KeyspaceClient,
     collection: CollectionRef,
     tracking: Tracking<View, Event>,
-    { after, signal }: WatchOptions,
+    { after }: WatchOptions,
     prefix: Key,
   ) {
     if (after !== undefined) checkInteger(`"after" of a watch of "${collection.name}"`, after, 0);
@@ -109,7 +109,6 @@ class Watcher<View, Event> implements Follower {
     this.#needsResync = after === 0;
     const start = { prefix, after: after === 0 ? undefined : after };
     this.#feed = Feed.join(client, collection, start, this);
-    this.#aborting = onAbort(signal, () => this.stop());
   }
 
   committed(commit: Commit): void {
@@ -125,44 +124,39 @@ class Watcher<View, Event> implements Follower {
     this.#waitingBytes = 0;
   }
 
-  stop(): void {
-    this.#ended.abort();
-    // The signal may have aborted before the constructor has stored its listener.
-    this.#aborting?.[Symbol.dispose]();
-    this.#waiting.clear();
-    this.#feed.leave(this);
+  open(ended: AbortSignal): AsyncGenerator<WatchEvent<View, Event>, void> {
+    onAbort(ended, () => {
+      this.#waiting.clear();
+      this.#feed.leave(this);
+    });
+    return this.#events(ended);
   }
 
-  async *events(): AsyncGenerator<WatchEvent<View, Event>, void> {
+  async *#events(signal: AbortSignal): AsyncGenerator<WatchEvent<View, Event>, void> {
     const feed = this.#feed;
-    const { signal } = this.#ended;
-    try {
-      while (!signal.aborted) {
-        const commit = this.#waiting.shift();
-        if (commit !== undefined) {
-          this.#waitingBytes -= commit.bytes;
-          const changes = this.#describe(commit.changes);
-          if (changes.length > 0) yield { kind: "changed", version: commit.version, changes };
-        } else if (feed.failure !== undefined) {
-          return throwUnlessClosed(feed);
-        } else if (!this.#needsResync) {
-          await feed.until(() => this.#waiting.length > 0 || this.#needsResync, signal);
-        } else if (feed.isCurrent && feed.table !== undefined) {
-          // The copy has the same version as the feed, so the next commit is the first commit that
-          // the view lacks.
-          const { version } = feed.table;
-          const view = this.#tracking.view(snapshotSource(this.#collection, feed.table));
-          this.#needsResync = false;
-          this.#setNeedsCopy(false);
-          yield { kind: "resync", version, view };
-        } else {
-          // Load the copy only when the loop asks for it, so that a stuck loop costs nothing.
-          this.#setNeedsCopy(true);
-          await feed.until(() => feed.isCurrent, signal);
-        }
+    while (!signal.aborted) {
+      const commit = this.#waiting.shift();
+      if (commit !== undefined) {
+        this.#waitingBytes -= commit.bytes;
+        const changes = this.#describe(commit.changes);
+        if (changes.length > 0) yield { kind: "changed", version: commit.version, changes };
+      } else if (feed.failure !== undefined) {
+        return throwUnlessClosed(feed);
+      } else if (!this.#needsResync) {
+        await feed.until(() => this.#waiting.length > 0 || this.#needsResync, signal);
+      } else if (feed.isCurrent && feed.table !== undefined) {
+        // The copy has the same version as the feed, so the next commit is the first commit that
+        // the view lacks.
+        const { version } = feed.table;
+        const view = this.#tracking.view(snapshotSource(this.#collection, feed.table));
+        this.#needsResync = false;
+        this.#setNeedsCopy(false);
+        yield { kind: "resync", version, view };
+      } else {
+        // Load the copy only when the loop asks for it, so that a stuck loop costs nothing.
+        this.#setNeedsCopy(true);
+        await feed.until(() => feed.isCurrent, signal);
       }
-    } finally {
-      this.stop();
     }
   }
 

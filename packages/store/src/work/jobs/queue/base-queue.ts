@@ -1,4 +1,6 @@
+import type { ChangeStream } from "@mosaik/primitives";
 import {
+  changeStream,
   checkInteger,
   checkOptions,
   checkType,
@@ -284,11 +286,14 @@ export class BaseQueue<Value, Result, Input> {
   follow(
     job: string | Pick<JobStatus, "id">,
     options?: WaitOptions,
-  ): AsyncIterableIterator<JobStatus<Result> | undefined> {
+  ): ChangeStream<JobStatus<Result> | undefined> {
     checkOptions("follow()", options, waitOptions);
     const mayComeLater = typeof job === "string";
     const target = { id: encodeJobId(mayComeLater ? job : job?.id), mayComeLater };
-    return followJob(this.#client, this.#queue, this.#format, target, options?.signal);
+    return changeStream(
+      (ended) => followJob(this.#client, this.#queue, this.#format, target, ended),
+      options?.signal,
+    );
   }
 
   /**
@@ -514,10 +519,13 @@ export class BaseQueue<Value, Result, Input> {
    * }
    * ```
    */
-  watch(options?: QueueWatchOptions): AsyncIterableIterator<QueueEvent<Result>> {
+  watch(options?: QueueWatchOptions): ChangeStream<QueueEvent<Result>> {
     checkOptions("watch()", options, { after: true, ...waitOptions });
     if (options?.after !== undefined) checkInteger("after", options.after, 0);
-    return new QueueWatch(this.#client, this.#queue, this.#format, options ?? {});
+    return changeStream(
+      () => new QueueWatch(this.#client, this.#queue, this.#format, options?.after),
+      options?.signal,
+    );
   }
 
   /**

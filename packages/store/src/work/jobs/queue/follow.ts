@@ -1,5 +1,5 @@
 import { isMosaikError, type MosaikError } from "@mosaik/primitives";
-import { abortable, onAbort } from "@mosaik/primitives/internal";
+import { abortable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
@@ -13,52 +13,33 @@ import { getJobStatus, type StoredStatus } from "./operations/reading.ts";
 import { readPatiently } from "./patient-read.ts";
 
 /** Yields the status of one job until it has ended. Its cost does not depend on the traffic of the queue. */
-export function followJob<Result>(
+export async function* followJob<Result>(
   client: KeyspaceClient,
   queue: CollectionRef,
   format: JobFormat<unknown, Result>,
   { id, mayComeLater }: { readonly id: Key; readonly mayComeLater: boolean },
-  outerSignal: AbortSignal | undefined,
-): AsyncIterableIterator<JobStatus<Result> | undefined> {
-  const stop = new AbortController();
-  const { signal } = stop;
-
-  async function* follow(): AsyncGenerator<JobStatus<Result> | undefined> {
-    using _aborting = onAbort(outerSignal, () => stop.abort());
-    let last: StoredStatus | "absent" | undefined;
-    try {
-      for (;;) {
-        const reading = call(queue, getJobStatus, id);
-        const { output, point } = await readPatiently(client, reading, { signal });
-        using changes = new LatestChange(client, queue, id, point.version, signal);
-        let news: JobUpdate =
-          output.job ?? (mayComeLater && !output.wasRemoved ? "absent" : "removed");
-        for (; news !== "missed"; news = await changes.next()) {
-          if (news === "removed" || (news === "absent" && typeof last === "object"))
-            throw missingJob(queue.name, decodeJobId(id));
-          const isNew = last === undefined || versionOf(news) !== versionOf(last);
-          last = news;
-          if (isNew) yield news === "absent" ? undefined : format.status({ id, ...news });
-          if (isFinal(news)) return;
-        }
+  signal: AbortSignal,
+): AsyncGenerator<JobStatus<Result> | undefined> {
+  let last: StoredStatus | "absent" | undefined;
+  try {
+    for (;;) {
+      const reading = call(queue, getJobStatus, id);
+      const { output, point } = await readPatiently(client, reading, { signal });
+      using changes = new LatestChange(client, queue, id, point.version, signal);
+      let news: JobUpdate =
+        output.job ?? (mayComeLater && !output.wasRemoved ? "absent" : "removed");
+      for (; news !== "missed"; news = await changes.next()) {
+        if (news === "removed" || (news === "absent" && typeof last === "object"))
+          throw missingJob(queue.name, decodeJobId(id));
+        const isNew = last === undefined || versionOf(news) !== versionOf(last);
+        last = news;
+        if (isNew) yield news === "absent" ? undefined : format.status({ id, ...news });
+        if (isFinal(news)) return;
       }
-    } catch (error) {
-      if (!signal.aborted && !isMosaikError(error, "CLOSED")) throw error;
     }
+  } catch (error) {
+    if (!isMosaikError(error, "CLOSED")) throw error;
   }
-
-  const statuses = follow();
-  return {
-    next: () => statuses.next(),
-    // A generator alone would return only after the next change of the job, which may never come.
-    return: () => {
-      stop.abort();
-      return statuses.return(undefined);
-    },
-    [Symbol.asyncIterator]() {
-      return this;
-    },
-  };
 }
 
 /** What is known of a job. After `missed`, it has to be read again. */
@@ -77,7 +58,6 @@ function isFinal(news: JobUpdate | undefined): boolean {
 class LatestChange implements Disposable {
   readonly #subscription: Disposable;
   readonly #signal: AbortSignal;
-  readonly #aborting: Disposable | undefined;
   #latest: JobUpdate | undefined;
   #error: MosaikError | undefined;
   #wake = (): void => {};
@@ -104,8 +84,6 @@ class LatestChange implements Disposable {
         },
       },
     );
-    // A reader that has aborted may never call again.
-    this.#aborting = onAbort(signal, () => this.#subscription[Symbol.dispose]());
   }
 
   /** @throws the error with which the subscription has failed; the reason of the signal. */
@@ -124,7 +102,6 @@ class LatestChange implements Disposable {
 
   [Symbol.dispose](): void {
     this.#subscription[Symbol.dispose]();
-    this.#aborting?.[Symbol.dispose]();
   }
 
   #receive(change: Change, previous: Change | undefined): void {

@@ -1,4 +1,3 @@
-import { onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Change } from "../../../engine/wire.ts";
@@ -52,10 +51,9 @@ interface Pending {
 }
 
 /** A watch of a queue. It subscribes when it is created, and buffers a bounded number of bytes. */
-export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Result>> {
+export class QueueWatch<Result> implements AsyncIterator<QueueEvent<Result>> {
   readonly #format: JobFormat<unknown, Result>;
   readonly #subscription: Disposable;
-  readonly #aborting: Disposable | undefined;
   #pending: Pending[] = [];
   #bytes = 0;
   #arrival: PromiseWithResolvers<void> | undefined;
@@ -66,7 +64,7 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
     client: KeyspaceClient,
     queue: CollectionRef,
     format: JobFormat<unknown, Result>,
-    { after, signal }: QueueWatchOptions,
+    after: number | undefined,
   ) {
     this.#format = format;
     this.#subscription = client.subscribe(
@@ -81,11 +79,6 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
         },
       },
     );
-    this.#aborting = onAbort(signal, () => void this.return());
-  }
-
-  [Symbol.asyncIterator](): this {
-    return this;
   }
 
   async next(): Promise<IteratorResult<QueueEvent<Result>>> {
@@ -138,7 +131,6 @@ export class QueueWatch<Result> implements AsyncIterableIterator<QueueEvent<Resu
   #end(): void {
     this.#isEnded = true;
     this.#subscription[Symbol.dispose]();
-    this.#aborting?.[Symbol.dispose]();
     this.#wake();
   }
 

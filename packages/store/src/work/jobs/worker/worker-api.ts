@@ -140,6 +140,8 @@ export interface WorkOptions {
    * a crash. Default: false.
    */
   readonly replayEveryStep?: boolean | undefined;
+  /** Begins the graceful `close()` of the worker when it aborts, so running handlers may finish. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Options of {@link JobWorker.close}. */

@@ -3,6 +3,7 @@ import {
   backoffMs,
   checkInteger,
   checkOptions,
+  closeOnAbort,
   detached,
   EventStream,
   inBatches,
@@ -77,6 +78,8 @@ export interface WorkerInit<Value> extends Omit<RunInit<Value>, "meter"> {
   readonly rules: StatedRules;
   readonly concurrency: number;
   readonly leaseMs: number;
+  /** Closes the worker when it aborts. */
+  readonly signal: AbortSignal | undefined;
   /** The threads in which the handler runs, if it is a module. The worker starts and closes them. */
   readonly threads: ThreadPool | undefined;
   /** Set if the queue is a consumer group: where that begins if it is new. Such a worker prefetches events. */
@@ -93,10 +96,11 @@ export interface WorkerInit<Value> extends Omit<RunInit<Value>, "meter"> {
 export function readWorkOptions({
   concurrency = 1,
   leaseMs = workerLeaseMsDefault,
-}: WorkOptions): Pick<WorkerInit<unknown>, "concurrency" | "leaseMs"> {
+  signal,
+}: WorkOptions): Pick<WorkerInit<unknown>, "concurrency" | "leaseMs" | "signal"> {
   checkInteger("concurrency", concurrency, 1, queueLimits.concurrency);
   checkInteger("leaseMs", leaseMs, workerLeaseMsMin, workerLeaseMsMax);
-  return { concurrency, leaseMs };
+  return { concurrency, leaseMs, signal };
 }
 
 /** A job that the worker holds, and whose end it has not reported yet. */
@@ -191,6 +195,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
   readonly #sending: OncePerTurn;
   /** Makes a closing node wait for this worker. */
   readonly #work: Disposable;
+  readonly #aborting: Disposable;
   #registration: Registration | undefined;
   /** The latest attempt to register. */
   #joining: Promise<void> | undefined;
@@ -257,6 +262,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       `queue ${init.queue.name}`,
       () => this.#isCalledByHandler(),
     );
+    this.#aborting = closeOnAbort(init.signal, this, init.client.context.log);
   }
 
   get running(): number {
@@ -378,6 +384,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     this.#state = "closed";
     this.#init.meter[Symbol.dispose]();
     this.#work[Symbol.dispose]();
+    this.#aborting[Symbol.dispose]();
     this.#init.onEnd?.();
     this.#pause?.cancel();
     this.#stallWatch.close();

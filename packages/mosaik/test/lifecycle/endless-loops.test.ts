@@ -1,0 +1,373 @@
+import { getEventListeners } from "node:events";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
+import {
+  dataNode,
+  discovery,
+  functions,
+  groups,
+  keyspaceClient,
+  presence,
+  streams,
+  topics,
+  views,
+} from "../../src/advanced.ts";
+import {
+  createGroupKey,
+  defineCell,
+  defineEventLog,
+  defineFunction,
+  defineList,
+  defineMachine,
+  defineMap,
+  defineOnce,
+  definePresence,
+  definePriorityQueue,
+  defineQueue,
+  defineSet,
+  defineStream,
+  defineTopic,
+  defineView,
+} from "../../src/index.ts";
+
+const schema = z.number();
+const Stream = defineStream("stream", { schema });
+const Topic = defineTopic("topic", { schema });
+const Online = definePresence("online", { schema });
+const Prices = defineMap("prices", { schema });
+const Log = defineEventLog("log", { schema });
+const Jobs = defineQueue("jobs", { schema });
+const Run = defineFunction("run", { input: schema, output: z.void() });
+const Sum = defineView("sum", { from: Log, initial: () => 0, reduce: (sum, n) => sum + n });
+const Counter = defineMachine("counter", {
+  initial: () => ({ count: 0 }),
+  apply: { add: (state, n: number) => (state.count += n) },
+  query: { count: ({ count }) => count },
+});
+
+const start = (network: SimulatedNetwork) =>
+  network.start({
+    discovery: discovery(),
+    streams: streams(),
+    topics: topics(),
+    presence: presence(),
+    functions: functions(),
+    groups: groups({ storage: "memory" }),
+    dataNode: dataNode({ founders: "this-node" }),
+    ...keyspaceClient(),
+    views: views(),
+  });
+type TestNode = Awaited<ReturnType<typeof start>>;
+type Options = { readonly signal: AbortSignal };
+
+interface Scene {
+  readonly network: SimulatedNetwork;
+  readonly node: TestNode;
+  readonly signal: AbortSignal;
+  abort(): void;
+}
+
+/** Runs a test with a node and a signal, and checks that nothing listens to the signal afterwards. */
+function test(title: string, run: (scene: Scene) => Promise<void>): void {
+  it(title, () => {
+    const network = new SimulatedNetwork();
+    return network.run(async () => {
+      const stop = new AbortController();
+      const { signal } = stop;
+      await run({ network, node: await start(network), signal, abort: () => stop.abort() });
+      expect(getEventListeners(signal, "abort")).toEqual([]);
+    });
+  });
+}
+
+interface Source {
+  open(options: Options): AsyncIterable<unknown> | Promise<AsyncIterable<unknown>>;
+  /** Gives an open loop something to read, unless it begins with the current value. */
+  feed?(): unknown;
+}
+
+const watching = (handle: { watch: Source["open"] }, feed: () => unknown): Source => ({
+  open: (options) => handle.watch(options),
+  feed,
+});
+const consuming = (node: TestNode, open: Source["open"]): Source => ({
+  open,
+  feed: () => node.streams.produce(Stream).send(1),
+});
+
+const sources: Record<
+  string,
+  (node: TestNode, network: SimulatedNetwork) => Source | Promise<Source>
+> = {
+  "a consumer": (node) => consuming(node, (options) => node.streams.consume(Stream, options)),
+  deliveries: (node) =>
+    consuming(node, (options) => node.streams.consume(Stream, options).deliveries()),
+  batches: (node) => consuming(node, (options) => node.streams.consume(Stream, options).batches()),
+  "a topic": (node) => ({
+    open: (options) => node.topics.subscribe(Topic, "a", options),
+    feed: () => node.topics.publish(Topic, "a", 1),
+  }),
+  presence: (node) => ({
+    open: (options) => node.presence.watch(Online, "a", options),
+    feed: () => node.presence.track(Online, "a", "ann", 1),
+  }),
+  "the status": (node) => ({ open: (options) => node.status.changes(options) }),
+  "the connections": (node) => ({ open: (options) => node.connections.changes(options) }),
+  "the revocations": (node) => ({ open: (options) => node.revocations.changes(options) }),
+  joined: (node) => ({ open: (options) => node.discovery.joined.changes(options) }),
+  "the catalog": (node) => ({ open: (options) => node.discovery.catalog.changes(options) }),
+  "the events of discovery": (node, network) => ({
+    open: (options) => node.discovery.events(options),
+    feed: () => network.start({ discovery: discovery() }),
+  }),
+  "a map": async (node) => {
+    const map = await node.open(Prices);
+    return watching(map, () => map.set("a", 1));
+  },
+  "a set": async (node) => {
+    const set = await node.open(defineSet("set", { schema }));
+    return watching(set, () => set.add(1));
+  },
+  "a list": async (node) => {
+    const list = await node.open(defineList("list", { schema }));
+    return watching(list, () => list.push(1));
+  },
+  "a cell": async (node) => {
+    const cell = await node.open(defineCell("cell", { schema }));
+    return watching(cell, () => cell.set(1));
+  },
+  "a write-once cell": async (node) => {
+    const once = await node.open(defineOnce("once", { schema }));
+    return watching(once, () => once.set(1));
+  },
+  "a priority queue": async (node) => {
+    const queue = await node.open(definePriorityQueue("ranks", { schema }));
+    return watching(queue, () => queue.set(1, "a", 1));
+  },
+  "a replica": async (node) => {
+    const map = await node.open(Prices);
+    const replica = await map.replica();
+    return { open: (options) => replica.changes(options), feed: () => map.set("a", 1) };
+  },
+  "a log": async (node) => {
+    const log = await node.open(Log);
+    return {
+      open: (options) => log.read({ start: "latest", ...options }),
+      feed: () => log.append(1),
+    };
+  },
+  "a view": async (node) => {
+    const log = await node.open(Log);
+    return watching(node.views.fold(Sum), () => log.append(1));
+  },
+  "a queue": async (node) => {
+    const jobs = await node.open(Jobs);
+    return watching(jobs, () => jobs.add(1));
+  },
+  "a job": async (node) => {
+    const jobs = await node.open(Jobs);
+    return { open: (options) => jobs.follow("later", options) };
+  },
+  "the events of a worker": async (node) => {
+    const jobs = await node.open(Jobs);
+    const worker = jobs.work(() => {});
+    return { open: (options) => worker.events(options), feed: () => jobs.add(1) };
+  },
+  "the status of a group": async (node) => {
+    const group = await node.groups.join(Counter, { key: createGroupKey(), founders: 1 });
+    return { open: (options) => group.status.changes(options) };
+  },
+  "a query of a group": async (node) => {
+    const group = await node.groups.join(Counter, { key: createGroupKey(), founders: 1 });
+    await group.execute("add", 1);
+    return { open: (options) => group.watch("count", undefined, options) };
+  },
+};
+
+const done = { done: true, value: undefined };
+
+/** Reads to the end, and returns the number of items. */
+async function drain(items: AsyncIterator<unknown>): Promise<number> {
+  let count = 0;
+  while (!(await items.next()).done) count++;
+  return count;
+}
+
+function atOnce<Value>({ network }: Scene, promise: Promise<Value>): Promise<Value> {
+  const late = network.sleep(1).then(() => Promise.reject(new Error("it has not ended")));
+  return Promise.race([promise, late]);
+}
+
+describe.each(Object.entries(sources))("a loop over %s", (_name, prepare) => {
+  async function iterate(source: Source, { signal }: Scene): Promise<AsyncIterator<unknown>> {
+    return (await source.open({ signal }))[Symbol.asyncIterator]();
+  }
+
+  async function withUnreadItems(scene: Scene): Promise<AsyncIterator<unknown>> {
+    const source = await prepare(scene.node, scene.network);
+    const items = await iterate(source, scene);
+    await scene.network.sleep(100);
+    await source.feed?.();
+    await scene.network.sleep(2_000);
+    return items;
+  }
+
+  test("is empty if its signal aborts before or while it opens", async (scene) => {
+    const source = await prepare(scene.node, scene.network);
+    const opening = iterate(source, scene).then(drain);
+    scene.abort();
+    expect(await atOnce(scene, opening)).toBe(0);
+    expect(await atOnce(scene, iterate(source, scene).then(drain))).toBe(0);
+  });
+
+  test("ends if its node closes while it opens", async (scene) => {
+    const source = await prepare(scene.node, scene.network);
+    await Promise.all([iterate(source, scene).then(drain), scene.node.close()]);
+  });
+
+  for (const how of ["an abort", "return()"]) {
+    test(`yields no unread items after ${how}`, async (scene) => {
+      const items = await withUnreadItems(scene);
+      if (how === "an abort") scene.abort();
+      else await items.return?.();
+      expect(await atOnce(scene, items.next())).toEqual(done);
+    });
+  }
+
+  for (const how of ["an abort", "return()", "node.close()"]) {
+    test(`stops waiting after ${how}`, async (scene) => {
+      const items = await withUnreadItems(scene);
+      const reading = drain(items);
+      expect(await Promise.race([reading, scene.network.sleep(100)])).toBeUndefined();
+      if (how === "an abort") scene.abort();
+      else if (how === "return()") await atOnce(scene, Promise.resolve(items.return?.()));
+      else await scene.node.close();
+      expect(await atOnce(scene, reading)).toBeGreaterThan(0);
+      expect(await items.next()).toEqual(done);
+    });
+  }
+});
+
+test("a finite read and receive() reject when their signal aborts", async ({
+  node,
+  signal,
+  abort,
+}) => {
+  const log = await node.open(Log);
+  const reads = Promise.allSettled([
+    log.read({ follow: false, signal }).next(),
+    node.presence.list(Online, "a", { signal }),
+    node.streams.consume(Stream).receive({ signal }),
+  ]);
+  abort();
+  expect(await reads).toEqual(Array(3).fill({ status: "rejected", reason: signal.reason }));
+});
+
+test("loops that were left do not use up a producer's consumers", async ({ node }) => {
+  node.streams.produce(Stream, { initialState: () => [1] });
+  let answers = 0;
+  for (let request = 0; request < 40; request++) {
+    for await (const item of node.streams.consume(Stream, { start: "initial-state" })) {
+      answers += item;
+      break;
+    }
+  }
+  expect(answers).toBe(40);
+});
+
+type Handler = (value: number, run: Options) => Promise<void>;
+type Started = [resource: { close(): Promise<void> }, submit: (value: number) => Promise<unknown>];
+
+const workers: Record<
+  string,
+  (node: TestNode, handler: Handler, options: Options) => Promise<Started>
+> = {
+  "serve()": async (node, handler, options) => [
+    node.functions.serve(Run, handler, options),
+    (value) => node.functions.call(Run, value),
+  ],
+  "work() of a stream": async (node, handler, options) => {
+    const producer = node.streams.produce(Stream);
+    const worker = node.streams.work(Stream, handler, { group: "all", ...options });
+    return [worker, (value) => producer.send(value)];
+  },
+  "work() of a queue": async (node, handler, options) => {
+    const jobs = await node.open(Jobs);
+    return [jobs.work(handler, options), (value) => jobs.add(value)];
+  },
+  "work() of a log": async (node, handler, options) => {
+    const log = await node.open(Log);
+    return [log.work("all", handler, options), (value) => log.append(value)];
+  },
+};
+
+describe.each(Object.entries(workers))("the signal of %s", (_name, begin) => {
+  /** Submits two values, of which the first aborts the signal. Returns those whose handlers have finished undisturbed. */
+  async function handled({ network, node, signal, abort }: Scene): Promise<number[]> {
+    const finished: number[] = [];
+    const handler: Handler = async (value, run) => {
+      abort();
+      await network.sleep(500);
+      if (!run.signal.aborted) finished.push(value);
+    };
+    const [, submit] = await begin(node, handler, { signal });
+    for (const value of [1, 2]) {
+      submit(value).catch(() => {}); // nobody may be left to take it
+      await network.sleep(3_000);
+    }
+    return finished;
+  }
+
+  test("lets the running handler finish, and starts no other", async (scene) => {
+    expect(await handled(scene)).toEqual([1]);
+  });
+
+  test("starts no handler if it has already aborted", async (scene) => {
+    scene.abort();
+    expect(await handled(scene)).toEqual([]);
+  });
+
+  test("is released by close()", async ({ node, signal }) => {
+    const [resource] = await begin(node, async () => {}, { signal });
+    await resource.close();
+  });
+});
+
+test("an aborted producer still sends what is queued, and frees its name", async ({
+  node,
+  signal,
+  abort,
+}) => {
+  const consumer = node.streams.consume(Stream);
+  const producer = node.streams.produce(Stream, { signal });
+  await producer.when.subscribed();
+  expect(producer.trySend(1)).toBe("sent");
+  abort();
+  expect(producer.trySend(2)).toBe("closed");
+  expect(await consumer.receive()).toBe(1);
+  expect(node.streams.produce(Stream, { signal }).trySend(3)).toBe("closed");
+});
+
+test("an entry leaves, whenever its signal aborts", async ({ node, signal, abort }) => {
+  await node.presence.track(Online, "a", "tracked", 1, { signal });
+  const opening = node.presence.track(Online, "a", "opening", 1, { signal });
+  abort();
+  await opening;
+  await node.presence.track(Online, "a", "late", 1, { signal });
+  expect(await node.presence.list(Online, "a")).toEqual([]);
+});
+
+test("a closing node releases all signals", async ({ node, signal }) => {
+  node.streams.produce(defineStream("other", { schema }), { signal });
+  await node.presence.track(Online, "a", "ann", 1, { signal });
+  for (const begin of Object.values(workers)) await begin(node, async () => {}, { signal });
+  await node.close();
+});
+
+test("a controller in place of its signal starts nothing", async ({ node }) => {
+  const signal = new AbortController();
+  // @ts-expect-error it is not a signal
+  expect(() => node.streams.produce(Stream, { signal })).toThrow("must be an AbortSignal");
+  expect(() => node.streams.produce(Stream)).not.toThrow();
+});
