@@ -231,6 +231,7 @@ class RunningDiscovery implements Discovery {
     context.diagnostics.addAction(DismissAction, ({ peer }) => ({
       dismissed: this.#disappeared.dismiss(peer as PeerId), // an invalid id is not in the map
     }));
+    this.#cleanup.add(() => this.#joined.close());
     this.#cleanup.add(() => this.#store.close());
     this.#cleanup.add(() => {
       for (const stream of [...this.#streams]) stream.end();
