@@ -264,8 +264,9 @@ test("a finite read and receive() reject when their signal aborts", async ({
   expect(await reads).toEqual(Array(3).fill({ status: "rejected", reason: signal.reason }));
 });
 
-test("loops that were left do not use up a producer's consumers", async ({ node }) => {
-  node.streams.produce(Stream, { initialState: () => [1] });
+test("loops that were left do not use up a producer's consumers", async ({ network, node }) => {
+  const other = await network.start({ discovery: discovery(), streams: streams() });
+  other.streams.produce(Stream, { initialState: () => [1] });
   let answers = 0;
   for (let request = 0; request < 40; request++) {
     for await (const item of node.streams.consume(Stream, { start: "initial-state" })) {
