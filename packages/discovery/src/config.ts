@@ -477,3 +477,9 @@ export const catalogPageBytesMax = 256 * 1024;
 
 /** Interval of all periodic checks, such as for expired entries, missing neighbours and lost seeds. */
 export const sweepIntervalMs = 1_000;
+
+/**
+ * How long a service keeps what it has for a name without a handle, such as a function that is no longer called, in
+ * milliseconds. The next use after that costs as much as the first.
+ */
+export const idleNameMs = 60_000;

@@ -272,8 +272,11 @@ export interface Discovery extends Service {
    * whose answer does not matter cannot keep you waiting. Default: all peers count.
    */
   isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean;
-  /** @internal Stops following who offers an id, until it is looked up again. Only its sole user may call this. */
-  stopAsking(kind: string, id: Digest): void;
+  /**
+   * @internal Once an id has been looked up, this node follows who offers it. Whoever looks up an id that can go out of
+   * use holds its search meanwhile. The search ends with its last holder, and the next lookup begins a new search.
+   */
+  holdSearch(kind: string, id: Digest): Disposable;
   /**
    * Iterates over the changes of the catalog from now on, until `signal` aborts or the node closes.
    * A reader that falls behind gets a `lagged` event with the number of events that it missed.

@@ -5,6 +5,7 @@
  * @module
  */
 
+export { idleNameMs } from "./config.ts";
 export {
   type CatalogEntry,
   CatalogEntrySection,

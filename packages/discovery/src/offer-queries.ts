@@ -110,7 +110,7 @@ export class OfferQueries {
       if (known.entry.more?.has(kind) !== true || known.wanted.get(kind)?.has(id)) continue;
       if ((known.wanted.get(kind)?.size ?? 0) >= offerQueryLimits.wantedMax) {
         const limit = `${offerQueryLimits.wantedMax} names looked up at one peer`;
-        const message = `after ${limit}, further offers of that peer are not found: restart this node`;
+        const message = `after ${limit}, further offers of that peer are not found: close what this node no longer uses`;
         this.#problems.set(LimitReached, { limit, of: `${kind} ${peer}` }, message);
         continue;
       }
@@ -126,6 +126,7 @@ export class OfferQueries {
     for (const [peer, known] of this.#peers) {
       if (!known.wanted.get(kind)?.has(id)) continue;
       for (const sets of [known.wanted, known.due, known.unanswered]) remove(sets, kind, id);
+      this.#problems.clear(LimitReached, { of: `${kind} ${peer}` });
       this.#answered(peer, { kind, asked: [id], offered: new Set() });
     }
   }

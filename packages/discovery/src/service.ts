@@ -139,6 +139,7 @@ class RunningDiscovery implements Discovery {
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
+  readonly #searches = new Map<string, { holders: number }>();
   /** Follows a peer with the full catalog. It exists only if this node's catalog is partial. */
   readonly #watcher: CatalogWatcher | undefined;
   /** Serves the peers with partial catalogs. It exists only if this node's catalog is full. */
@@ -319,9 +320,17 @@ class RunningDiscovery implements Discovery {
     return this.#watcher?.wantOffer(kind, id) === false || this.#offers.isAsking(kind, id, counts);
   }
 
-  stopAsking(kind: string, id: Digest): void {
-    this.#offers.forget(kind, id);
-    this.#watcher?.forgetOffer(kind, id);
+  holdSearch(kind: string, id: Digest): Disposable {
+    const key = selectors.offer(kind, id);
+    const search = this.#searches.get(key) ?? { holders: 0 };
+    this.#searches.set(key, search);
+    search.holders++;
+    return once(() => {
+      if (--search.holders > 0) return;
+      this.#searches.delete(key);
+      this.#watcher?.forgetOffer(kind, id);
+      this.#offers.forget(kind, id);
+    });
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {

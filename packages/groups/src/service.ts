@@ -300,9 +300,10 @@ class GroupsService implements Groups {
       over: () => {
         this.#memberships.delete(identity.id);
         this.#announced.delete(identity.announced);
-        this.#discovery.stopAsking("group.member", identity.announced);
+        search[Symbol.dispose]();
       },
     });
+    const search = this.#discovery.holdSearch("group.member", identity.announced);
     this.#memberships.set(identity.id, membership);
     this.#announced.set(identity.announced, membership);
     return membership;

@@ -135,6 +135,7 @@ export class CatalogWatcher implements Dissemination {
     if (!this.#wanted.delete(selector)) return;
     this.#unsent = this.#unsent.filter((unsent) => unsent !== selector);
     this.neighbours.send({ kind: "unwatch", selectors: [selector] });
+    this.#store.touch(); // a listener that still needs the id looks it up again
   }
 
   /**

@@ -60,12 +60,17 @@ test("a partial catalog has the peers with an offer that is looked for, for as l
   await cluster.close();
 });
 
-test("it drops the peers of an offer that it has stopped asking for, until it looks again", async () => {
+test("it drops the peers of an offer with the last holder of its search, until it looks again", async () => {
   const { cluster, nodes, until } = await start(1);
   const [a, b] = nodes;
   b.discovery.offer(kind, stream(1));
   await until(() => offerers(a, stream(1)).includes(b.peer));
-  a.discovery.stopAsking(kind, stream(1));
+  {
+    using _ = a.discovery.holdSearch(kind, stream(1));
+    a.discovery.holdSearch(kind, stream(1))[Symbol.dispose]();
+    await cluster.world.run(2_000);
+    expect(knownTo(a)).toContain(b.peer);
+  }
   await until(() => !knownTo(a).includes(b.peer), 1_100);
   await until(() => offerers(a, stream(1)).includes(b.peer));
   await cluster.close();

@@ -202,7 +202,9 @@ export class View {
     return false;
   }
 
-  stopAsking(): void {}
+  holdSearch(): Disposable {
+    return { [Symbol.dispose]() {} };
+  }
 
   events({ signal }: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     const events = new EventStream<DiscoveryEvent>({
