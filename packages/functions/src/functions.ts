@@ -148,7 +148,7 @@ export class Functions implements Service {
         };
         const isMet = (catalog: Catalog): boolean =>
           handlerEntries(catalog, definition.id).filter(isWanted).length >= atLeast;
-        return condition(discovery.catalog, isMet, { signal });
+        return condition(this.#caller.uses.catalogFor(definition.id), isMet, { signal });
       },
     };
     context.diagnostics.addSection(FunctionsSection, () => ({

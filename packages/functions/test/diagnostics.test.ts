@@ -59,6 +59,8 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     const { outcomes } = (await own.read(FunctionsSection)).called[Half.id] ?? {};
     expect(outcomes).toEqual({ ok: 1, HANDLER_FAILED: 1, UNKNOWN: 1 });
 
+    // The wait keeps the function in use while its link becomes idle.
+    caller.functions.when.available(Half, { atLeast: 2 }).catch(() => {});
     await world.sleep(125_000);
     for (let look = 0; look < 2; look++) {
       const { called } = await own.read(FunctionsSection);

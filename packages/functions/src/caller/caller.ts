@@ -40,6 +40,7 @@ import { type CalledFunctionInfo, functionMetrics, isFailure } from "../diagnost
 import { itemSchemaOf } from "../items.ts";
 import { callSpan } from "../spans.ts";
 import { Deadlines } from "./deadlines.ts";
+import { type FunctionUse, FunctionUses } from "./function-uses.ts";
 import { HandlerLink } from "./handler-link.ts";
 import { handlerOffer, type KnownHandler, KnownHandlers } from "./known-handlers.ts";
 import { type CallerContext, type CallRequest, PendingCall } from "./pending-call.ts";
@@ -104,6 +105,7 @@ export type PeerResult<Output> = Result<Output, unknown> & { readonly peer: Peer
 
 /** A function that this node has called, with its statistics. */
 interface Called {
+  readonly use: FunctionUse;
   readonly handlers: KnownHandlers;
   readonly outcomes: Map<string, number>;
   readonly meter: MeterScope;
@@ -115,6 +117,7 @@ interface Called {
 
 /** The calling side of the service: the calls of this node, and the links that they share. */
 export class Caller implements CallerContext {
+  readonly uses: FunctionUses;
   readonly #environment: FunctionsEnvironment;
   readonly #links = new Map<PeerId, HandlerLink>();
   readonly #called = new Map<FunctionId, Called>();
@@ -134,6 +137,7 @@ export class Caller implements CallerContext {
   constructor(environment: FunctionsEnvironment) {
     this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#reviewWaiting());
     this.#environment = environment;
+    this.uses = new FunctionUses(environment, (id) => this.#release(id));
     this.#deadlines = new Deadlines(environment.context.clock, this.#calls);
     this.#catalogListener = environment.discovery.catalog.subscribe(() => this.#scheduleReview());
     this.#reviews = environment.context.gate.onReview(() => this.#reviewHandlers());
@@ -164,6 +168,7 @@ export class Caller implements CallerContext {
         "callAll() cannot stream its input, which can be read only once: use call()",
       );
     }
+    using _ = this.uses.hold(definition.id);
     if (this.#environment.discovery.isAsking(handlerOffer, definition.id)) {
       const late = `peers did not say in time which nodes serve "${definition.name}"`;
       request = await this.#prepare(request, late, (signal) =>
@@ -222,7 +227,7 @@ export class Caller implements CallerContext {
     }
   }
 
-  /** The functions that this node has called, by id, for diagnostics. */
+  /** The functions that this node has called recently, by id, for diagnostics. */
   describe(): Record<string, CalledFunctionInfo> {
     const described = [...this.#called].map(([id, called]) => {
       const { name, version, codec } = called.handlers.identity;
@@ -251,6 +256,7 @@ export class Caller implements CallerContext {
     this.#reviews[Symbol.dispose]();
     for (const call of [...this.#calls]) call.close();
     this.#deadlines.close();
+    this.uses.close();
     for (const link of this.#links.values()) link.close();
   }
 
@@ -282,6 +288,8 @@ export class Caller implements CallerContext {
     const called = this.#calledOf(call.request.definition);
     const ms = this.monotonic() - call.startedAt;
     called.pending--;
+    called.use.holders--;
+    called.use.usedAt = call.startedAt + ms;
     called.totalMs += ms;
     called.seconds.observe(ms / 1_000);
     called.outcomes.set(outcome, (called.outcomes.get(outcome) ?? 0) + 1);
@@ -341,6 +349,7 @@ export class Caller implements CallerContext {
     }
     const called = this.#calledOf(request.definition);
     called.pending++;
+    called.use.holders++;
     const span = this.#environment.context.tracer?.start(called.span);
     return new Promise((resolve, reject) => {
       const call = new PendingCall(this, called.handlers, request, span, resolve, reject);
@@ -370,9 +379,15 @@ export class Caller implements CallerContext {
       span: callSpan("client", definition.name),
       pending: 0,
       totalMs: 0,
+      use: this.uses.touch(definition.id),
     };
     this.#called.set(definition.id, called);
     return called;
+  }
+
+  #release(id: FunctionId): void {
+    this.#called.get(id)?.meter[Symbol.dispose]();
+    this.#called.delete(id);
   }
 
   #linkTo(peer: PeerId): HandlerLink {
