@@ -369,6 +369,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
     this.#abort.abort();
     this.#link?.close(reason === "unreachable" ? "timeout" : "done");
+    this.#link = undefined; // unread items keep this stream, but must not keep the buffers of its connection
     this.#events.onEnd(this, reason);
   }
 

@@ -160,6 +160,7 @@ export class RawConsumer {
   readonly #own: boolean;
   readonly #meter: MeterScope;
   readonly #offer: Disposable;
+  readonly #search: Disposable;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
   readonly #problems: ProblemReporter;
@@ -268,6 +269,7 @@ export class RawConsumer {
     this.#offer = discovery.offer("stream.consumer", definition.id);
     this.#meter = context.meter.scope();
     this.#consumer.stats.measure(this.#meter, definition.name);
+    this.#search = discovery.holdSearch("stream.producer", definition.id);
     this.#reviews = this.#needs.length > 0 ? gate.onReview(() => this.review()) : undefined;
     if (this.#best?.needsLoads === true) this.#measureLater(this.#best);
     this.review();
@@ -380,6 +382,7 @@ export class RawConsumer {
     this.#onClose();
     this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
     this.#offer[Symbol.dispose]();
+    this.#search[Symbol.dispose]();
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();

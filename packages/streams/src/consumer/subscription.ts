@@ -162,6 +162,7 @@ export class Subscription implements IncomingStreamEvents {
     this.#waitAgain();
     this.#retry.withdraw();
     this.#timer?.cancel();
+    this.#timer = undefined;
   }
 
   /** Ends the subscription. */
@@ -202,14 +203,15 @@ export class Subscription implements IncomingStreamEvents {
   }
 
   onLateAcknowledge(): void {
+    this.#former = this.#former.filter(({ waiting }) => waiting > 0);
     // A producer that is gone will not send the rest of its backlog.
-    if (this.isOver && this.#former.every(({ waiting }) => waiting === 0)) this.onCaughtUp();
+    if (this.isOver && this.#former.length === 0) this.onCaughtUp();
     if (this.#stream === undefined && this.#isOffered && this.#isWanted) this.#subscribe(false);
   }
 
   onEnd(stream: IncomingStream, reason: RefusalReason): void {
     this.#stream = undefined;
-    this.#former.push(stream);
+    if (stream.waiting > 0) this.#former.push(stream);
     if (this.#consumer.request.asksOnline) this.isUnavailable = this.#isWanted;
     this.#consumer.onActive(this.#entry.peer, false);
     if (reason === "not-wanted" || reason === "not-allowed") this.#isTurnedDown = true;
@@ -221,7 +223,6 @@ export class Subscription implements IncomingStreamEvents {
 
   #subscribe(isChanged: boolean): void {
     if (this.#stream !== undefined || !this.#retry.isDue(this.#now(), isChanged)) return;
-    this.#former = this.#former.filter(({ waiting }) => waiting > 0);
     const held = this.#former.reduce((sum, { waiting }) => sum + waiting, 0);
     const window = remainingWindow(this.#consumer.request.window, held);
     if (window === undefined || !this.#consumer.acquireSlot()) return;

@@ -75,6 +75,8 @@ export class FanOut {
   /** True if there are consumers that get all items. */
   #isAllWanted = false;
   readonly #offer: Disposable;
+  /** The search for consumers, which `FirstConsumers` may begin. */
+  readonly #search: Disposable;
   readonly #onClose: (closing: Promise<void>) => void;
   /** The id of this run of the producer, in hex. */
   readonly #incarnation: string;
@@ -163,6 +165,7 @@ export class FanOut {
     this.#translation = translation;
     this.#updateOutcome();
     this.#offer = environment.discovery.offer("stream.producer", definition.id);
+    this.#search = environment.discovery.holdSearch("stream.consumer", definition.id);
   }
 
   get #stats(): ProducerStats {
@@ -366,6 +369,7 @@ export class FanOut {
     this.#expectConsumers();
     if (this.#arrival !== undefined) await this.#arrival.promise;
     this.#offer[Symbol.dispose]();
+    this.#search[Symbol.dispose]();
     this.connected.goOffline();
     this.#subscribers?.finish();
     const empty = Promise.withResolvers<void>();
