@@ -72,8 +72,10 @@ export class PresenceReplica implements SubscriberListener {
   readonly subscriber: Subscriber;
   readonly #owners = new Map<PeerId, TrackingNode>();
   readonly #interests = new PatternMap<PatternReaders>();
+  readonly #onRelease: () => void;
 
-  constructor(exchange: Exchange, definition: TopicIdentity) {
+  constructor(exchange: Exchange, definition: TopicIdentity, onRelease: () => void) {
+    this.#onRelease = onRelease;
     this.subscriber = exchange.subscriber(definition, this);
   }
 
@@ -124,6 +126,11 @@ export class PresenceReplica implements SubscriberListener {
     this.#owners.clear();
     for (const reader of [...this.#interests.values()].flatMap(({ readers }) => [...readers]))
       reader.end();
+  }
+
+  released(): void {
+    this.close();
+    this.#onRelease();
   }
 
   message(peer: PeerId, subject: string, bytes: Uint8Array): void {

@@ -1,4 +1,5 @@
-import { type Digest, MosaikError } from "@mosaik/primitives";
+import { idleNameMs } from "@mosaik/discovery/internal";
+import { type Digest, MosaikError, type Timer } from "@mosaik/primitives";
 import {
   checkDefinition,
   checkOptions,
@@ -7,9 +8,10 @@ import {
   waitUnlessAborted,
 } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
-import { presenceLimits } from "../topics/config.ts";
+import { listedPresencesMax, presenceLimits } from "../topics/config.ts";
 import { decodeTopicValue } from "../topics/define-topic.ts";
 import { type Exchange, exchange } from "../topics/exchange.ts";
+import type { TopicIdentity } from "../topics/rights.ts";
 import { checkPattern, checkSubject } from "../topics/subjects.ts";
 import type { Topics } from "../topics/topics.ts";
 import { version } from "../version.ts";
@@ -43,6 +45,8 @@ class PresenceService implements Presence {
   readonly #exchange: Exchange;
   readonly #trackers = new Map<Digest, Tracker>();
   readonly #replicas = new Map<Digest, PresenceReplica>();
+  /** The presences whose replicas are kept for the next list, the least recently listed first. */
+  readonly #listed = new Map<Digest, Timer>();
   #isClosed = false;
 
   constructor(exchange: Exchange) {
@@ -65,7 +69,12 @@ class PresenceService implements Presence {
     const { id } = definition;
     const tracker =
       this.#trackers.get(id) ??
-      new Tracker(this.#exchange, definition, (change) => this.#replicas.get(id)?.applyOwn(change));
+      new Tracker(
+        this.#exchange,
+        definition,
+        (change) => this.#replicas.get(id)?.applyOwn(change),
+        () => this.#trackers.delete(id),
+      );
     this.#trackers.set(id, tracker);
     this.#exchange.publisher(definition); // refuses a definition whose codec or rules differ from those in use
     return tracker.track(definition, subject, key, bytes, options.signal);
@@ -81,6 +90,7 @@ class PresenceService implements Presence {
     options.signal?.throwIfAborted();
     this.#checkOpen();
     const entries = watch.entries();
+    this.#keepListed(definition);
     watch.end();
     return entries;
   }
@@ -96,7 +106,8 @@ class PresenceService implements Presence {
     const { signal } = options;
     this.#checkOpen();
     const replica =
-      this.#replicas.get(definition.id) ?? new PresenceReplica(this.#exchange, definition);
+      this.#replicas.get(definition.id) ??
+      new PresenceReplica(this.#exchange, definition, () => this.#replicas.delete(definition.id));
     this.#replicas.set(definition.id, replica);
     this.#exchange.subscriber(definition); // refuses a definition whose codec or rules differ from those in use
 
@@ -120,6 +131,25 @@ class PresenceService implements Presence {
     this.#isClosed = true;
     for (const tracker of this.#trackers.values()) tracker.close();
     for (const replica of this.#replicas.values()) replica.close();
+    for (const timer of this.#listed.values()) timer.cancel();
+  }
+
+  #keepListed(definition: TopicIdentity): void {
+    const { id } = definition;
+    const subscriber = this.#exchange.subscriber(definition);
+    this.#dropListed(id);
+    subscriber.setKept(true);
+    const timer = subscriber.environment.context.clock.after(idleNameMs, () =>
+      this.#dropListed(id),
+    );
+    this.#listed.set(id, timer);
+    const [oldest = id] = this.#listed.keys();
+    if (this.#listed.size > listedPresencesMax) this.#dropListed(oldest);
+  }
+
+  #dropListed(id: Digest): void {
+    this.#listed.get(id)?.cancel();
+    if (this.#listed.delete(id)) this.#exchange.subscribers.get(id)?.setKept(false);
   }
 
   #checkOpen(): void {

@@ -35,8 +35,13 @@ export class Tracker {
     exchange: Exchange,
     definition: TopicIdentity,
     tellOwnNode: (announcement: Announcement) => void,
+    released: () => void,
   ) {
-    this.#publisher = exchange.publisher(definition, (patterns) => this.#snapshot(patterns));
+    this.#publisher = exchange.publisher(definition, {
+      snapshot: (patterns) => this.#snapshot(patterns),
+      isEmpty: () => this.entries.size === 0,
+      released,
+    });
     this.#tellOwnNode = tellOwnNode;
   }
 

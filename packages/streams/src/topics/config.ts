@@ -149,3 +149,15 @@ export const transferBytes: number = 64 * kib;
  * Beyond that, the node reports a problem.
  */
 export const deniedSubjectsMax = 64;
+
+/**
+ * How many released topics a node remembers with `allow` rules, and how many without. Each takes about 300 bytes. Beyond
+ * that, the oldest is forgotten, and its next use counts as the first.
+ */
+export const releasedTopicsMax = 4_096;
+
+/**
+ * How many of the most recently listed presences keep their links for the idle time, so that the next list takes one
+ * round trip. It is a small part of the channels of a connection.
+ */
+export const listedPresencesMax = 32;

@@ -4,8 +4,9 @@ import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
-import { Publisher } from "./publisher/publisher.ts";
-import type { StateSnapshot, SubscriberLink } from "./publisher/subscriber-link.ts";
+import { type PublishedState, Publisher } from "./publisher/publisher.ts";
+import type { SubscriberLink } from "./publisher/subscriber-link.ts";
+import { ReleasedTopics } from "./released-topics.ts";
 import type { TopicIdentity } from "./rights.ts";
 import type { SubscriberListener } from "./subscriber/source.ts";
 import { Subscriber } from "./subscriber/subscriber.ts";
@@ -14,13 +15,17 @@ import { type LinkMessage, type TopicLink, TopicProtocol } from "./wire.ts";
 /** The key under which the topics service gives its {@link Exchange} to the presence service. */
 export const exchange: unique symbol = Symbol("exchange");
 
-/** The exchange of encoded messages between nodes. It starts a publisher or a subscriber at the first use of a topic. */
+/**
+ * The exchange of encoded messages between nodes. It starts a publisher or a subscriber when a topic is used, and
+ * releases each when it reports that it is unused.
+ */
 export class Exchange {
   readonly #environment: TopicsEnvironment;
   /** The definition of each topic that is in use, whose codec and rules apply. */
   readonly #definitions = new Map<Digest, TopicIdentity>();
   readonly #publishers = new Map<Digest, Publisher>();
   readonly #subscribers = new Map<Digest, Subscriber>();
+  readonly #released = new ReleasedTopics();
   readonly #server: Disposable;
   readonly #closed = new AbortController();
   #isClosing = false;
@@ -43,36 +48,26 @@ export class Exchange {
   }
 
   /**
-   * The publisher of a topic. `snapshot` counts at the first call only.
+   * The publisher of a topic. `state` counts only if this call starts it.
    *
    * @throws `CLOSED`; `TypeError` if the node uses another definition of this name.
    */
-  publisher(topic: TopicIdentity, snapshot?: StateSnapshot): Publisher {
+  publisher(topic: TopicIdentity, state?: PublishedState): Publisher {
     this.#use(topic);
-    let publisher = this.#publishers.get(topic.id);
-    if (publisher === undefined) {
-      publisher = new Publisher(this.#environment, topic, snapshot);
-      this.#publishers.set(topic.id, publisher);
-    }
-    return publisher;
+    return this.#publishers.get(topic.id) ?? this.#startPublisher(topic, state);
   }
 
   /**
-   * The subscriber of a topic. `listener` counts at the first call only.
+   * The subscriber of a topic. `listener` counts only if this call starts it.
    *
    * @throws `CLOSED`; `TypeError` if the node uses another definition of this name.
    */
   subscriber(topic: TopicIdentity, listener?: SubscriberListener): Subscriber {
     this.#use(topic);
-    let subscriber = this.#subscribers.get(topic.id);
-    if (subscriber === undefined) {
-      subscriber = new Subscriber(this.#environment, topic, listener);
-      this.#subscribers.set(topic.id, subscriber);
-    }
-    return subscriber;
+    return this.#subscribers.get(topic.id) ?? this.#startSubscriber(topic, listener);
   }
 
-  /** The subscribers that have been started, by the ids of their topics. */
+  /** The subscribers that are in use, by the ids of their topics. */
   get subscribers(): ReadonlyMap<Digest, Subscriber> {
     return this.#subscribers;
   }
@@ -94,9 +89,42 @@ export class Exchange {
     this.#server[Symbol.dispose]();
   }
 
+  #startPublisher(topic: TopicIdentity, state: PublishedState | undefined): Publisher {
+    const publisher: Publisher = new Publisher(this.#environment, topic, {
+      state,
+      publishedAt: this.#released.get(topic.id)?.publishedAt,
+      unused: (publishedAt) => {
+        this.#publishers.delete(topic.id);
+        this.#remember(publisher.topic, publishedAt);
+        state?.released();
+        void publisher.close();
+      },
+    });
+    this.#publishers.set(topic.id, publisher);
+    return publisher;
+  }
+
+  #startSubscriber(topic: TopicIdentity, listener: SubscriberListener | undefined): Subscriber {
+    const subscriber: Subscriber = new Subscriber(this.#environment, topic, listener, () => {
+      this.#subscribers.delete(topic.id);
+      this.#remember(subscriber.topic);
+      this.#publishers.get(topic.id)?.noteOwnSubscriber();
+      listener?.released();
+      subscriber.close();
+    });
+    this.#subscribers.set(topic.id, subscriber);
+    return subscriber;
+  }
+
+  #remember(topic: TopicIdentity, publishedAt?: number): void {
+    const { id } = topic;
+    this.#released.add(topic, publishedAt);
+    if (!this.#publishers.has(id) && !this.#subscribers.has(id)) this.#definitions.delete(id);
+  }
+
   #use(topic: TopicIdentity): void {
     if (this.#isClosing) throw new MosaikError("CLOSED", "the topics service is closed");
-    const known = this.#definitions.get(topic.id);
+    const known = this.#definitions.get(topic.id) ?? this.#released.get(topic.id);
     if (known === topic) return;
     // All users of a topic on a node share its links, so a laxer definition would undo the rules of a stricter one.
     const hasSameRules =
@@ -132,10 +160,19 @@ export class Exchange {
   }
 
   #open(link: TopicLink, message: LinkMessage): SubscriberLink | undefined {
-    const { discovery } = this.#environment;
+    const { context, discovery } = this.#environment;
     if (message.kind !== "open") return void link.close("protocol-violation");
-    const publisher = this.#publishers.get(decodeId<Digest>(message.topic));
-    if (publisher === undefined) return void link.close("not-found");
+    const id = decodeId<Digest>(message.topic);
+    const publisher = this.#publishers.get(id);
+    if (publisher === undefined) {
+      const publishedAt = this.#released.get(id)?.publishedAt;
+      if (publishedAt !== undefined)
+        link.send({
+          kind: "released",
+          idleMs: Math.floor(context.clock.monotonic() - publishedAt),
+        });
+      return void link.close("not-found");
+    }
     const { codec } = publisher.topic;
     if (codec.id !== message.codec) {
       publisher.attached(link.peer);

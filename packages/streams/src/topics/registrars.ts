@@ -59,6 +59,7 @@ export async function meetRegistrars(
         condition(discovery.catalog, hasNewRegistrar, { signal }),
       ]);
     }
+    closed.throwIfAborted(); // a lookup would begin a search that nobody holds
     await condition(discovery.catalog, () => !discovery.isAsking(kind, topic), { signal });
   } catch (error) {
     // The node goes on with the peers that it knows. A subscriber that is found later is told that it missed messages.

@@ -42,6 +42,8 @@ const LinkMessage = v.variant("kind", [
   v.object({ kind: v.literal("refused"), patterns }),
   /** From the publisher: the subscriber has gained the right to these patterns, which were refused. */
   v.object({ kind: v.literal("granted"), patterns }),
+  /** The answer to `open` from a node that has released its idle publisher. Unlike after `end`, it may publish again. */
+  v.object({ kind: v.literal("released"), idleMs }),
   /** The publisher's last message. The subscriber closes the link, which confirms that it has received everything. */
   v.object({ kind: v.literal("end"), idleMs }),
 ]);

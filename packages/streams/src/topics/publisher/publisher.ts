@@ -1,4 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
+import { idleNameMs } from "@mosaik/discovery/internal";
 import {
   type Counter,
   type MeterScope,
@@ -32,6 +33,23 @@ interface PatternLinks {
   links: readonly SubscriberLink[];
 }
 
+/** The state whose changes a publisher sends. */
+export interface PublishedState {
+  readonly snapshot: StateSnapshot;
+  /** The publisher is kept for as long as this returns false. */
+  isEmpty(): boolean;
+  /** The publisher has been released, and must not be used again. */
+  released(): void;
+}
+
+interface PublisherInit {
+  readonly state: PublishedState | undefined;
+  /** When an earlier publisher of the topic on this node last published, in monotonic time. */
+  readonly publishedAt: number | undefined;
+  /** Called when the publisher has had neither messages nor subscribers for the idle time. */
+  unused(publishedAt: number | undefined): void;
+}
+
 /** The publishing side of one topic on a node. It sends each message once to every node that has a matching pattern. */
 export class Publisher {
   readonly environment: TopicsEnvironment;
@@ -44,7 +62,9 @@ export class Publisher {
   readonly overflow: Overflow;
   readonly #links = new Map<PeerId, SubscriberLink>();
   readonly #interests = new PatternMap<PatternLinks>();
+  readonly #init: PublisherInit;
   readonly #offer: Disposable;
+  readonly #search: Disposable;
   readonly #reviews: Disposable;
   readonly #warnings: Warnings;
   readonly #turnEnd: OncePerTurn;
@@ -69,18 +89,24 @@ export class Publisher {
   /** When the burst of this turn reached `turnBytes`, and when a burst last ended after `blockedMs`, in monotonic time. */
   #burstFrom: number | undefined;
   #unblockedAt = Number.NEGATIVE_INFINITY;
+  /** When a message was last published or a link last ended, in monotonic time. */
+  #usedAt = Number.NEGATIVE_INFINITY;
+  #idle: Timer | undefined;
   #isEnding = false;
+  #hadOwnSubscriber = false;
   /** True if this node knew no other when it stopped waiting for subscribers, and none has linked since. */
   #isAlone = false;
 
-  constructor(environment: TopicsEnvironment, topic: TopicIdentity, snapshot?: StateSnapshot) {
+  constructor(environment: TopicsEnvironment, topic: TopicIdentity, init: PublisherInit) {
     const { context, discovery } = environment;
     this.environment = environment;
     this.topic = topic;
-    this.snapshot = snapshot;
+    this.#init = init;
+    this.snapshot = init.state?.snapshot;
     this.overflow = new Overflow(environment.overflowing);
-    this.#held = snapshot === undefined ? [] : undefined;
+    this.#held = init.state === undefined ? [] : undefined;
     this.#offer = discovery.offer(offerKinds.publish, topic.id);
+    this.#search = discovery.holdSearch(offerKinds.subscribe, topic.id);
     this.#warnings = new Warnings(context, topic);
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#endTurn());
     this.#meter = context.meter.scope();
@@ -136,6 +162,7 @@ export class Publisher {
   detach(link: SubscriberLink, reason: CloseReason): void {
     if (this.#links.get(link.peer) !== link) return;
     this.#links.delete(link.peer);
+    this.#usedAt = this.environment.context.clock.monotonic();
     if (reason.name === "not-allowed") this.warnRefused(link.peer, ">");
     if (reason.by === "remote") this.#answered?.add(link.peer);
     this.#onLinksChange?.();
@@ -164,10 +191,10 @@ export class Publisher {
 
   /** How long ago a message was last sent. It is rounded down, so that a subscriber never overlooks a loss. */
   idleTime(): { idleMs?: number } {
-    if (this.#published === 0) return {};
     const now = this.environment.context.clock.monotonic();
-    const publishedAt = this.#turnEnd.isScheduled ? now : (this.#publishedAt ?? now);
-    return { idleMs: Math.floor(now - publishedAt) };
+    const ownAt = this.#turnEnd.isScheduled ? now : (this.#publishedAt ?? now);
+    const publishedAt = this.#published === 0 ? this.#init.publishedAt : ownAt;
+    return publishedAt === undefined ? {} : { idleMs: Math.floor(now - publishedAt) };
   }
 
   /** The error for the publishes that wait for a link which has just broken, if a burst is the likely cause. */
@@ -186,11 +213,16 @@ export class Publisher {
     );
   }
 
+  /** Notes that this node has subscribed to the topic itself, so that it may well be meant to run alone. */
+  noteOwnSubscriber(): void {
+    this.#hadOwnSubscriber = true;
+  }
+
   /** Logs that mDNS has found nobody for the messages. No subscriber can notice that, because none knows this node. */
   warnIfAlone(): void {
     const { context, discovery } = this.environment;
     const isStillAlone = this.#isAlone && discovery.catalog.value.peers.size === 0;
-    if (!context.isDiscovering || !isStillAlone) return;
+    if (!context.isDiscovering || !isStillAlone || this.#hadOwnSubscriber) return;
     this.#warnings.warn(
       "this node closes without having found another by mDNS, so nobody has received its messages: check the network's name, or pass seeds",
       { published: this.#published },
@@ -217,7 +249,9 @@ export class Publisher {
     }
     this.#release();
     this.#isEnding = true;
+    this.#idle?.cancel();
     this.#offer[Symbol.dispose]();
+    this.#search[Symbol.dispose]();
     for (const link of [...this.#links.values()]) link.end();
     const watched = () => this.#links.values();
     await this.#until(
@@ -331,6 +365,22 @@ export class Publisher {
     this.#isAlone = discovery.catalog.value.peers.size === 0;
     this.#answered = undefined;
     this.#release();
+    if (this.#isEnding) return;
+    const watched = () => [{ stalledMs: this.#unusedMs() }];
+    this.#idle = afterIdle(this.environment.context.clock, { idleMs: idleNameMs, watched }, () =>
+      this.#init.unused(this.#publishedAt),
+    );
+  }
+
+  #unusedMs(): number {
+    const { context, discovery } = this.environment;
+    const isUsed =
+      this.#links.size > 0 ||
+      this.#turnEnd.isScheduled ||
+      this.#init.state?.isEmpty() === false ||
+      // A subscriber that cannot link at present must still learn what it has missed.
+      discovery.catalog.value.offering(offerKinds.subscribe, this.topic.id).length > 0;
+    return isUsed ? 0 : context.clock.monotonic() - this.#usedAt;
   }
 
   async #until(isDone: () => boolean, limit: (giveUp: () => void) => Timer): Promise<void> {
@@ -346,6 +396,7 @@ export class Publisher {
 
   #endTurn(): void {
     this.#publishedAt = this.environment.context.clock.monotonic();
+    this.#usedAt = this.#publishedAt;
     const burstMs = this.#publishedAt - (this.#burstFrom ?? this.#publishedAt);
     if (burstMs >= blockedMs) this.#unblockedAt = this.#publishedAt;
     this.#burstFrom = undefined;

@@ -32,6 +32,8 @@ export interface SubscriberListener {
   refused(publisher: PeerId, pattern: string): void;
   /** The answers of `Subscriber.mayPublish` may have changed. */
   reviewed(): void;
+  /** The subscriber has been released, and must not be used again. */
+  released(): void;
 }
 
 /** What a source needs of its subscriber. */
@@ -84,8 +86,8 @@ export class Source implements LinkListener<LinkMessage> {
   #isAwaited = true;
   /** For presence: when the latest `transferBytes` were complete, in monotonic time, and the bytes since then. */
   readonly #transfer = { at: Number.NEGATIVE_INFINITY, bytes: 0 };
-  /** `ended`: it has closed gracefully. `refused`: it has no right to publish. */
-  #publisherState: "publishing" | "ended" | "refused" = "publishing";
+  /** `ended`: it has closed gracefully. `released`: it was idle, and may begin again. `refused`: it has no right to publish. */
+  #publisherState: "publishing" | "ended" | "released" | "refused" = "publishing";
   #mayPublishAll = false;
   #hasDiscarded = false;
   /** For presence: some of the subjects to which the publisher had no right on this link. */
@@ -136,6 +138,8 @@ export class Source implements LinkListener<LinkMessage> {
     // An open link ends by itself, after the messages that are still on their way.
     if (this.#link !== undefined) return;
     if (entry === undefined) return this.#leave();
+    // The catalog may never show that the offer was withdrawn between two publishers of one run.
+    if (this.#publisherState === "released") this.#supervisor.retryNow();
     if (!isNewRun) return;
     this.#publisherState = "publishing";
     this.#isAwaited = true;
@@ -235,8 +239,9 @@ export class Source implements LinkListener<LinkMessage> {
         for (const pattern of message.patterns) this.#refused.delete(pattern);
         return;
       case "end":
+      case "released":
         for (const { add } of this.#unanswered.splice(0)) this.#tellLate(add, message.idleMs);
-        this.#publisherState = "ended";
+        this.#publisherState = message.kind === "end" ? "ended" : "released";
         this.#endSilence();
         return this.#link?.close("done");
       default:
@@ -271,7 +276,8 @@ export class Source implements LinkListener<LinkMessage> {
       subscriber.tellDisconnected(this.#peer);
     subscriber.settle();
     // A publisher that has ended may still be draining for others. A second link would report its messages as missed.
-    if (this.#publisherState === "publishing" && link !== undefined) this.#supervisor.lost(link);
+    const mayPublish = this.#publisherState === "publishing" || this.#publisherState === "released";
+    if (mayPublish && link !== undefined) this.#supervisor.lost(link);
   }
 
   readonly #receive = (subject: string, bytes: Uint8Array): void => {
@@ -298,6 +304,7 @@ export class Source implements LinkListener<LinkMessage> {
   }
 
   #dial(): void {
+    if (this.#publisherState === "released") this.#isAwaited = true;
     if (this.#silence === undefined) this.#watchSilence();
     this.#supervisor.dial();
   }

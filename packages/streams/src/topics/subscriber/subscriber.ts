@@ -55,18 +55,30 @@ export class Subscriber {
   #knowsPublishers = false;
   #subscriptions = 0;
   #received = 0;
-  #isClosed = false;
+  #isKept = false;
+  readonly #useCheck: OncePerTurn;
+  readonly #closed = new AbortController();
 
-  constructor(environment: TopicsEnvironment, topic: TopicIdentity, listener?: SubscriberListener) {
+  /** `unused` is called at the end of a turn that leaves no receiver, so replacing a subscription keeps the links. */
+  constructor(
+    environment: TopicsEnvironment,
+    topic: TopicIdentity,
+    listener: SubscriberListener | undefined,
+    unused: () => void,
+  ) {
     const { context, discovery } = environment;
     this.environment = environment;
     this.topic = topic;
     this.listener = listener;
     this.warnings = new Warnings(context, topic);
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#sendChange());
+    this.#useCheck = new OncePerTurn(context.clock, () => {
+      if (this.#subscriptions === 0 && !this.#isKept && !this.#closed.signal.aborted) unused();
+    });
     const meter = context.meter.scope();
     this.#resources = [
       discovery.offer(offerKinds.subscribe, topic.id),
+      discovery.holdSearch(offerKinds.publish, topic.id),
       context.gate.onReview(() => this.#review()),
       meter,
     ];
@@ -101,9 +113,16 @@ export class Subscriber {
     this.#metrics.subscriptions.set(--this.#subscriptions);
     if (receivers instanceof Set && receivers.size > 0) return;
     this.#interests.delete(pattern);
-    if (this.#isClosed) return;
+    if (this.#closed.signal.aborted) return;
     if (!this.#added.delete(pattern)) this.#removed.add(pattern);
     this.#change();
+    if (this.#subscriptions === 0) this.#useCheck.schedule();
+  }
+
+  /** Sets whether the links stay while there is no receiver. */
+  setKept(isKept: boolean): void {
+    this.#isKept = isKept;
+    this.#useCheck.schedule();
   }
 
   /** Resolves when everything that the publishers have sent so far has arrived, or they are no longer waited for. */
@@ -201,8 +220,9 @@ export class Subscriber {
 
   close(): void {
     this.#turnEnd.flush();
-    this.#isClosed = true;
-    for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();
+    this.#closed.abort();
+    // The listener of the catalog goes first, because it would look the topic up again when the search ends.
+    for (const resource of this.#resources.splice(0).reverse()) resource[Symbol.dispose]();
     for (const source of this.#sources.values()) source.close();
     this.#sources.clear();
     while (this.#unsettled.length > 0) this.#settleOldest();
@@ -276,8 +296,9 @@ export class Subscriber {
 
   async #findPublishers(): Promise<void> {
     const { catalog } = this.environment.discovery;
-    await meetRegistrars(this.environment, this.topic, offerKinds.publish);
-    if (this.#isClosed) return;
+    const closed = this.#closed.signal;
+    await meetRegistrars({ ...this.environment, closed }, this.topic, offerKinds.publish);
+    if (closed.aborted) return;
     this.#resources.push(catalog.subscribe((changed) => this.#follow(changed)));
     this.#follow(catalog.value);
     this.#knowsPublishers = true;

@@ -296,6 +296,16 @@ export class AppProcess implements Program {
     await this.#call("close", close);
   }
 
+  /** Closes all subscriptions, watches and entries. */
+  async closeAll(): Promise<void> {
+    while (this.#closers.size > 0) await this.#closeOne();
+    for (const [facts, entry] of this.#tracked) {
+      this.#tracked.delete(facts);
+      facts.closed = this.#stage.journal.now();
+      await this.#call("close", () => entry.close());
+    }
+  }
+
   async track(padding = ""): Promise<void> {
     const { journal } = this.#stage;
     const serial = journal.entries.length;

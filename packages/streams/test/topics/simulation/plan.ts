@@ -35,6 +35,8 @@ export interface Plan {
   readonly hasCrowds: boolean;
   /** How many processes are killed or deployed, one after the other, at the end of the story. */
   readonly replacements: number;
+  /** How the names go out of use after the story, before they are used again. */
+  readonly lull: "none" | "all-close" | "subscriber-cut-off";
 }
 
 /** The settings that all seeds share, in milliseconds. */
@@ -63,5 +65,6 @@ export function planOf(dice: Dice, seed: number): Plan {
     hasFloods: dice.chance(0.25),
     hasCrowds: dice.chance(0.1),
     replacements: seed % 100 === 0 ? 100 : 0,
+    lull: seed % 2 === 1 ? "all-close" : seed % 4 === 2 ? "subscriber-cut-off" : "none",
   };
 }

@@ -10,4 +10,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /got message \d+ twice/,
     seed: 1,
   },
+  {
+    name: "forgets-last-publish",
+    bug: "a topic that is used again does not know when it was last published",
+    patches: [{ from: "this.#init.unused(this.#publishedAt)", to: "this.#init.unused(undefined)" }],
+    violation: /lost \d+ messages/,
+    seed: 2,
+  },
 ];

@@ -1,3 +1,4 @@
+import { idleNameMs } from "@mosaik/discovery/internal";
 import type {
   Dice,
   FaultRecord,
@@ -69,10 +70,52 @@ class Story implements WorkloadRun {
   }
 
   async settle(): Promise<void> {
-    const { sim, plan, journal } = this.#stage;
+    const { plan } = this.#stage;
     await this.#recover();
     if (plan.replacements > 0) await this.#replaceMany();
+    await this.#conclude();
+    if (plan.lull === "none") return;
+    this.#stage.isOver = false;
+    await (plan.lull === "all-close" ? this.#comeAndGo() : this.#cutOffSubscriber());
+    await this.#conclude();
+  }
 
+  /** Everybody stops using the names, and begins again: at once, while they are being released, or afterwards. */
+  async #comeAndGo(): Promise<void> {
+    const { sim, dice } = this.#stage;
+    for (const restMs of [0, idleNameMs - 20, 0, idleNameMs]) {
+      await this.#closeAll();
+      await sim.sleep(restMs + dice.between(0, dice.pick([5, 60, 1_500])));
+      await Promise.all([this.#race(), this.#race(), this.#someActive(1)[0]?.watch(">")]);
+      await sim.sleep(2 * settings.promptMs);
+      this.#checkWatches(false);
+    }
+  }
+
+  /** The only subscriber misses messages of publishers that are released before it returns. */
+  async #cutOffSubscriber(): Promise<void> {
+    const { sim } = this.#stage;
+    await this.#closeAll();
+    const [subscriber, publisher] = this.#someActive(2);
+    if (subscriber === undefined || publisher === undefined) return;
+    await subscriber.subscribe("handler", ">");
+    await publisher.publishSome();
+    await sim.sleep(2 * settings.promptMs);
+    const victim = subscriber.facts.machine;
+    const isolation = sim.inflict("isolate-client", { victim, ms: 8 * idleNameMs });
+    // Until its catalog has dropped the publisher, the subscriber has notices to come anyway.
+    await sim.sleep(6 * idleNameMs);
+    await publisher.publishSome();
+    await isolation;
+    await this.#recover();
+  }
+
+  async #closeAll(): Promise<void> {
+    await Promise.all([...this.#processes.values()].map((process) => process.closeAll()));
+  }
+
+  async #conclude(): Promise<void> {
+    const { sim, journal } = this.#stage;
     // After all faults, everything must work again.
     const processes = [...this.#processes.values()];
     for (const process of processes) void process.publishSome();
