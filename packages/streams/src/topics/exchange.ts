@@ -1,11 +1,13 @@
-import type { Discovery } from "@mosaik/discovery";
+import type { Catalog, Discovery } from "@mosaik/discovery";
 import { type Digest, decodeId, MosaikError } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { type PublishedState, Publisher } from "./publisher/publisher.ts";
 import type { SubscriberLink } from "./publisher/subscriber-link.ts";
+import { offerKinds } from "./registrars.ts";
 import { ReleasedTopics } from "./released-topics.ts";
 import type { TopicIdentity } from "./rights.ts";
 import type { SubscriberListener } from "./subscriber/source.ts";
@@ -26,8 +28,10 @@ export class Exchange {
   readonly #publishers = new Map<Digest, Publisher>();
   readonly #subscribers = new Map<Digest, Subscriber>();
   readonly #released = new ReleasedTopics();
+  readonly #catalogListener: Disposable;
   readonly #server: Disposable;
   readonly #closed = new AbortController();
+  #reviewedPeers: Catalog["peers"] | undefined;
   #isClosing = false;
 
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
@@ -41,6 +45,10 @@ export class Exchange {
       overflowing: { bytes: 0 },
     };
     this.#server = context.serve(TopicProtocol, (link) => this.#accept(link));
+    const review = new OncePerTurn(context.clock, () => this.#resumePublishers());
+    this.#catalogListener = discovery.catalog.subscribe(() => {
+      if (!this.#released.isEmpty) review.schedule();
+    });
     context.diagnostics.addSection(TopicsSection, () => ({
       published: describeAll(this.#publishers),
       subscribed: describeAll(this.#subscribers),
@@ -79,6 +87,7 @@ export class Exchange {
   /** Ends the links to publishers, and drains the links to subscribers. */
   async close(): Promise<void> {
     this.#isClosing = true;
+    this.#catalogListener[Symbol.dispose]();
     for (const subscriber of this.#subscribers.values()) subscriber.close();
     await Promise.all([...this.#publishers.values()].map((publisher) => publisher.close()));
     for (const [id, publisher] of this.#publishers) {
@@ -87,6 +96,26 @@ export class Exchange {
     }
     this.#closed.abort();
     this.#server[Symbol.dispose]();
+  }
+
+  /**
+   * Starts a released publisher again when a subscriber appears. That subscriber may have been cut off, and learns what
+   * it has missed only from a node that offers the topic.
+   */
+  #resumePublishers(): void {
+    const { peers } = this.#environment.discovery.catalog.value;
+    if (this.#isClosing || peers === this.#reviewedPeers) return;
+    const before = this.#reviewedPeers;
+    this.#reviewedPeers = peers;
+    for (const [peer, entry] of peers) {
+      if (entry === before?.get(peer)) continue;
+      // A lookup in the catalog would keep a search for each released topic.
+      for (const id of entry.offers.get(offerKinds.subscribe) ?? []) {
+        const released = this.#released.get(id);
+        if (released?.kind === "topic" && released.publishedAt !== undefined)
+          this.publisher(this.#definitions.get(id) ?? released);
+      }
+    }
   }
 
   #startPublisher(topic: TopicIdentity, state: PublishedState | undefined): Publisher {

@@ -3,7 +3,7 @@ import { releasedTopicsMax } from "./config.ts";
 import type { TopicIdentity } from "./rights.ts";
 
 /** What a node must still know of a topic when its name is used again. */
-export interface ReleasedTopic extends Pick<TopicIdentity, "codec" | "allow"> {
+export interface ReleasedTopic extends TopicIdentity {
   /** When a released publisher last published, in monotonic time. */
   readonly publishedAt: number | undefined;
 }
@@ -14,15 +14,22 @@ export class ReleasedTopics {
   readonly #withRules = new Map<Digest, ReleasedTopic>();
   readonly #withoutRules = new Map<Digest, ReleasedTopic>();
 
+  get isEmpty(): boolean {
+    return this.#withRules.size + this.#withoutRules.size === 0;
+  }
+
   get(id: Digest): ReleasedTopic | undefined {
     return this.#withRules.get(id) ?? this.#withoutRules.get(id);
   }
 
-  add({ id, codec, allow }: TopicIdentity, publishedAt = this.get(id)?.publishedAt): void {
+  add(
+    { kind, name, id, codec, allow }: TopicIdentity,
+    publishedAt = this.get(id)?.publishedAt,
+  ): void {
     this.#withRules.delete(id);
     this.#withoutRules.delete(id);
     const topics = allow === undefined ? this.#withoutRules : this.#withRules;
-    topics.set(id, { codec, allow, publishedAt });
+    topics.set(id, { kind, name, id, codec, allow, publishedAt });
     const [oldest = id] = topics.keys();
     if (topics.size > releasedTopicsMax) topics.delete(oldest);
   }

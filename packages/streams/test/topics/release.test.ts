@@ -67,3 +67,19 @@ test("the next publisher tells a subscriber that was cut off of what a released 
     await cluster.sleep(1_000);
     expect(seen).toMatchObject({ values: [2], losses: [{ reason: "disconnected" }] });
   }));
+
+test.each(["before", "during"])(
+  "a subscription that began %s a partition is told of what a released publisher has sent",
+  (start) =>
+    inCluster(async (cluster) => {
+      const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
+      const early = start === "before" ? await collect(subscriber, "a") : undefined;
+      const partition = cluster.memory.partition([subscriber.peer], [publisher.peer]);
+      const seen = early ?? (await collect(subscriber, "a"));
+      await publisher.topics.publish(Numbers, "a", 1);
+      await cluster.until(() => offered(publisher).length === 0, 6 * idleNameMs);
+      partition[Symbol.dispose]();
+      await cluster.sleep(2 * idleNameMs);
+      expect(seen).toMatchObject({ values: [], losses: [{ reason: "disconnected" }] });
+    }),
+);
