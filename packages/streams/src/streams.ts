@@ -393,10 +393,12 @@ export class Streams implements Service {
 
   #subscribe(link: StreamLink, message: Subscribe): ReturnType<FanOut["subscribe"]> {
     const id = decodeId<StreamId>(message.stream);
-    // A closing producer may still wait for the consumers of its recent items.
+    // A closing producer may still wait for the consumers of its recent items, which come before
+    // the items of its successors.
     const fanOut =
-      this.#producers.get(id)?.fanOut ??
-      [...this.#closingProducers.keys()].findLast(({ definition }) => definition.id === id);
+      [...this.#closingProducers.keys()].find(
+        (closing) => closing.definition.id === id && closing.awaits(link.peer),
+      ) ?? this.#producers.get(id)?.fanOut;
     if (fanOut === undefined) {
       link.close("not-found");
       return undefined;

@@ -429,4 +429,30 @@ describe("a short answer with recent items", () => {
         true,
       );
     }));
+
+  it("arrives for eight producers in a row, although another consumer never comes", () =>
+    inCluster(async (cluster) => {
+      const { worker, producer, seen } = await answer(cluster);
+      worker.streams.consume(Ticks, { peers: () => false });
+      void producer.close();
+      for (let n = 3; n < 10; n++) {
+        const next = worker.streams.produce(Ticks, { recent: { items: 100 } });
+        await next.send({ n });
+        void next.close();
+      }
+      await cluster.until(() => seen.every((items) => items.includes(9)));
+      for (const items of seen) expect(items.filter(Number.isInteger)).toEqual(range(0, 10));
+    }));
+
+  it.each(["stays open", "closes too"])("precedes that of the next producer, which %s", (fate) =>
+    inCluster(async (cluster) => {
+      const { worker, producer, seen } = await answer(cluster);
+      void producer.close();
+      const next = worker.streams.produce(Ticks, { recent: { items: 100 } });
+      await next.send({ n: 3 });
+      if (fate === "closes too") void next.close();
+      await cluster.until(() => seen.every((items) => items.includes(3)));
+      for (const items of seen) expect(items).toEqual([0, 1, 2, "gap undefined", 3]);
+    }),
+  );
 });

@@ -21,6 +21,7 @@ export type SubscriptionState =
  * Invariants:
  * 1. There is at most one attempt or subscription at a time.
  * 2. The delay grows from attempt to attempt, up to a limit. Only a stable subscription resets it.
+ *    A subscription that ends with its producer is no failure, and is retried after a fixed delay.
  * 3. A refusal that stands until the producer or the consumer changes (`not-allowed`, `not-wanted`,
  *    `incompatible`) is retried as soon as a change is seen. Not every change is visible, so it is
  *    also retried at long intervals.
@@ -87,6 +88,8 @@ export class SubscribeRetry {
   }
 
   #wait(reason: RefusalReason, wasSubscribed: boolean): number {
+    // The producer has ended, and a successor with a short answer does not wait for long.
+    if (wasSubscribed && reason === "not-found") return this.#retry.afterLossMs;
     const attempt = this.#attempts++;
     if (attempt === 0 && wasSubscribed && reason === "unreachable") {
       return this.#retry.afterLossMs * this.#random.next();

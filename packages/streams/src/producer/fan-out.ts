@@ -1,5 +1,5 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import type { MeterScope, Timer } from "@mosaik/primitives";
+import type { MeterScope, PeerId, Timer } from "@mosaik/primitives";
 import { ByteWriter, encodeHex, keepBorrowed } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { afterIdle, frameHeaderBytes, payloadBytes } from "@mosaik/transport/internal";
@@ -329,7 +329,20 @@ export class FanOut {
       this.#firstConsumers.arrive(link.peer, message.consumers ?? 1);
       this.#changed();
     }
+    if (!this.#isOpen) this.#finishArrived();
     return subscribed;
+  }
+
+  /** True while `flush()` or `close()` waits, and consumers of this node may still come. */
+  awaits(peer: PeerId): boolean {
+    return this.#arrival !== undefined && !this.#expected?.hasArrived(peer);
+  }
+
+  /** Lets the consumers that have come go on to the next producer, while `close()` waits for others. */
+  #finishArrived(): void {
+    for (const stream of [...(this.#subscribers?.direct ?? [])]) {
+      if (this.#expected?.hasArrived(stream.info.peer)) stream.finish();
+    }
   }
 
   /** Evaluates `allow` again, because the catalog has changed. */
@@ -367,6 +380,7 @@ export class FanOut {
     this.#updateOutcome();
     this.#distribute();
     this.#expectConsumers();
+    this.#finishArrived();
     if (this.#arrival !== undefined) await this.#arrival.promise;
     this.#offer[Symbol.dispose]();
     this.#search[Symbol.dispose]();

@@ -39,6 +39,11 @@ export class FirstConsumers {
     if (arrived >= consumersOfNode) this.#complete.add(peer);
   }
 
+  /** True if all consumers of a node have arrived. */
+  hasArrived(peer: PeerId): boolean {
+    return this.#complete.has(peer);
+  }
+
   /** True while a consumer is still expected. The time limit runs from the first call that returns true. */
   keepsWaiting(): boolean {
     if (this.haveAllArrived()) return false;

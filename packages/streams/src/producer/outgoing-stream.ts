@@ -225,6 +225,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
 
   /** Asks the consumer to close the link after the last queued item. */
   finish(): void {
+    if (this.#state !== "open") return;
     this.#state = "finishing";
     this.flush();
   }
