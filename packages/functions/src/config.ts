@@ -89,7 +89,7 @@ export const maxConcurrentDefault = 16_384;
 export const maxConcurrentPerPeerDefault = 4_096;
 
 /**
- * The maximum number of functions that one link may use, so that a peer cannot fill another node's
+ * The maximum number of functions that have a number on one link, so that a peer cannot fill another node's
  * memory.
  */
 export const functionsPerLinkMax = 1_024;

@@ -19,7 +19,7 @@ const largeFrames = new BufferPool(largeFrameSizes);
  */
 export class FrameWriter {
   readonly #link: WritableLink;
-  #waiting: (Uint8Array | undefined)[] = [];
+  #waiting: (Uint8Array | (() => void) | undefined)[] = [];
   #waitingBytes = 0;
   /**
    * The memory for the next small frames. They are laid out back to back, so that they can be sent
@@ -58,6 +58,12 @@ export class FrameWriter {
     return number;
   }
 
+  /** Calls `send` when the frames that wait now have been written, and before any later frame is. */
+  afterWaiting(send: () => void): void {
+    if (this.#waiting.length === 0) send();
+    else this.#waiting.push(send);
+  }
+
   /** True if a frame was passed to the link, so that it may arrive. */
   isWritten(number: number): boolean {
     return number <= this.#written;
@@ -68,7 +74,7 @@ export class FrameWriter {
     if (this.isWritten(number)) return false;
     const index = number - this.#written - 1;
     const frame = this.#waiting[index];
-    if (frame === undefined) return true;
+    if (typeof frame !== "object") return true;
     this.#waitingBytes -= frame.byteLength;
     this.#takeRelease(frame)?.();
     this.#waiting[index] = undefined;
@@ -82,19 +88,24 @@ export class FrameWriter {
   drain(): void {
     let count = 0;
     while (count < this.#waiting.length && !this.#link.full) {
+      const next = this.#waiting[count];
+      if (typeof next !== "object") {
+        next?.();
+        count++;
+        continue;
+      }
       const joined: Uint8Array[] = [];
       let bytes = 0;
       for (; count < this.#waiting.length; count++) {
         const frame = this.#waiting[count];
         if (frame === undefined) continue;
+        if (typeof frame === "function") break;
         if (bytes > 0 && bytes + frame.byteLength > frameWriteBytesMax) break;
         joined.push(frame);
         bytes += frame.byteLength;
       }
-      const [first] = joined;
-      if (first === undefined) break;
       this.#waitingBytes -= bytes;
-      this.#send(joined.length === 1 ? first : join(joined, bytes));
+      this.#send(joined.length === 1 ? next : join(joined, bytes));
     }
     this.#waiting.splice(0, count);
     this.#written += count;

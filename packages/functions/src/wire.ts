@@ -17,7 +17,7 @@ const Hello = v.object({ kind: v.literal("hello"), entry: bytes(1, 32 * 1024) })
 
 /**
  * Assigns a number to a function on this link, counting from 0. Calls refer to the function by that
- * number.
+ * number, until it is assigned to another function.
  */
 const Use = v.object({
   kind: v.literal("use"),

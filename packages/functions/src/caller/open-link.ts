@@ -173,7 +173,8 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   message(message: FunctionMessage): void {
     if (message.kind === "clock") return this.#readClock(message.now, message.askedAt);
     if (message.kind !== "leaving") return this.#link.close("protocol-violation");
-    this.#leave();
+    this.#state = "leaving";
+    this.#owner.changed();
     this.#closeIfLeft();
   }
 
@@ -251,23 +252,18 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#lastCall;
   }
 
-  /**
-   * Returns the number of a function on this link. Once the numbers are used up, further calls use
-   * a new link.
-   */
+  /** Returns the number of a function on this link. Once the numbers are used up, the oldest is assigned again. */
   #slotOf({ id, codec }: FunctionIdentity): number {
     const known = this.#slots.get(id);
     if (known !== undefined) return known;
-    const slot = this.#slots.size;
+    const [oldest] = this.#slots.size === functionsPerLinkMax ? this.#slots : [];
+    const slot = oldest?.[1] ?? this.#slots.size;
+    if (oldest) this.#slots.delete(oldest[0]);
     this.#slots.set(id, slot);
-    this.#link.send({ kind: "use", slot, function: encodeId(id), codec: codec.id });
-    if (this.#slots.size === functionsPerLinkMax) this.#leave();
+    // Calls that still wait in the writer mean the function that had this number before.
+    this.#writer.afterWaiting(() =>
+      this.#link.send({ kind: "use", slot, function: encodeId(id), codec: codec.id }),
+    );
     return slot;
-  }
-
-  /** Starts no more calls on this link, and closes it after the last answer. */
-  #leave(): void {
-    this.#state = "leaving";
-    this.#owner.changed();
   }
 }

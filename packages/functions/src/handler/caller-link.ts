@@ -77,7 +77,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   message(message: FunctionMessage): void {
     if (message.kind === "hello" && this.#slots.size === 0) this.#greet(message.entry);
     else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
-    else if (message.kind === "use" && !this.#slots.has(message.slot)) {
+    else if (message.kind === "use") {
       const { slot, codec } = message;
       this.#slots.set(slot, { id: decodeId<FunctionId>(message.function), codec });
     } else this.link.close("protocol-violation");

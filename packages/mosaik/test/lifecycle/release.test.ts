@@ -201,3 +201,22 @@ test("a partial catalog follows the handlers of a function while a condition wai
     expect(client.discovery.isAsking("function.handler", Echo.id)).toBe(true); // a new search
     expect(await client.functions.call(Echo, 1)).toBe(1);
   }));
+
+test("a long call does not keep a link from calling ever more functions", () =>
+  inNetwork(async (network) => {
+    const [server, client] = [await network.start(services()), await network.start(services())];
+    const Wait = defineFunction<number, number>("wait");
+    const released = Promise.withResolvers<number>();
+    server.functions.serve(Wait, () => released.promise);
+    const waiting = client.functions.call(Wait, 0, { timeoutMs: 300_000 });
+    const numbers = Array.from({ length: 1_100 }, (_, number) => number);
+    const definitions = numbers.map((number) => defineFunction<number, number>(`room-${number}`));
+    for (const [number, one] of definitions.entries()) server.functions.serve(one, () => number);
+    // In the second round all handlers are known, so numbers are assigned again while earlier calls still wait.
+    for (let round = 0; round < 2; round++)
+      expect(await Promise.all(definitions.map((one) => client.functions.call(one, 0)))).toEqual(
+        numbers,
+      );
+    released.resolve(1);
+    expect(await waiting).toBe(1);
+  }));
