@@ -54,7 +54,7 @@ function splitCall(reader: ByteReader): { hasInput: boolean; name: string; input
   // `reader.text` remembers one text, which should stay the session of the frame around this command.
   return {
     hasInput: reader.u8() === 1,
-    name: reader.utf8(reader.u16()),
+    name: reader.utf8(reader.count(reader.u16(), 3 * maxNameLength, 1)),
     input: reader.raw(reader.left),
   };
 }
