@@ -277,6 +277,13 @@ export interface Discovery extends Service {
    * use holds its search meanwhile. The search ends with its last holder, and the next lookup begins a new search.
    */
   holdSearch(kind: string, id: Digest): Disposable;
+  /** @internal Makes a partial catalog hold the entries of the peers that may offer an id, without asking those peers. */
+  holdEntries(kind: string, id: Digest): Disposable;
+  /**
+   * @internal Asks a peer whose entry does not list all its offers which of some ids it offers, and keeps no search.
+   * Tries until the peer answers. Resolves to `undefined` if the catalog no longer has such an entry.
+   */
+  askOnce(peer: PeerId, kind: string, ids: readonly Digest[]): Promise<Digest[] | undefined>;
   /**
    * Iterates over the changes of the catalog from now on, until `signal` aborts or the node closes.
    * A reader that falls behind gets a `lagged` event with the number of events that it missed.

@@ -138,6 +138,23 @@ export class OfferQueries {
     );
   }
 
+  /** Resolves to the ids that a peer offers, or to `undefined` if it is no longer a peer that has to be asked. */
+  async askOnce(peer: PeerId, kind: string, ids: readonly Digest[]): Promise<Digest[] | undefined> {
+    const found: Digest[] = [];
+    for (let at = 0; at < ids.length; ) {
+      if (!this.#peers.has(peer)) return undefined;
+      const asked = ids.slice(at, at + offerQueryLimits.idsMax);
+      try {
+        const offered = await this.#ask(peer, kind, asked);
+        found.push(...asked.filter((id) => offered.has(id)));
+        at += asked.length;
+      } catch (error) {
+        await this.#pauseAfter(error, peer, kind);
+      }
+    }
+    return found;
+  }
+
   /** Handles an event of the catalog. */
   apply(event: CatalogChange): void {
     const { entry } = event;
@@ -209,9 +226,8 @@ export class OfferQueries {
         if (this.#peers.get(peer) === known)
           this.#answered(peer, { kind, asked: stillWanted(), offered });
       } catch (error) {
-        this.#context.log.debug("a peer did not say what it offers", { peer, kind, error });
         for (const id of stillWanted()) add(known.due, kind, id);
-        await new Promise<void>((resolve) => this.#after(offerQueryLimits.retryMs, resolve));
+        await this.#pauseAfter(error, peer, kind);
       }
     }
     known.isAsking = false;
@@ -230,6 +246,12 @@ export class OfferQueries {
     link.close(answer.kind === "answer" ? "done" : "protocol-violation");
     if (answer.kind !== "answer") throw new Error("the peer asked instead of answering");
     return splitIds(answer.ids);
+  }
+
+  async #pauseAfter(error: unknown, peer: PeerId, kind: string): Promise<void> {
+    if (this.#closed) return;
+    this.#context.log.debug("a peer did not say what it offers", { peer, kind, error });
+    await new Promise<void>((resolve) => this.#after(offerQueryLimits.retryMs, resolve));
   }
 
   #after(ms: number, run: () => void): void {

@@ -139,7 +139,8 @@ class RunningDiscovery implements Discovery {
   readonly #store: CatalogStore;
   readonly #replication: Replication;
   readonly #offers: OfferQueries;
-  readonly #searches = new Map<string, { holders: number }>();
+  readonly #searchHolders = new Map<string, number>();
+  readonly #entryHolders = new Map<string, number>();
   /** Follows a peer with the full catalog. It exists only if this node's catalog is partial. */
   readonly #watcher: CatalogWatcher | undefined;
   /** Serves the peers with partial catalogs. It exists only if this node's catalog is full. */
@@ -322,15 +323,24 @@ class RunningDiscovery implements Discovery {
 
   holdSearch(kind: string, id: Digest): Disposable {
     const key = selectors.offer(kind, id);
-    const search = this.#searches.get(key) ?? { holders: 0 };
-    this.#searches.set(key, search);
-    search.holders++;
+    const holds = [
+      hold(this.#entryHolders, key, () => this.#watcher?.forgetOffer(kind, id)),
+      hold(this.#searchHolders, key, () => this.#offers.forget(kind, id)),
+    ];
     return once(() => {
-      if (--search.holders > 0) return;
-      this.#searches.delete(key);
-      this.#watcher?.forgetOffer(kind, id);
-      this.#offers.forget(kind, id);
+      for (const each of holds) each[Symbol.dispose]();
     });
+  }
+
+  holdEntries(kind: string, id: Digest): Disposable {
+    const watcher = this.#watcher;
+    if (watcher === undefined) return once(() => {});
+    watcher.wantOffer(kind, id);
+    return hold(this.#entryHolders, selectors.offer(kind, id), () => watcher.forgetOffer(kind, id));
+  }
+
+  askOnce(peer: PeerId, kind: string, ids: readonly Digest[]): Promise<Digest[] | undefined> {
+    return this.#offers.askOnce(peer, kind, ids);
   }
 
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
@@ -651,4 +661,15 @@ function entryValue(entry: PeerEntry, ageMs: number): CatalogEntry {
     signedAt: entry.at,
     ageMs,
   };
+}
+
+/** Counts a holder of a key until it is disposed. The last holder calls `release`. */
+function hold(holders: Map<string, number>, key: string, release: () => void): Disposable {
+  holders.set(key, (holders.get(key) ?? 0) + 1);
+  return once(() => {
+    const left = (holders.get(key) ?? 0) - 1;
+    if (left > 0) return void holders.set(key, left);
+    holders.delete(key);
+    release();
+  });
 }

@@ -206,6 +206,14 @@ export class View {
     return { [Symbol.dispose]() {} };
   }
 
+  holdEntries(): Disposable {
+    return this.holdSearch();
+  }
+
+  askOnce(): Promise<undefined> {
+    return Promise.resolve(undefined);
+  }
+
   events({ signal }: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     const events = new EventStream<DiscoveryEvent>({
       backlogMax: 1_000,

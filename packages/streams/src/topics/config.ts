@@ -151,7 +151,7 @@ export const transferBytes: number = 64 * kib;
 export const deniedSubjectsMax = 64;
 
 /**
- * How many released topics a node remembers with `allow` rules, and how many without. Each takes about 300 bytes. Beyond
+ * How many released topics a node remembers with `allow` rules, and how many without. Each takes under 1 kB. Beyond
  * that, the oldest is forgotten, and its next use counts as the first.
  */
 export const releasedTopicsMax = 4_096;

@@ -1,13 +1,13 @@
-import type { Catalog, Discovery } from "@mosaik/discovery";
+import type { Discovery } from "@mosaik/discovery";
 import { type Digest, decodeId, MosaikError } from "@mosaik/primitives";
-import { OncePerTurn } from "@mosaik/primitives/internal";
+import { invariant } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
+import { LateSubscribers } from "./late-subscribers.ts";
 import { type PublishedState, Publisher } from "./publisher/publisher.ts";
 import type { SubscriberLink } from "./publisher/subscriber-link.ts";
-import { offerKinds } from "./registrars.ts";
 import { ReleasedTopics } from "./released-topics.ts";
 import type { TopicIdentity } from "./rights.ts";
 import type { SubscriberListener } from "./subscriber/source.ts";
@@ -27,11 +27,10 @@ export class Exchange {
   readonly #definitions = new Map<Digest, TopicIdentity>();
   readonly #publishers = new Map<Digest, Publisher>();
   readonly #subscribers = new Map<Digest, Subscriber>();
-  readonly #released = new ReleasedTopics();
-  readonly #catalogListener: Disposable;
+  readonly #released = new ReleasedTopics((id) => this.#lateSubscribers.delete(id));
+  readonly #lateSubscribers: LateSubscribers;
   readonly #server: Disposable;
   readonly #closed = new AbortController();
-  #reviewedPeers: Catalog["peers"] | undefined;
   #isClosing = false;
 
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
@@ -45,10 +44,7 @@ export class Exchange {
       overflowing: { bytes: 0 },
     };
     this.#server = context.serve(TopicProtocol, (link) => this.#accept(link));
-    const review = new OncePerTurn(context.clock, () => this.#resumePublishers());
-    this.#catalogListener = discovery.catalog.subscribe(() => {
-      if (!this.#released.isEmpty) review.schedule();
-    });
+    this.#lateSubscribers = new LateSubscribers(this.#environment, (id) => this.#resume(id));
     context.diagnostics.addSection(TopicsSection, () => ({
       published: describeAll(this.#publishers),
       subscribed: describeAll(this.#subscribers),
@@ -87,7 +83,7 @@ export class Exchange {
   /** Ends the links to publishers, and drains the links to subscribers. */
   async close(): Promise<void> {
     this.#isClosing = true;
-    this.#catalogListener[Symbol.dispose]();
+    this.#lateSubscribers.close();
     for (const subscriber of this.#subscribers.values()) subscriber.close();
     await Promise.all([...this.#publishers.values()].map((publisher) => publisher.close()));
     for (const [id, publisher] of this.#publishers) {
@@ -98,24 +94,11 @@ export class Exchange {
     this.#server[Symbol.dispose]();
   }
 
-  /**
-   * Starts a released publisher again when a subscriber appears. That subscriber may have been cut off, and learns what
-   * it has missed only from a node that offers the topic.
-   */
-  #resumePublishers(): void {
-    const { peers } = this.#environment.discovery.catalog.value;
-    if (this.#isClosing || peers === this.#reviewedPeers) return;
-    const before = this.#reviewedPeers;
-    this.#reviewedPeers = peers;
-    for (const [peer, entry] of peers) {
-      if (entry === before?.get(peer)) continue;
-      // A lookup in the catalog would keep a search for each released topic.
-      for (const id of entry.offers.get(offerKinds.subscribe) ?? []) {
-        const released = this.#released.get(id);
-        if (released?.kind === "topic" && released.publishedAt !== undefined)
-          this.publisher(this.#definitions.get(id) ?? released);
-      }
-    }
+  /** Starts a released publisher again, so that its subscribers learn what they have missed. */
+  #resume(id: Digest): void {
+    const topic = this.#definitions.get(id) ?? this.#released.get(id);
+    invariant(topic !== undefined, "subscribers are sought only for remembered topics");
+    this.publisher(topic);
   }
 
   #startPublisher(topic: TopicIdentity, state: PublishedState | undefined): Publisher {
@@ -125,11 +108,14 @@ export class Exchange {
       unused: (publishedAt) => {
         this.#publishers.delete(topic.id);
         this.#remember(publisher.topic, publishedAt);
+        if (topic.kind === "topic" && this.#released.get(topic.id)?.publishedAt !== undefined)
+          this.#lateSubscribers.add(topic.id);
         state?.released();
         void publisher.close();
       },
     });
     this.#publishers.set(topic.id, publisher);
+    this.#lateSubscribers.delete(topic.id);
     return publisher;
   }
 

@@ -13,9 +13,10 @@ export class ReleasedTopics {
   // They are kept apart, so that any number of short-lived topics without rules cannot displace a rule.
   readonly #withRules = new Map<Digest, ReleasedTopic>();
   readonly #withoutRules = new Map<Digest, ReleasedTopic>();
+  readonly #forgotten: (id: Digest) => void;
 
-  get isEmpty(): boolean {
-    return this.#withRules.size + this.#withoutRules.size === 0;
+  constructor(forgotten: (id: Digest) => void) {
+    this.#forgotten = forgotten;
   }
 
   get(id: Digest): ReleasedTopic | undefined {
@@ -31,6 +32,8 @@ export class ReleasedTopics {
     const topics = allow === undefined ? this.#withoutRules : this.#withRules;
     topics.set(id, { kind, name, id, codec, allow, publishedAt });
     const [oldest = id] = topics.keys();
-    if (topics.size > releasedTopicsMax) topics.delete(oldest);
+    if (topics.size <= releasedTopicsMax) return;
+    topics.delete(oldest);
+    this.#forgotten(oldest);
   }
 }

@@ -2,7 +2,7 @@ import { idleNameMs } from "@mosaik/discovery/internal";
 import { expect, test } from "vitest";
 import { defineTopic } from "../../src/topics/index.ts";
 import { offerKinds } from "../../src/topics/registrars.ts";
-import { collect, inCluster, type Node, Numbers } from "./cluster.ts";
+import { collect, inCluster, type Node, Numbers, range } from "./cluster.ts";
 
 function offered({ discovery }: Node): string[] {
   const { offers } = discovery.catalog.value.me;
@@ -80,6 +80,36 @@ test.each(["before", "during"])(
       await cluster.until(() => offered(publisher).length === 0, 6 * idleNameMs);
       partition[Symbol.dispose]();
       await cluster.sleep(2 * idleNameMs);
+      expect(seen).toMatchObject({ values: [], losses: [{ reason: "disconnected" }] });
+    }),
+);
+
+test.each([
+  { catalog: "partial", topics: 0, isolated: "publisher" },
+  { catalog: "partial", topics: 0, isolated: "subscriber" },
+  { catalog: "partial", topics: 70, isolated: "publisher" },
+  { catalog: "partial", topics: 70, isolated: "subscriber" },
+  { catalog: undefined, topics: 70, isolated: "subscriber" },
+] as const)(
+  "a released publisher finds a subscriber that its catalog does not list: %o",
+  ({ catalog, topics, isolated }) =>
+    inCluster(async (cluster) => {
+      const source = await cluster.node();
+      const [publisher, subscriber] = [
+        await cluster.node({ catalog }),
+        await cluster.node({ catalog }),
+      ];
+      for (const n of range(topics))
+        subscriber.discovery.offer(offerKinds.subscribe, defineTopic(`other-${n}`).id);
+      await cluster.sleep(5_000);
+      const [alone, other] =
+        isolated === "publisher" ? [publisher, subscriber] : [subscriber, publisher];
+      const partition = cluster.memory.partition([alone.peer], [source.peer, other.peer]);
+      const seen = await collect(subscriber, "a");
+      await publisher.topics.publish(Numbers, "a", 1);
+      await cluster.until(() => offered(publisher).length === 0, 6 * idleNameMs);
+      partition[Symbol.dispose]();
+      await cluster.sleep(3 * idleNameMs);
       expect(seen).toMatchObject({ values: [], losses: [{ reason: "disconnected" }] });
     }),
 );
