@@ -381,7 +381,8 @@ it("invalid options for late consumers are refused", () =>
 
 describe("a short answer with recent items", () => {
   async function answer(cluster: Cluster, isWanted = true) {
-    const [worker, web] = await pair(cluster);
+    const { log, lines } = warnings();
+    const [worker, web] = [await cluster.nodeWith({ log }), await cluster.node()];
     const seen = [web, web, await cluster.node()].map(({ streams }) =>
       read(streams.consume(Ticks, { start: "first", peers: () => isWanted })),
     );
@@ -391,7 +392,9 @@ describe("a short answer with recent items", () => {
     );
     const producer = worker.streams.produce(Ticks, { recent: { items: 100 } });
     for (const tick of ticks(0, 3)) expect(producer.trySend(tick)).toBe("sent");
-    return { worker, producer, seen };
+    const alarms = () =>
+      lines.filter(({ message }) => message.includes("before all consumers")).length;
+    return { worker, producer, seen, alarms };
   }
 
   it.each(["producer", "node"])("reaches the known consumers if its %s closes at once", (closing) =>
@@ -416,6 +419,48 @@ describe("a short answer with recent items", () => {
       await cluster.within(1_100, producer.flush());
       await cluster.within(10, producer.flush());
       await cluster.within(10, producer.close());
+    }));
+
+  it.each([false, true])("warns if it has reached nobody (flushed: %s)", (isFlushed) =>
+    inCluster(async (cluster) => {
+      const { producer, alarms } = await answer(cluster, false);
+      if (isFlushed) await producer.flush();
+      await producer.close();
+      expect(alarms()).toBe(1);
+    }),
+  );
+
+  it("arrives or warns for each of forty producers in a row", () =>
+    inCluster(async (cluster) => {
+      const { worker, producer, seen, alarms } = await answer(cluster);
+      // This consumer needs no round trips, so some answers reach it alone.
+      seen.push(read(worker.streams.consume(Ticks, { start: "first" })));
+      const closing = [producer.close()];
+      for (const n of range(3, 43)) {
+        const next = worker.streams.produce(Ticks, { recent: { items: 100 } });
+        await next.send({ n });
+        closing.push(next.close());
+      }
+      await Promise.all(closing);
+      const lost = range(3, 43).filter((n) => seen.some((items) => !items.includes(n)));
+      expect(lost).not.toEqual([]);
+      expect(alarms()).toBe(lost.length);
+    }));
+
+  it("does not warn of a consumer that prefers other producers", () =>
+    inCluster(async (cluster) => {
+      const { worker, producer, alarms } = await answer(cluster);
+      worker.streams.consume(Ticks, { peers: () => false });
+      await producer.close();
+      expect(alarms()).toBe(0);
+    }));
+
+  it("does not warn when a standby closes", () =>
+    inCluster(async (cluster) => {
+      const { producer, alarms } = await answer(cluster, false);
+      await cluster.sleep(10_000);
+      await producer.close();
+      expect(alarms()).toBe(0);
     }));
 
   it("takes no more items and frees its name while close() waits", () =>

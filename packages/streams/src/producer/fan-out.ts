@@ -6,6 +6,7 @@ import { afterIdle, frameHeaderBytes, payloadBytes } from "@mosaik/transport/int
 import {
   fullLinkStallMs,
   type StreamsEnvironment,
+  shortAnswerMs,
   stallMs,
   stallWarningMs,
   turnBytesMax,
@@ -63,9 +64,11 @@ export class FanOut {
   /** The consumers that a new producer waits for. Undefined once that wait is over, or if it needs no consumer. */
   #firstConsumers: FirstConsumers | undefined;
   /** The consumers that `flush()` and `close()` wait for, if the producer has `recent` and `send()` does not wait. */
-  #expected: FirstConsumers | undefined;
+  readonly #expected: FirstConsumers | undefined;
   /** Set during that wait. */
   #arrival: PromiseWithResolvers<void> | undefined;
+  /** True once that wait has timed out. */
+  #hasWaitedInVain = false;
   /** Set if the producer has `recent` or `initialState`. */
   readonly #lateJoiners: LateJoiners | undefined;
   readonly #startedAtMs: number;
@@ -338,6 +341,11 @@ export class FanOut {
     return this.#arrival !== undefined && !this.#expected?.hasArrived(peer);
   }
 
+  /** Records a consumer that an earlier producer of the stream serves first. */
+  divert(peer: PeerId): void {
+    this.#expected?.divert(peer);
+  }
+
   /** Lets the consumers that have come go on to the next producer, while `close()` waits for others. */
   #finishArrived(): void {
     for (const stream of [...(this.#subscribers?.direct ?? [])]) {
@@ -382,6 +390,10 @@ export class FanOut {
     this.#expectConsumers();
     this.#finishArrived();
     if (this.#arrival !== undefined) await this.#arrival.promise;
+    if (this.#hasWaitedInVain) {
+      const isShortAnswer = context.clock.monotonic() - this.#startedAtMs < shortAnswerMs;
+      this.#stats.warnOfUnfinished(this.#expected?.unserved(isShortAnswer) ?? []);
+    }
     this.#offer[Symbol.dispose]();
     this.#search[Symbol.dispose]();
     this.connected.goOffline();
@@ -442,14 +454,14 @@ export class FanOut {
 
   /** Begins to wait for the known consumers that have not yet come for the recent items. */
   #expectConsumers(): void {
-    if (this.#sequence > 0 && this.#expected?.keepsWaiting())
+    if (this.#sequence > 0 && !this.#hasWaitedInVain && this.#expected?.keepsWaiting())
       this.#arrival ??= Promise.withResolvers();
   }
 
   #stopExpecting(): void {
     this.#expected?.close();
     // A consumer that prefers other producers must not delay every flush.
-    if (!this.#expected?.haveAllArrived()) this.#expected = undefined;
+    if (!this.#expected?.haveAllArrived()) this.#hasWaitedInVain = true;
     this.#arrival?.resolve();
     this.#arrival = undefined;
     this.#resolveFlushes();
