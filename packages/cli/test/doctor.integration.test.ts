@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -212,6 +213,17 @@ describe("problems are reported", () => {
     const words = /cannot commit: 1 of 2 voters are present/;
     await names(ward(first), { check: "network", level: "fail" }, words);
   });
+});
+
+test("the doctor does not say that WebRTC works if its package is missing", () => {
+  const checks = new URL("../src/commands/doctor/local-checks.ts", import.meta.url);
+  const program = `
+    import { registerHooks } from "node:module";
+    registerHooks({ resolve: (name, _, next) => next(name === "@libp2p/webrtc" ? "@libp2p/absent" : name) });
+    const { webrtcCheck } = await import("${checks}");
+    console.log((await webrtcCheck()).text);`;
+  const args = ["--conditions=mosaik-source", "--input-type=module", "--eval", program];
+  expect(String(execFileSync(process.execPath, args))).toContain("WebRTC is not installed");
 });
 
 test("the doctor finds names that are in two spaces", async () => {

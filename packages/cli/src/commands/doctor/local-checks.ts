@@ -31,7 +31,9 @@ const singletons = ["@libp2p/interface", "@mosaik/transport", "@mosaik/primitive
  * dependency.
  */
 export async function webrtcCheck(): Promise<Finding> {
-  const error = await import("@mosaik/transport/webrtc").then(
+  // Our module loads the package and its native code only on first use.
+  const loading = import("@mosaik/transport/webrtc").then(({ webrtc }) => webrtc().load());
+  const error = await loading.then(
     () => undefined,
     (failure: unknown) => failure,
   );
