@@ -1,7 +1,7 @@
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import type { Transport, TransportListener } from "@mosaik/transport";
-import { composeNode } from "@mosaik/transport";
+import { composeNode, formatInvite } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, it } from "vitest";
 import { bootstrapLimits } from "./config.ts";
@@ -121,3 +121,37 @@ it("dials a load balancer again on request, although it has led the node to itse
   expect([...node.connections.value.keys()]).toEqual([other.peer]);
   await world.settle(Promise.all([node.close(), other.close()]));
 });
+
+it.each(["its seeds", "an invite", "a remembered peer"])(
+  "a node does not wait for a silent address of %s",
+  async (source) => {
+    const world = new World({ seed: 1 });
+    const clock = world.clock();
+    const memory = createMemoryNetwork({ clock, random: world.random("network") });
+    const addresses = ["/memory/9", "/memory/1"];
+    const start = (address: string, seeds: string[], known: string[][]) =>
+      composeNode({
+        network: "shop",
+        seeds,
+        transport: async (context) => {
+          const transport = await memory.transport({ address })(context);
+          const dial = transport.dial.bind(transport);
+          return Object.assign(transport, {
+            dial: (target, options) =>
+              target.addresses[0] === "/memory/9" ? new Promise(() => {}) : dial(target, options),
+          } satisfies Partial<Transport>);
+        },
+        services: {
+          discovery: discovery({ addressBook: { load: async () => known, save: async () => {} } }),
+        },
+        tuning: { system: { clock, random: world.random(address), ed25519 } },
+      });
+    const living = await world.settle(start("/memory/1", [], []));
+    const seeds = source === "its seeds" ? addresses : [];
+    const known = source === "a remembered peer" ? [addresses] : [];
+    const node = await world.settle(start("/memory/2", seeds, known));
+    if (source === "an invite")
+      void node.connect(formatInvite({ network: "shop", seeds: addresses }));
+    await world.runUntil(() => node.connections.value.has(living.peer), { withinMs: 500 });
+  },
+);

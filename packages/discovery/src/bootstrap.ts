@@ -7,9 +7,9 @@ import {
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
-import { backoffMs, Deadline, sample } from "@mosaik/primitives/internal";
+import { backoffMs, sample } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
-import { failedDials, formatAddress } from "@mosaik/transport/internal";
+import { failedDials, formatAddress, raceDials } from "@mosaik/transport/internal";
 import { bootstrapLimits } from "./config.ts";
 import { SeedRefused, SeedUnreachable } from "./problems.ts";
 
@@ -22,7 +22,7 @@ type ContactOrigin = "seed" | "name" | "remembered" | "discovered";
 
 /** Addresses to dial. */
 interface Contact {
-  /** Possible addresses of one peer, tried in turn. */
+  /** Possible addresses of one peer, in the order in which they are tried. */
   readonly addresses: readonly string[];
   readonly origin: ContactOrigin;
   /** The DNS name that a seed was resolved from. */
@@ -436,28 +436,30 @@ export class Bootstrap {
 
   /** The peer that answers at one of a contact's addresses. */
   async #connect(contact: Contact): Promise<PeerId | undefined> {
-    const { clock, log } = this.#context;
+    const { clock, log, signal } = this.#context;
     contact.failures ??= {
       sinceMs: clock.monotonic(),
       problems: this.#context.diagnostics.problems(),
     };
-    using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
     const ticketChanges = this.#ticketChanges;
-    for (const address of contact.addresses) {
+    const attempt = async (address: string, racing: AbortSignal): Promise<PeerId> => {
       try {
-        return await this.#context.connect(address, { signal: deadline.signal });
+        return await this.#context.connect(address, { signal: racing });
       } catch (error) {
+        racing.throwIfAborted();
         log.debug("cannot connect to a seed or a discovered address", { address, error });
         const isOutdated =
           ticketChanges !== this.#ticketChanges && isMosaikError(error, "NOT_ALLOWED");
-        if (this.#closed || isOutdated) continue;
+        if (this.#closed || isOutdated) throw error;
         if (isSeed(contact)) this.#failed(contact, address, error);
         else if (isRefusal(error)) {
           this.#refusalNearby = `it cannot join the node at ${formatAddress(address)} (${error.message})`;
         }
+        throw error;
       }
-    }
-    return undefined;
+    };
+    const { addresses } = contact;
+    return await raceDials({ addresses, clock, signal, attempt }).catch(() => undefined);
   }
 
   /**
@@ -508,7 +510,7 @@ function labelOf({ name, addresses: [address = ""] }: Contact): string {
 
 /** Why a dial has failed, without its address. */
 function reasonOf(error: unknown): string {
-  if (!isMosaikError(error) || error.code === "TIMEOUT") return "no answer in time";
+  if (!isMosaikError(error)) return "no answer in time";
   return failedDials(error)[0]?.reason ?? error.message;
 }
 

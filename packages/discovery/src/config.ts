@@ -346,8 +346,6 @@ export const bootstrapLimits = {
   selfDialsMax: 8,
   /** How many seeds an error lists. A DNS name may stand for many. */
   seedsInErrorMax: 3,
-  /** Timeout of a dial to a seed. */
-  dialTimeoutMs: 5_000,
   /** How often the DNS names among the seeds are resolved again, because their addresses change. */
   resolveMs: 30_000,
   /**

@@ -1,5 +1,5 @@
 import { isMosaikError, type PeerId } from "@mosaik/primitives";
-import { Deadline, isTool } from "@mosaik/primitives/internal";
+import { isTool } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { bootstrapLimits, lostPeerLimits, smallNetworkPeers } from "./config.ts";
 import type { CatalogChange } from "./discovery.ts";
@@ -129,11 +129,10 @@ export class LostPeers {
   }
 
   async #dial(lost: LostPeer, address: string): Promise<void> {
-    const { clock, log, peer: local } = this.#context;
-    using deadline = new Deadline(clock, bootstrapLimits.dialTimeoutMs);
+    const { log, peer: local } = this.#context;
     try {
       // Most lost peers are gone for good, and their failures would displace all other events.
-      const peer = await this.#context.connect(address, { signal: deadline.signal, quiet: true });
+      const peer = await this.#context.connect(address, { quiet: true });
       const isNew = peer !== local && !this.#knownSinceMs.has(peer);
       if (isNew && !this.#closed) this.#listener.reached(peer);
     } catch (error) {

@@ -1,13 +1,13 @@
 /** Limits and timings of a node's connections, for `tuning.connections`. Times are in milliseconds. */
 export interface ConnectionTuning {
   /**
-   * How long a dial may take, not counting the handshake. If it is too short, distant peers are
-   * never reached. Default: 5,000.
+   * How long an outgoing connection may take, from its dial to its admission. That needs about seven
+   * round trips, so distant peers are never reached if it is too short. Default: 10,000.
    */
   readonly dialTimeoutMs?: number;
   /**
-   * How long the handshake may take. A longer timeout lets unknown peers occupy connections for
-   * longer. Default: 5,000.
+   * How long an inbound connection may take to be admitted, which needs three round trips. A longer
+   * timeout lets unknown peers occupy connections for longer. Default: 5,000.
    * @internal
    */
   readonly handshakeTimeoutMs?: number;
@@ -36,7 +36,7 @@ export interface ConnectionTuning {
 
 /** The defaults of {@link ConnectionTuning}. */
 export const connectionDefaults: Required<ConnectionTuning> = {
-  dialTimeoutMs: 5_000,
+  dialTimeoutMs: 10_000,
   handshakeTimeoutMs: 5_000,
   pingIntervalMs: 1_500,
   silenceMaxMs: 5_000,
@@ -57,6 +57,9 @@ export const halfOpenMax = 128;
  * it is too long, the links of the waiting peer open late.
  */
 export const simultaneousDialMs = 150;
+
+/** The delay before the next address is dialled as well, in milliseconds (RFC 8305, section 8). */
+export const dialStaggerMs = 250;
 
 /**
  * A node pings its connections in batches, so that it wakes up once for several of them. In a larger
@@ -176,7 +179,9 @@ export const reachabilityLimits = {
    * nothing about other peers.
    */
   asksMax: 4,
-  /** How long to wait for an answer, in milliseconds. It is longer than a dial takes. */
+  /** How long a peer tries to dial the node that asks, in milliseconds. No admission follows that dial. */
+  dialMs: 5_000,
+  /** How long to wait for an answer, in milliseconds. It is longer than `dialMs`. */
   answerMs: 10_000,
   /** How often the peers that could not dial this node are asked again, in milliseconds. */
   askAgainMs: 30_000,

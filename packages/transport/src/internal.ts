@@ -38,6 +38,7 @@ export {
   RefusalsSection,
   RelaySection,
 } from "./diagnostics/sections.ts";
+export { raceDials } from "./dial-race.ts";
 export { failedDials, formatAddress, wasRefused } from "./failed-dials.ts";
 export {
   type FrameKind,

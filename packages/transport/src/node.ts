@@ -42,7 +42,12 @@ import {
 import type { ConfiguredGrants } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";
 import type { TicketRule } from "./access/rules.ts";
-import { type ConnectionTuning, connectionDefaults, ticketLimits } from "./config.ts";
+import {
+  type ConnectionTuning,
+  connectionDefaults,
+  reachabilityLimits,
+  ticketLimits,
+} from "./config.ts";
 import { ConnectionManager } from "./connections/connection-manager.ts";
 import { joinWithin } from "./connections/joining.ts";
 import { detachedLogger } from "./detached-ports.ts";
@@ -633,7 +638,7 @@ async function startNode<const M extends ServiceFactories>(
       log: own,
       diagnostics: diagnostics.scope(own),
       connections: connections.context,
-      dial: (target) => connections.dialOnly(target),
+      dial: (target) => connections.dialOnly(target, reachabilityLimits.dialMs),
     });
     if (reachability !== undefined) {
       connections.isTrial = (peer) => reachability.isTrial(peer);

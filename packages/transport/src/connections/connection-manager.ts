@@ -23,6 +23,7 @@ import {
   spareMs,
   upgradeBackoff,
 } from "../config.ts";
+import { raceDials } from "../dial-race.ts";
 import { reachedSelf } from "../failed-dials.ts";
 import { LinkMigrations, migrationProtocol } from "../link-migration.ts";
 import { Loopbacks } from "../loopback.ts";
@@ -300,17 +301,30 @@ export class ConnectionManager {
   }
 
   /**
-   * Dials a target with the timeout of the node, without admission.
+   * Dials a target without admission.
    *
    * @throws the errors of `Transport.dial`.
    */
-  async dialOnly(target: DialTarget): Promise<Connection> {
-    const { clock, options, signal } = this.#environment;
-    using deadline = new Deadline(clock, options.dialTimeoutMs, {
+  async dialOnly(target: DialTarget, timeoutMs: number): Promise<Connection> {
+    const { clock, signal } = this.#environment;
+    using deadline = new Deadline(clock, timeoutMs, {
       signal,
       reason: () => new MosaikError("UNAVAILABLE", "no answer in time", { detail: "unreachable" }),
     });
     return await this.#transport.dial(target, { signal: deadline.signal });
+  }
+
+  /** Dials a target and starts its handshake, which gets what the dial has left of `dialTimeoutMs`. */
+  async #dialManaged(target: DialTarget): Promise<ManagedConnection> {
+    const { clock, options } = this.#environment;
+    const startedAt = clock.monotonic();
+    const connection = await this.dialOnly(target, options.dialTimeoutMs);
+    return this.#manage(connection, this.#dialMsLeft(startedAt));
+  }
+
+  #dialMsLeft(startedAt: number): number {
+    const { clock, options } = this.#environment;
+    return Math.max(0, startedAt + options.dialTimeoutMs - clock.monotonic());
   }
 
   /** Starts the transport. */
@@ -375,23 +389,18 @@ export class ConnectionManager {
    * Connects to the first of these addresses that answers. The node then uses that address as a
    * seed.
    *
-   * @throws the error of `ServiceContext.connect` for the last address.
+   * @throws the error of `ServiceContext.connect` for the address that failed last.
    */
   async connectToSeed(addresses: readonly string[], given?: AbortSignal): Promise<PeerId> {
-    const signal = this.#orClosing(given);
-    let failure: unknown;
-    for (const seed of addresses) {
-      try {
-        const isName = this.context.isName(seed);
-        const peer = await this.#connectToAny(isName ? await this.#resolve(seed) : [seed], signal);
-        for (const found of [...this.#discovered]) found([seed], true);
-        return peer;
-      } catch (error) {
-        signal.throwIfAborted();
-        failure = error;
-      }
-    }
-    throw failure;
+    const { clock } = this.#environment;
+    const { seed, peer } = await raceDials({
+      addresses,
+      clock,
+      signal: this.#orClosing(given),
+      attempt: async (seed, signal) => ({ seed, peer: await this.#reachSeed(seed, signal) }),
+    });
+    for (const found of [...this.#discovered]) found([seed], true);
+    return peer;
   }
 
   /** Returns a signal that also aborts when the node closes. */
@@ -400,17 +409,13 @@ export class ConnectionManager {
     return signal === undefined ? closing : AbortSignal.any([closing, signal]);
   }
 
-  async #connectToAny(addresses: readonly string[], signal: AbortSignal): Promise<PeerId> {
-    let failure: unknown;
-    for (const address of addresses) {
-      try {
-        return await this.#connect(address, signal);
-      } catch (error) {
-        signal.throwIfAborted();
-        failure = error;
-      }
-    }
-    throw failure;
+  async #reachSeed(seed: string, signal: AbortSignal): Promise<PeerId> {
+    return await raceDials({
+      addresses: this.context.isName(seed) ? await this.#resolve(seed) : [seed],
+      clock: this.#environment.clock,
+      signal,
+      attempt: (address, racing) => this.#connect(address, racing),
+    });
   }
 
   async #resolve(address: string): Promise<readonly string[]> {
@@ -435,7 +440,7 @@ export class ConnectionManager {
 
   async #probe(peer: PeerId, address: string): Promise<void> {
     const before = this.#direct(peer);
-    const managed = this.#manage(await this.dialOnly({ peer, addresses: [address] }));
+    const managed = await this.#dialManaged({ peer, addresses: [address] });
     // If the connection ended before its admission, the peer would report it as refused.
     await managed.admitted;
     // Without an older direct connection, the peer may have chosen this one for its links, so it stays until it is idle.
@@ -562,7 +567,7 @@ export class ConnectionManager {
     const accepted = await this.#awaitSimultaneousDial(target.peer);
     if (accepted !== undefined) return accepted;
     try {
-      const managed = this.#manage(await this.dialOnly(target));
+      const managed = await this.#dialManaged(target);
       await managed.admitted;
       return managed;
     } catch (error) {
@@ -588,17 +593,20 @@ export class ConnectionManager {
     const isDirect = this.#direct(peer) !== undefined;
     if (isDirect || addresses === undefined || this.#closing) return isDirect;
     const target = { peer, addresses, isUpgrade: true };
+    const { clock, options } = this.#environment;
+    let startedAt = clock.monotonic();
     try {
-      const connection = await this.dialOnly(target).catch(async (error) => {
+      const connection = await this.dialOnly(target, options.dialTimeoutMs).catch(async (error) => {
         const punched = this.#direct(peer) ? undefined : await this.punch(peer);
         if (punched === undefined) throw error;
+        startedAt = clock.monotonic(); // hole punching has limits of its own
         return punched;
       });
       if (connection.upgradable) {
         connection.abort();
         return false;
       }
-      await this.#manage(connection).admitted;
+      await this.#manage(connection, this.#dialMsLeft(startedAt)).admitted;
       return true;
     } catch (error) {
       if (this.#direct(peer)) return true; // the other end has connected meanwhile
@@ -612,7 +620,7 @@ export class ConnectionManager {
 
   #connected(connection: Connection): void {
     if (this.isTrial(connection.peer)) return this.#leaveTrial(connection);
-    const { connectionsMax } = this.#environment.options;
+    const { connectionsMax, handshakeTimeoutMs } = this.#environment.options;
     const isStranger = !this.#addresses.has(connection.peer);
     const isFull = (): boolean => this.#connections.size >= connectionsMax + halfOpenMax;
     // Strangers that do not complete the handshake must not keep members out.
@@ -620,7 +628,7 @@ export class ConnectionManager {
       this.#halfOpen.evict()?.abort();
     if (this.#closing || isFull()) return connection.abort();
     if (isStranger) this.#halfOpen.add(connection, connection.address);
-    this.#manage(connection);
+    this.#manage(connection, handshakeTimeoutMs);
   }
 
   /**
@@ -647,10 +655,10 @@ export class ConnectionManager {
     connection.onClose(() => timer.cancel());
   }
 
-  #manage(connection: Connection): ManagedConnection {
+  #manage(connection: Connection, admitWithinMs: number): ManagedConnection {
     const known = this.#connections.get(connection);
     if (known !== undefined) return known;
-    const managed = new ManagedConnection(connection, this.#environment);
+    const managed = new ManagedConnection(connection, this.#environment, admitWithinMs);
     this.#connections.set(connection, managed);
     const { peer } = connection;
     const ofPeer = this.#unclosed.get(peer) ?? new Set();

@@ -114,11 +114,11 @@ export class ManagedConnection implements LinkOwner {
   /** Called with the answers to revocations, in their order. */
   readonly #confirmations: ((count: number) => void)[] = [];
 
-  constructor(connection: Connection, environment: ConnectionEnvironment) {
+  constructor(connection: Connection, environment: ConnectionEnvironment, admitWithinMs: number) {
     this.connection = connection;
     this.isRelayed = pathOf(connection.address) === "relay";
     this.#environment = environment;
-    const { clock, random, options } = environment;
+    const { clock, random } = environment;
     this.#sentAt = clock.monotonic();
     this.#emptySince = this.#sentAt;
     this.#since = clock.now();
@@ -143,7 +143,7 @@ export class ManagedConnection implements LinkOwner {
       },
     });
     this.admitted.catch(() => {}); // an inbound connection has no caller that handles it
-    this.#deadline = clock.after(options.handshakeTimeoutMs, () => {
+    this.#deadline = clock.after(admitWithinMs, () => {
       if (this.#state === "handshaking") this.#end("timeout", "the handshake took too long");
     });
     connection.onClose(() => this.#over(closeReason("lost", {}, "transport")));

@@ -1,7 +1,7 @@
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
+import { dialStaggerMs } from "../config.ts";
 import { dialFirst, routesTo } from "./dial.ts";
-import { dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
 
 /** How an address behaves: after so many milliseconds it answers, or fails with an error. */
 type Behaviour = { readonly afterMs: number; readonly error?: Error };
@@ -86,13 +86,13 @@ describe("dialling", () => {
     const { world, controller, won, givenUp } = dialling({ a: { afterMs: 10 } });
     await world.settle(won);
     controller.abort();
-    await world.run(dialAddressTimeoutMs * 2);
+    await world.run(60_000);
     expect(givenUp).toEqual([]);
   });
 
   it("names a reason for each address where none answers", async () => {
     const { world, won } = dialling({
-      a: { afterMs: never },
+      a: { afterMs: 60_000, error: new Error("connect ETIMEDOUT") },
       b: { afterMs: 10, error: refused },
     });
     await expect(world.settle(won)).rejects.toMatchObject({
@@ -106,7 +106,7 @@ describe("dialling", () => {
         ],
       },
     });
-    expect(world.elapsedMs).toBe(dialAddressTimeoutMs);
+    expect(world.elapsedMs).toBe(60_000);
   });
 
   it("gives all up when it is aborted", async () => {

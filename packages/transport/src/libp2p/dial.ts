@@ -1,103 +1,25 @@
-import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import { Deadline } from "@mosaik/primitives/internal";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { type DialRace, raceDials } from "../dial-race.ts";
 import { type FailedDial, formatAddress, unreachable } from "../failed-dials.ts";
 import type { DialTarget } from "../transport.ts";
 import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
-import { dialAddressTimeoutMs, dialStaggerMs } from "./options.ts";
 import { toLibPeer } from "./peers.ts";
 
-/** Options of {@link dialFirst}. */
-export interface DialFirstOptions<Won> {
-  readonly addresses: readonly string[];
-  readonly signal: AbortSignal;
-  readonly clock: Clock;
-  /** Dials one address, until the signal aborts. */
-  readonly attempt: (address: string, signal: AbortSignal) => Promise<Won>;
-  /**
-   * Called with connections that were established after another dial had won, or after the abort.
-   */
-  readonly discard: (late: Won) => void;
-}
-
 /**
- * Dials addresses in order, starting the next dial when a dial has failed or `dialStaggerMs` has
- * passed (RFC 8305). The first connection wins, and the other dials are aborted.
+ * Races the dials of libp2p, and explains their failures. Only the signal limits their time.
  *
  * @throws `UNAVAILABLE` if all dials fail, or the reason of the signal if it aborts.
  */
-export function dialFirst<Won>(plan: DialFirstOptions<Won>): Promise<Won> {
-  return new Promise((resolve, reject) => new Dialling(plan, resolve, reject).start());
-}
-
-class Dialling<Won> {
-  readonly #plan: DialFirstOptions<Won>;
-  readonly #resolve: (won: Won) => void;
-  readonly #reject: (error: unknown) => void;
-  readonly #failures: FailedDial[] = [];
-  readonly #running = new Set<AbortController>();
-  #next = 0;
-  #stagger: Timer | undefined;
-  #over = false;
-
-  constructor(
-    plan: DialFirstOptions<Won>,
-    resolve: (won: Won) => void,
-    reject: (e: unknown) => void,
-  ) {
-    this.#plan = plan;
-    this.#resolve = resolve;
-    this.#reject = reject;
-  }
-
-  start(): void {
-    const { signal } = this.#plan;
-    if (signal.aborted) return this.#finish(() => this.#reject(signal.reason));
-    signal.addEventListener("abort", this.#aborted);
-    this.#tryNext();
-  }
-
-  readonly #aborted = (): void => this.#finish(() => this.#reject(this.#plan.signal.reason));
-
-  #tryNext(): void {
-    this.#stagger?.cancel();
-    const address = this.#plan.addresses[this.#next];
-    if (address === undefined) {
-      if (this.#running.size === 0) this.#finish(() => this.#reject(unreachable(this.#failures)));
-      return;
-    }
-    this.#next += 1;
-    this.#stagger = this.#plan.clock.after(dialStaggerMs, () => this.#tryNext());
-    void this.#try(address);
-  }
-
-  async #try(address: string): Promise<void> {
-    const given = new AbortController();
-    this.#running.add(given);
-    const deadline = new Deadline(this.#plan.clock, dialAddressTimeoutMs, { signal: given.signal });
-    try {
-      const won = await this.#plan.attempt(address, deadline.signal);
-      this.#running.delete(given); // a signal that aborts later would close the connection
-      if (this.#over) this.#plan.discard(won);
-      else this.#finish(() => this.#resolve(won));
-    } catch (error) {
-      const reason = deadline.signal.aborted ? "no answer in time" : dialReason(error);
-      const outcome = deadline.signal.aborted ? "silent" : dialOutcome(error);
-      this.#failures.push({ address, reason, outcome });
-    } finally {
-      deadline[Symbol.dispose]();
-      this.#running.delete(given);
-    }
-    if (!this.#over) this.#tryNext();
-  }
-
-  #finish(settle: () => void): void {
-    if (this.#over) return;
-    this.#over = true;
-    this.#stagger?.cancel();
-    this.#plan.signal.removeEventListener("abort", this.#aborted);
-    for (const given of this.#running) given.abort();
-    settle();
-  }
+export async function dialFirst<Won>(race: DialRace<Won>): Promise<Won> {
+  const failures: FailedDial[] = [];
+  return await raceDials({
+    ...race,
+    attempt: (address, signal) =>
+      race.attempt(address, signal).catch((error: unknown) => {
+        failures.push({ address, reason: dialReason(error), outcome: dialOutcome(error) });
+        throw unreachable(failures);
+      }),
+  });
 }
 
 /** libp2p copies the system's error code into a message, so the text is all that tells these outcomes apart. */

@@ -16,7 +16,6 @@ import type { LibComponents } from "./components.ts";
 import type { LanDiscoveryInit } from "./lan.ts";
 import { libp2pLoggers } from "./log.ts";
 import {
-  dialAddressTimeoutMs,
   handshakeTimeoutMs,
   type Libp2pSettings,
   readBufferBytesMax,
@@ -77,7 +76,6 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
       inboundUpgradeTimeout: handshakeTimeoutMs,
       inboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
-      addressDialTimeout: dialAddressTimeoutMs,
       reconnectRetries: 0,
     },
     connectionMonitor: { enabled: false },

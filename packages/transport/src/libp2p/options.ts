@@ -283,14 +283,11 @@ export const channelsMaxDefault = 1024;
 export const channelsBeforeAdmissionMax = 16;
 export const receivedBeforeAdmissionMax: number = 128 * 1024;
 
-/** The timeout of the TLS handshake, in milliseconds. Slow networks need a second. */
+/**
+ * How long a stranger may take to secure an inbound connection, in milliseconds. That needs up to
+ * three round trips.
+ */
 export const handshakeTimeoutMs = 5_000;
-
-/** The timeout of a dial to one address, in milliseconds. */
-export const dialAddressTimeoutMs = 5_000;
-
-/** The delay before the next address is dialled as well, in milliseconds (RFC 8305, section 8). */
-export const dialStaggerMs = 250;
 
 /**
  * How long the other end has to confirm the end of a channel before the channel is aborted, in

@@ -30,7 +30,10 @@ let attacker: Transport;
 
 beforeEach(async () => {
   const transport = libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] });
-  const tuning = { connections: { handshakeTimeoutMs }, system: { clock: nodeClock } };
+  const tuning = {
+    connections: { handshakeTimeoutMs, dialTimeoutMs: withinMs },
+    system: { clock: nodeClock },
+  };
   node = await createEchoNode({ transport, tuning });
   attacker = await startAttacker();
 });
@@ -53,7 +56,7 @@ afterEach(async () => {
   await attacker.close();
   const friend = await createEchoNode({
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    tuning: { connections: { handshakeTimeoutMs } },
+    tuning: { connections: { dialTimeoutMs: withinMs } },
   });
   // Whatever was done to it, the node still serves an honest peer.
   expect(await friend.echo.context.connect(node.addresses[0] ?? "")).toBe(node.peer);
@@ -227,7 +230,7 @@ describe("a node under attack", () => {
   it("closes a link on a bad message, not the connection", async () => {
     const friend = await createEchoNode({
       transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-      tuning: { connections: { handshakeTimeoutMs } },
+      tuning: { connections: { dialTimeoutMs: withinMs } },
     });
     const peer = await friend.echo.context.connect(node.addresses[0] ?? "");
     const link = await friend.echo.context.open(EchoProtocol, peer);
