@@ -74,8 +74,12 @@ export const backlogBytes: number = 1 * mib;
 /** See {@link backlogBytes}. In milliseconds. */
 export const slowMs = 1_000;
 
-/** A burst first gets this many round trips more, up to another `slowMs`, in which the congestion window grows. */
-export const slowStartRoundTrips = 5;
+/**
+ * What a link gets instead of `slowMs` for the first `backlogBytes` of a wait, in milliseconds, because the windows of
+ * its connection must grow first. A stalled node delays a burst for this long. With much more, its connection would
+ * time out first, and it would not learn how many messages it has missed.
+ */
+export const slowStartMs = 3_000;
 
 /** The steps in which `slowMs` is counted, in milliseconds. However long this process is blocked, that counts as one step. */
 export const slowStepMs = 100;

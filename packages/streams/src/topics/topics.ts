@@ -87,7 +87,7 @@ export class Topics implements Service {
    *
    * Resolves when the message is queued, not when it has arrived. It waits for busy nodes, so
    * that they miss nothing, even of a burst of calls that are not awaited one by one. It never
-   * waits for a slow subscription, and waits only about a second for a stalled node. Close the node
+   * waits for a slow subscription, and waits about three seconds for a stalled node. Close the node
    * before the process exits, or the queued messages are lost.
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.

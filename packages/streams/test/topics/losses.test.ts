@@ -124,7 +124,7 @@ it.each(["pause", "kill"] as const)(
       for (const round of [1, 2]) {
         const publishing = Promise.all(burst(publisher, 200));
         await cluster.until(() => all.received === round * 200, 500);
-        await cluster.within(1_100, publishing);
+        await cluster.within(round === 1 ? 3_100 : 1_100, publishing);
       }
       if (fault === "kill") return;
       cluster.resume(victim);
@@ -199,7 +199,7 @@ it("does not take a node for slow because the publisher itself was blocked", () 
     await cluster.sleep(500);
     const publishing = Promise.all(burst(publisher, 200));
     cluster.pause(publisher);
-    await cluster.sleep(2_000);
+    await cluster.sleep(3_200);
     cluster.resume(publisher);
     await publishing;
     await cluster.sleep(500);
@@ -249,7 +249,7 @@ it("bounds the buffers of a node together, at the expense of the largest", () =>
     expect(losses.reduce((sum, { count = 0 }) => sum + count, 0)).toBe(large.missed);
   }));
 
-it("waits a second for a paused node, and tells it exactly what each pattern missed at the end", () =>
+it("waits three seconds for a paused node, and tells it exactly what each pattern missed at the end", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2_000_000 } });
     const [healthy, paused] = [await cluster.node(), await cluster.node()];
@@ -261,7 +261,7 @@ it("waits a second for a paused node, and tells it exactly what each pattern mis
     cluster.pause(paused);
     const startMs = publisher.clock.monotonic();
     for (const at of range(200)) await publisher.topics.publish(Blocks, `n.${at % 2}`, block);
-    expect(publisher.clock.monotonic() - startMs).toBeLessThan(1_300);
+    expect(publisher.clock.monotonic() - startMs).toBeLessThan(3_300);
     await cluster.until(() => all.received === 201, 100);
     cluster.resume(paused);
     await cluster.sleep(500);

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@mosaik/primitives";
-import { backlogBytes, slowMs, slowStartRoundTrips, slowStepMs } from "../config.ts";
+import { backlogBytes, slowMs, slowStartMs, slowStepMs } from "../config.ts";
 
 /**
  * Decides whether a publisher waits for a link that has a backlog. It waits for a healthy link, so that a fast loop
@@ -32,11 +32,11 @@ export class LinkPace {
   }
 
   /** Returns a promise that resolves when the present backlog is gone or the link turns out slow, unless it is slow already. */
-  wait(rttMs: number): Promise<void> | undefined {
+  wait(): Promise<void> | undefined {
     if (this.#isSlow) return undefined;
     if (this.#waiting === undefined) {
       this.#waiting = createWait();
-      this.#measure(Math.min(slowMs, slowStartRoundTrips * rttMs));
+      this.#measure(slowStartMs);
     }
     return this.#waiting.promise;
   }
@@ -54,7 +54,7 @@ export class LinkPace {
     this.#credited += cost;
     if (this.#credited < backlogBytes) return;
     if (this.#clock.monotonic() - this.#measuredFrom < slowMs) this.#isSlow = false;
-    this.#measure();
+    this.#measure(slowMs);
   }
 
   /** Notes that the link has no backlog any more. */
@@ -69,12 +69,12 @@ export class LinkPace {
     this.#waiting?.reject(error);
   }
 
-  #measure(extraMs = 0): void {
+  #measure(allowedMs: number): void {
     this.#credited = 0;
     this.#measuredFrom = this.#clock.monotonic();
     if (this.#waiting === undefined) return;
     this.#timer?.cancel();
-    this.#countDown(slowMs + slowStepMs * Math.floor(extraMs / slowStepMs));
+    this.#countDown(allowedMs);
   }
 
   /** A long burst blocks this process, which then neither sends nor reads credit. That must not make the link slow. */

@@ -114,7 +114,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const outbox = this.#outbox;
     if (this.#dropped.size > 0) this.#tellDropped();
     outbox.write(subject, value);
-    return outbox.bytes > backlogBytes ? this.#pace.wait(this.#link.rttMs) : undefined;
+    return outbox.bytes > backlogBytes ? this.#pace.wait() : undefined;
   }
 
   /** Holds a message until the queue has room for it, or until the link turns out slow or closes. */
@@ -122,7 +122,7 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     message.holders++;
     this.#deferred.push(message);
     this.#deferredCost += costOf(message);
-    return this.#pace.wait(this.#link.rttMs);
+    return this.#pace.wait();
   }
 
   /** Counts a message that was dropped for a pattern, if the link receives that pattern. */

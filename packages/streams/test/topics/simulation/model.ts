@@ -25,7 +25,7 @@ export function matches(pattern: string, subject: string): boolean {
 
 /** Compares what each subscription was given with what was published. Call it when the story is over. */
 export function checkTopics(journal: Journal): string[] {
-  return journal.subscriptions.flatMap((subscription) => {
+  const problems = journal.subscriptions.flatMap((subscription) => {
     const { number, run, pattern, reader } = subscription;
     const problem =
       checkOrder(journal, subscription) ??
@@ -34,6 +34,17 @@ export function checkTopics(journal: Journal): string[] {
     if (problem === undefined) return [];
     return [`subscription ${number} (${reader}, "${pattern}", run ${run.number}) ${problem}`];
   });
+  return [...problems, ...journal.publications.flatMap((message) => checkWait(journal, message))];
+}
+
+/** A healthy publisher stops waiting for a stalled subscriber. */
+function checkWait(journal: Journal, message: Publication): string[] {
+  const { serial, run, called, resolved } = message;
+  if (resolved === undefined) return [];
+  const waitedMs = resolved.ms - called.ms;
+  if (waitedMs <= Math.max(settings.publishMsMax, allowedMs(journal, message))) return [];
+  if (!journal.isUndisturbed([run], called.ms, resolved.ms)) return [];
+  return [`run ${run.number} waited ${Math.round(waitedMs)} ms to publish message ${serial}`];
 }
 
 function checkOrder(journal: Journal, { received }: SubscriptionFacts): string | undefined {

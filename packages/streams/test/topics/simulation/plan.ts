@@ -45,6 +45,8 @@ export const settings = {
   activeMs: 4_000,
   /** Between healthy processes, a message or a change of presence must arrive within this time. */
   promptMs: 1_000,
+  /** A stalled subscriber may delay a publish for three seconds, after a message has had its usual time. */
+  publishMsMax: 4_000,
   /** No call may take longer, whatever has happened to other processes. */
   callMsMax: 10_000,
   /** The time that processes get to find each other again after a fault. */
