@@ -1,5 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
+import type { Clock, Timer } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
 
 /** What a {@link SlowProxy} does to each direction of each connection. */
 export interface LineConditions {
@@ -7,6 +9,10 @@ export interface LineConditions {
   readonly bytesPerSecond?: number;
   /** The delay of one direction, in milliseconds. Default: 0. */
   readonly latencyMs?: number;
+  /** Delivers to the dialler only at this interval, in milliseconds, as if it were busy in between. Default: 0. */
+  readonly readEveryMs?: number;
+  /** The clock that times the line. Default: the system's clock. */
+  readonly clock?: Clock;
 }
 
 /** A running proxy. Disposing of it ends its connections. */
@@ -38,7 +44,7 @@ export async function startSlowProxy(port: number, line: LineConditions): Promis
     const upstream = connect({ port, host: "127.0.0.1", noDelay: true });
     sockets.push(client, upstream);
     counts.connections++;
-    forward(client, upstream, line, counts);
+    forward(client, upstream, { ...line, readEveryMs: 0 }, counts);
     forward(upstream, client, line, counts);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -52,18 +58,18 @@ export async function startSlowProxy(port: number, line: LineConditions): Promis
 }
 
 function forward(from: Socket, to: Socket, line: LineConditions, counts: { bytes: number }): void {
-  const { bytesPerSecond = Number.POSITIVE_INFINITY, latencyMs = 0 } = line;
+  const { bytesPerSecond = Number.POSITIVE_INFINITY, latencyMs = 0, clock = systemClock } = line;
   const packetBytes = Math.ceil(bytesPerSecond / 100);
   const packets: { readonly bytes: Buffer; readonly dueAt: number }[] = [];
-  let freeAt = 0;
-  let timer: NodeJS.Timeout | undefined;
+  let freeAt = clock.monotonic() + 2 * latencyMs; // TCP's own handshake takes a round trip
+  let timer: Timer | undefined;
 
   function deliver(): void {
-    clearTimeout(timer);
+    timer?.cancel();
     for (let packet = packets[0]; packet !== undefined && to.writable; packet = packets[0]) {
-      const waitMs = packet.dueAt - performance.now();
+      const waitMs = packet.dueAt - clock.monotonic();
       if (waitMs > 0) {
-        timer = setTimeout(deliver, waitMs);
+        timer = clock.after(waitMs, deliver);
         return;
       }
       packets.shift();
@@ -76,8 +82,10 @@ function forward(from: Socket, to: Socket, line: LineConditions, counts: { bytes
   from.on("data", (chunk: Buffer) => {
     for (let at = 0; at < chunk.length; at += packetBytes) {
       const bytes = chunk.subarray(at, at + packetBytes);
-      freeAt = Math.max(freeAt, performance.now()) + (1_000 * bytes.length) / bytesPerSecond;
-      packets.push({ bytes, dueAt: freeAt + latencyMs });
+      freeAt = Math.max(freeAt, clock.monotonic()) + (1_000 * bytes.length) / bytesPerSecond;
+      const arrivesAt = freeAt + latencyMs;
+      const unreadMs = line.readEveryMs ? line.readEveryMs - (arrivesAt % line.readEveryMs) : 0;
+      packets.push({ bytes, dueAt: arrivesAt + unreadMs });
     }
     deliver();
   });
