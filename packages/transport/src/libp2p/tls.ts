@@ -1,5 +1,6 @@
 import { generateKeyPair, randomInt, sign, X509Certificate } from "node:crypto";
 import { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import { connect, createSecureContext, type SecureContext, TLSSocket } from "node:tls";
 import { promisify } from "node:util";
 import { publicKeyFromProtobuf, publicKeyToProtobuf } from "@libp2p/crypto/keys";
@@ -32,23 +33,20 @@ import {
   UTCTime,
 } from "asn1js";
 import type { Uint8ArrayList } from "uint8arraylist";
-import { loadedOnUse } from "./coalesce.ts";
+import { coalesceWrites } from "./coalesce.ts";
 import { privateFields } from "./private-fields.ts";
 
 /**
  * TLS 1.3 as libp2p specifies it. On a TCP socket, the TLS of Node.js reads and writes directly,
  * whereas `@libp2p/tls` passes every record through two more streams in JavaScript. Other
- * connections use `@libp2p/tls`.
+ * connections, such as WebSockets, use those streams.
  *
  * All connections of a node share one certificate, because creating a certificate takes longer than
  * the rest of the handshake. It is valid at any time, so that nodes connect whatever their clocks
- * say.
+ * say. The certificates of `@libp2p/tls` are not, so we use its handshake on no connection.
  */
 export function socketTls(): (components: TLSComponents) => ConnectionEncrypter {
   return (components) => {
-    const plain = loadedOnUse("/tls/1.0.0", async () => (await import("@libp2p/tls")).tls())(
-      components,
-    );
     let made: Promise<SecureContext> | undefined;
     const context = (): Promise<SecureContext> => {
       made ??= makeContext(components);
@@ -60,21 +58,18 @@ export function socketTls(): (components: TLSComponents) => ConnectionEncrypter 
       options: SecureConnectionOptions = {},
     ): Promise<SecuredConnection> => {
       const socket = socketOf(connection);
-      if (socket !== undefined) {
-        return new TlsHandshake({
-          components,
-          context,
-          connection,
-          socket,
-          isServer,
-          options,
-        }).run();
-      }
-      if (isServer) return plain.secureInbound(connection, options);
-      return plain.secureOutbound(connection, options);
+      const carrier = socket ? onSocket(connection, socket) : await onStream(connection);
+      return new TlsHandshake({
+        components,
+        context,
+        connection,
+        carrier,
+        isServer,
+        options,
+      }).run();
     };
     return {
-      protocol: plain.protocol,
+      protocol: "/tls/1.0.0",
       secureInbound: (connection, options) => secure(true, connection, options),
       secureOutbound: (connection, options) => secure(false, connection, options),
     };
@@ -92,6 +87,52 @@ export function tlsSocketOf(stream: MessageStream): TLSSocket | undefined {
 function socketOf(connection: MessageStream): Socket | undefined {
   const { socket } = connection as { socket?: unknown };
   return socket instanceof Socket ? socket : undefined;
+}
+
+/** What carries the records of TLS. */
+interface Carrier {
+  /** Hands the bytes of the connection to `start`, including those that have arrived already. */
+  begin(start: (records: Duplex) => TLSSocket): Promise<TLSSocket>;
+  /** Returns the decrypted side, as libp2p expects it. */
+  streamOf(secured: TLSSocket): MessageStream;
+}
+
+function onSocket(connection: MessageStream, socket: Socket): Carrier {
+  privateFields("TCP connection", connection, { sendReset: "function" });
+  socket.pause();
+  return {
+    async begin(start) {
+      for (const early of (await arrived(connection)).reverse()) socket.unshift(early);
+      if (socket.destroyed) throw new Error("the connection closed before the TLS handshake");
+      socket.removeAllListeners("data");
+      const secured = start(socket);
+      // Node crashes when the socket is reset during the handshake.
+      Object.assign(connection, { sendReset: () => secured.destroy() });
+      return secured;
+    },
+    streamOf(secured) {
+      const stream = new TlsStream(connection, secured);
+      secureSockets.set(stream, secured);
+      return stream;
+    },
+  };
+}
+
+async function onStream(connection: MessageStream): Promise<Carrier> {
+  const { toMessageStream, toNodeDuplex } = await import("@libp2p/tls/utils"); // slow to load
+  return {
+    async begin(start) {
+      const records = toNodeDuplex(connection);
+      const secured = start(records);
+      records.on("error", (error) => secured.destroy(error));
+      return secured;
+    },
+    streamOf(secured) {
+      const stream = toMessageStream(connection, secured);
+      coalesceWrites(stream);
+      return stream;
+    },
+  };
 }
 
 async function makeContext({ privateKey }: TLSComponents): Promise<SecureContext> {
@@ -153,7 +194,7 @@ interface TlsHandshakeInit {
   readonly components: TLSComponents;
   readonly context: () => Promise<SecureContext>;
   readonly connection: MessageStream;
-  readonly socket: Socket;
+  readonly carrier: Carrier;
   readonly isServer: boolean;
   readonly options: SecureConnectionOptions;
 }
@@ -172,10 +213,7 @@ class TlsHandshake {
 
   async run(): Promise<SecuredConnection> {
     const { connection, options } = this.#init;
-    privateFields("TCP connection", connection, { sendReset: "function" });
     const secured = await this.#begin();
-    // Node crashes when the socket is reset during the handshake.
-    Object.assign(connection, { sendReset: () => secured.destroy() });
     const failed = Promise.withResolvers<never>();
     const fail = (error: Error): void => {
       secured.destroy();
@@ -199,38 +237,34 @@ class TlsHandshake {
     }
   }
 
-  /** Passes the socket to Node's TLS, with the bytes that have arrived already. */
+  /** Passes the connection to Node's TLS. */
   async #begin(): Promise<TLSSocket> {
-    const { context, connection, socket, isServer } = this.#init;
-    socket.pause();
+    const { context, carrier, isServer } = this.#init;
     const settings = {
       secureContext: await context(),
       rejectUnauthorized: false, // certificates are self-signed; the key in them is verified later
       ALPNProtocols: [...this.#muxers.keys(), noMuxer],
     };
-    for (const early of (await arrived(connection)).reverse()) socket.unshift(early);
-    if (socket.destroyed) throw new Error("the connection closed before the TLS handshake");
-    socket.removeAllListeners("data");
-    if (!isServer) return connect({ ...settings, socket });
-    return new TLSSocket(socket, {
-      ...settings,
-      isServer,
-      requestCert: true,
-      ALPNCallback: ({ protocols }) => this.#choose(protocols),
+    return carrier.begin((socket) => {
+      if (!isServer) return connect({ ...settings, socket });
+      return new TLSSocket(socket, {
+        ...settings,
+        isServer,
+        requestCert: true,
+        ALPNCallback: ({ protocols }) => this.#choose(protocols),
+      });
     });
   }
 
   /** Waits for the handshake, and verifies the peer. */
   async #proven(secured: TLSSocket): Promise<SecuredConnection> {
-    const { connection, isServer, options } = this.#init;
+    const { carrier, isServer, options } = this.#init;
     await new Promise((resolve) => secured.once("secure", resolve));
     const { raw } = secured.getPeerCertificate();
     const remotePeer = await peerOfCertificate(raw, options.remotePeer);
     if (!isServer) this.#choose([secured.alpnProtocol || noMuxer]);
     const muxer = this.#muxer && { streamMuxer: this.#muxer };
-    const stream = new TlsStream(connection, secured);
-    secureSockets.set(stream, secured);
-    return { remotePeer, connection: stream, ...muxer };
+    return { remotePeer, connection: carrier.streamOf(secured), ...muxer };
   }
 
   get #muxers(): ReadonlyMap<string, StreamMuxerFactory> {
@@ -282,8 +316,8 @@ export async function peerOfCertificate(raw: Uint8Array, expected?: PeerId): Pro
 async function proven(raw: Uint8Array): Promise<PeerId> {
   const certificate = new X509Certificate(raw);
   const now = Date.now();
-  const isTimely =
-    Date.parse(certificate.validFrom) <= now && now <= Date.parse(certificate.validTo);
+  // `@libp2p/tls` excludes both ends too.
+  const isTimely = Date.parse(certificate.validFrom) < now && now < Date.parse(certificate.validTo);
   if (!isTimely) throw new Error("not now");
   const isOwn = certificate.issuer === certificate.subject;
   if (!isOwn || !certificate.verify(certificate.publicKey)) throw new Error("not signed by itself");
@@ -299,17 +333,16 @@ async function proven(raw: Uint8Array): Promise<PeerId> {
 const signedPrefix = encodeUtf8("libp2p-tls-handshake:");
 const extensionId = "1.3.6.1.4.1.53594.1.1";
 
-/** The peer's key and its signature, in the extension. */
+/** The peer's key and its signature, in the extension. As in `@libp2p/tls`, it must be the first extension. */
 function signedKey(raw: Uint8Array): readonly [Uint8Array, Uint8Array] {
   const [content] = partsOf(fromBER(raw).result);
   const extensions = partsOf(content).find(
     ({ idBlock: { tagClass, tagNumber } }) => tagClass === contextTag && tagNumber === 3,
   );
-  const extension = partsOf(partsOf(extensions)[0])
-    .map(partsOf)
-    .find(([id]) => id instanceof ObjectIdentifier && id.getValue() === extensionId);
-  const value = extension?.at(-1);
-  if (!(value instanceof OctetString)) throw new Error("no extension of libp2p");
+  const [extension = []] = partsOf(partsOf(extensions)[0]).map(partsOf);
+  const [id, value] = [extension[0], extension.at(-1)];
+  const isOfLibp2p = id instanceof ObjectIdentifier && id.getValue() === extensionId;
+  if (!isOfLibp2p || !(value instanceof OctetString)) throw new Error("no extension of libp2p");
   const [key, signature] = partsOf(fromBER(value.valueBlock.valueHexView).result);
   if (!(key instanceof OctetString && signature instanceof OctetString)) {
     throw new Error("no key and signature in the extension of libp2p");

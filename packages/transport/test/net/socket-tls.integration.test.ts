@@ -12,22 +12,27 @@ import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { createLibp2p } from "libp2p";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import type { Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { readSocket } from "../../src/libp2p/yamux/muxer.ts";
 
 let node: Transport;
 
-beforeEach(async () => {
-  node = await libp2pTransport({ listen: ["127.0.0.1:0"] })({
+async function startTransport(listen: readonly string[]): Promise<Transport> {
+  const transport = await libp2pTransport({ listen })({
     network: networkId("tls"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,
     log: silentLogger,
   });
-  await node.start({ connected: () => {}, opened: () => {}, discovered: () => {} });
+  await transport.start({ connected: () => {}, opened: () => {}, discovered: () => {} });
+  return transport;
+}
+
+beforeEach(async () => {
+  node = await startTransport(["127.0.0.1:0"]);
 });
 
 afterEach(() => node.close());
@@ -49,6 +54,22 @@ it("dials a plain libp2p node over TLS", async () => {
     await plain.stop();
   }
 });
+
+it.each(["127.0.0.1:0", "ws://127.0.0.1:0"])(
+  "connects to %s although the clocks differ",
+  async (address) => {
+    const server = await startTransport([address]);
+    onTestFinished(() => server.close());
+    // Both ends share a clock. It loses a day at each reading, so whoever checks a certificate is behind its issuer.
+    let now = Date.now();
+    const wrongClock = vi.spyOn(Date, "now").mockImplementation(() => (now -= 86_400_000));
+    onTestFinished(() => wrongClock.mockRestore());
+    const addresses = server.addresses.value;
+    await expect(
+      node.dial({ addresses }, { signal: AbortSignal.timeout(10_000) }),
+    ).resolves.toBeDefined();
+  },
+);
 
 it("takes the beginning of a handshake that came along with the choice of it", async () => {
   const port = Number(node.addresses.value[0]?.match(/tcp\/(\d+)/)?.[1]);
