@@ -1,6 +1,5 @@
 import { defaultClientConditions, defineConfig, type Plugin } from "vite";
 import { recordBundled } from "../../tooling/config/bundled.ts";
-import { unreachable } from "../../tooling/config/unreachable.ts";
 
 /** Lists the third-party packages in the page, which is published inside `@mosaik/cli`. */
 const listBundled: Plugin = {
@@ -19,7 +18,7 @@ export default defineConfig({
   root: import.meta.dirname,
   base: "./",
   resolve: { conditions: ["mosaik-source", ...defaultClientConditions] },
-  plugins: [unreachable.browser, listBundled],
+  plugins: [listBundled],
   build: {
     target: "es2024",
     assetsInlineLimit: 0,

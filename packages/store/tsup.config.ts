@@ -15,8 +15,6 @@ const entries = {
 };
 
 export default defineConfig({
-  ...library(entries, [
-    [entries.index, entries.views, entries.jobs, entries["event-log"], entries.internal],
-  ]),
+  ...library(entries),
   external: ["#threads"], // another module in browsers
 });

@@ -1,12 +1,5 @@
 import { defineConfig } from "tsup";
-import {
-  buildTypes,
-  lazyBuiltins,
-  library,
-  lightSources,
-  listBundled,
-} from "../../tooling/config/tsup.shared.ts";
-import { bundleLibraries, importLibraries } from "./tsup.libraries.ts";
+import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -21,19 +14,10 @@ const entries = {
 };
 
 export default defineConfig({
-  ...library(entries),
-  esbuildPlugins: [
-    importLibraries,
-    lightSources([
-      [entries.index, entries.internal],
-      [entries.libp2p, entries["internal-libp2p"]],
-      [entries["libp2p-browser"], entries["internal-libp2p-browser"]],
-    ]),
-    listBundled,
-  ],
+  ...library(entries, [
+    [entries.index, entries.internal],
+    [entries.libp2p, entries["internal-libp2p"]],
+    [entries["libp2p-browser"], entries["internal-libp2p-browser"]],
+  ]),
   plugins: [lazyBuiltins],
-  async onSuccess() {
-    await buildTypes(entries);
-    await bundleLibraries();
-  },
 });

@@ -19,17 +19,14 @@ describe("bundled for browsers", () => {
     expect((await bundle(entry)).ofNode).toEqual([]);
   });
 
-  it("a client of the key space has no code of groups, data nodes or schedules, and is below 280 kB compressed", async () => {
-    const { ofNode, modules, gzipped } = await bundle(
-      join(import.meta.dirname, "src/data-client.ts"),
-    );
+  it("a client of the key space has no code of groups, data nodes or schedules", async () => {
+    const { ofNode, modules } = await bundle(join(import.meta.dirname, "src/data-client.ts"));
     expect(ofNode).toEqual([]);
     expect(modules.filter((path) => path.endsWith("/client/client.ts"))).toHaveLength(1);
     const ofDataNodes =
       /\/packages\/(groups\/|store\/src\/(server\/data-node\/|engine\/disk\/|engine\/(machine|store)\.ts))/;
     expect(modules.filter((path) => ofDataNodes.test(path))).toEqual([]);
     expect(modules.filter((path) => /croner|schedule-runner/.test(path))).toEqual([]);
-    expect(gzipped).toBeLessThan(280_000);
   });
 
   it("what is for Node is found out", async () => {

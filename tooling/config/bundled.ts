@@ -1,4 +1,4 @@
-import { globSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 /** The file in which a build lists the third-party packages that it has bundled. */
@@ -23,12 +23,16 @@ export interface Component {
  *
  * @param folder - Where the bundle is.
  * @param modules - The paths of the bundled modules.
+ * @throws If a package has no notice that could be passed on.
  */
 export function recordBundled(folder: string, modules: Iterable<string>): void {
   const packages = new Map<string, { readonly component: Component; readonly licence: string }>();
   for (const root of new Set([...modules].flatMap(packageFolderOf))) {
     const { name, version, license } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-    const files = globSync("{LICEN[CS]E,LICEN[CS]E[-.]*}", { cwd: root }).sort();
+    const files = readdirSync(root)
+      .filter((file) => /^(licen[cs]e|notice)($|[-.])/i.test(file))
+      .sort();
+    if (files.length === 0) throw new Error(`${name} cannot be bundled: it has no licence file`);
     const texts = files.map((file) => readFileSync(join(root, file), "utf8").trim());
     packages.set(`${name} ${version}`, {
       component: componentOf(name, version, license),

@@ -12,7 +12,7 @@ import { recordBundled } from "./bundled.ts";
 type Entries = Readonly<Record<string, string>>;
 
 /** A plugin of esbuild. */
-export type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
+type Plugin = NonNullable<Options["esbuildPlugins"]>[number];
 
 /** Lists the third-party packages that esbuild has bundled. That includes any dev dependency which a source imports. */
 export const listBundled: Plugin = {
@@ -28,7 +28,7 @@ export const listBundled: Plugin = {
  *
  * @param together - lists of entry points that are always loaded together.
  */
-export function lightSources(together: readonly (readonly string[])[] = []): Plugin {
+function lightSources(together: readonly (readonly string[])[] = []): Plugin {
   const lists = together.map((sources) => sources.map((source) => resolve(source)));
   return {
     name: "light-sources",
@@ -50,7 +50,7 @@ export function lightSources(together: readonly (readonly string[])[] = []): Plu
 /**
  * Takes the modules of Node.js from `process.getBuiltinModule`. An import evaluates every export of
  * such a module, also the lazy ones: it opens stdin for `node:process`, and reads all root
- * certificates for `node:tls`. It is a plugin of both tsup and Rolldown.
+ * certificates for `node:tls`.
  */
 export const lazyBuiltins = {
   name: "lazy-builtins",

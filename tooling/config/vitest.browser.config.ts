@@ -4,7 +4,6 @@ import { chromiumFlags, findChromium } from "../scripts/browser/chromium.ts";
 import * as nodes from "../scripts/browser/nodes.ts";
 import * as tabs from "../scripts/browser/tabs.ts";
 import { browserTests, nodeTests } from "../scripts/browser/tests.ts";
-import { unreachable } from "./unreachable.ts";
 import shared from "./vitest.shared.ts";
 
 const path = findChromium();
@@ -13,7 +12,6 @@ const path = findChromium();
 const inPages = mergeConfig(
   shared,
   defineConfig({
-    optimizeDeps: { rolldownOptions: { plugins: [unreachable.browser] } }, // as in what is published
     test: {
       name: "browser",
       include: browserTests,

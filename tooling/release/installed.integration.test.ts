@@ -14,7 +14,8 @@ import {
 import { tmpdir } from "node:os";
 import { basename, join, posix } from "node:path";
 import { createInterface } from "node:readline";
-import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
+import { bundle } from "../bundle/src/bundle.ts";
 import { bytesOf, installedPackages } from "./src/installed.ts";
 import { run } from "./src/run.ts";
 import { publishedPackages, root } from "./src/workspace.ts";
@@ -268,10 +269,28 @@ describe("the mosaik command, installed into an empty folder", () => {
     );
   });
 
-  it("is at most 50 packages and 27.5 MB, all of mosaik included", async () => {
+  it("is at most 150 packages and 58 MB, all of mosaik included", async () => {
     const modules = join(home, "node_modules");
-    expect((await installedPackages(modules)).length).toBeLessThanOrEqual(50);
-    expect(await bytesOf(modules)).toBeLessThan(27.5e6);
+    expect((await installedPackages(modules)).length).toBeLessThanOrEqual(150);
+    expect(await bytesOf(modules)).toBeLessThan(58e6);
+  });
+
+  it("shows npm the libraries that read from the network", async () => {
+    expect(await installedPackages(join(home, "node_modules"))).toEqual(
+      expect.arrayContaining(["libp2p", "@libp2p/noise", "ws", "multicast-dns"]),
+    );
+  });
+
+  it("lets a page use a map with less than 315 kB of compressed code", {
+    timeout: checkMs,
+  }, async () => {
+    vi.stubEnv("NODE_ENV", "production"); // Libraries have larger parts for development.
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const page = join(home, "page.mts");
+    await copyFile(join(root, "tooling/bundle/src/data-client.ts"), page);
+    const { ofNode, gzipped } = await bundle(page, home);
+    expect(ofNode).toEqual([]);
+    expect(gzipped).toBeLessThan(315_000);
   });
 
   const mosaik = (...args: readonly string[]): Promise<string> =>

@@ -1,5 +1,5 @@
 // Installs the packed packages into the projects of `projects/` and runs one scenario in each.
-// None of the projects has any configuration for mosaik.
+// None of the projects has any configuration for mosaik, except what docs/start.md names.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
@@ -149,11 +149,11 @@ it("loads only what a client needs", { timeout }, async () => {
     /store\/src\/(server\/data-node\/data-node\.ts|engine\/(machine|store)\.ts|engine\/disk\/)/,
     /mosaik\/src\/(node|operations|opentelemetry|testing|zones)\//,
     /transport\/src\/libp2p\/(circuits|lan|relay|webrtc|websockets)\.ts/,
-    /libraries\/node\/(libp2p-(circuit|noise|tls|websockets)|multicast-dns)/,
-    /node_modules\/(@noble\/(ciphers|curves)|@chainsafe|@opentelemetry|jose)\//,
+    /node_modules\/(@libp2p\/(circuit|noise|tls|websockets)|multicast-dns)/,
+    /node_modules\/(@noble\/ciphers|@chainsafe\/as-[^/]+|@opentelemetry|@peculiar|jose|ws)\//,
   ];
   expect(sources.filter((path) => unneeded.some((pattern) => pattern.test(path)))).toEqual([]);
-  const unneededOfNode = /^node:(http|https|sqlite|worker_threads|zlib)$/;
+  const unneededOfNode = /^node:(http|https|sqlite|zlib)$/;
   expect(loaded.builtins.filter((name) => unneededOfNode.test(name))).toEqual([]);
   expect(loaded.locales).toEqual([]);
 });
@@ -164,12 +164,16 @@ describe("bundled by esbuild", () => {
     cwd = await install("esbuild", ["esbuild@0.28.2"]);
   }, timeout);
 
+  // CommonJS packages, such as `ws`, need `require` in an ES module.
+  const banner =
+    "import { createRequire } from 'node:module'; const require = createRequire(import.meta.url);";
+
   it.each([
-    ["esm", "main.mjs"],
-    ["cjs", "main.cjs"],
-  ])("runs in the format %s, without node_modules", { timeout }, async (format, name) => {
+    ["esm", "main.mjs", [`--banner:js=${banner}`]],
+    ["cjs", "main.cjs", []],
+  ])("runs in the format %s, without node_modules", { timeout }, async (format, name, flags) => {
     const bundle = join(folder, "bundles", name);
-    const args = ["--bundle", "--minify", "--platform=node", `--format=${format}`];
+    const args = ["--bundle", "--minify", "--platform=node", `--format=${format}`, ...flags];
     await run(command(cwd, "esbuild"), ["main.ts", ...args, `--outfile=${bundle}`], { cwd });
     const printed = await run(process.execPath, [bundle], { cwd: folder, env, timeoutMs: runMs });
     expect(printed.trim()).toBe(expected);

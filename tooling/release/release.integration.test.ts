@@ -75,13 +75,13 @@ describe("the SBOMs of a release", () => {
     return sbom.components.map(fullNameOf);
   }
 
-  it("list what is bundled into a package and into those that it needs, and nothing else", async () => {
-    const bundled = ["cborg", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
+  it("list what a package installs or bundles, and nothing else", async () => {
+    const common = ["cborg", "libp2p", "@libp2p/tls", "ws", "dns-packet"];
     expect(await listedFor("mosaik")).toEqual(
-      expect.arrayContaining([...bundled, "croner", "superjson"]),
+      expect.arrayContaining([...common, "croner", "superjson"]),
     );
     expect(await listedFor("mosaik")).not.toContain("preact");
-    expect(await listedFor("@mosaik/cli")).toEqual(expect.arrayContaining([...bundled, "preact"]));
+    expect(await listedFor("@mosaik/cli")).toEqual(expect.arrayContaining([...common, "preact"]));
     expect(await listedFor("@mosaik/primitives")).not.toContain("libp2p");
   });
 
@@ -100,7 +100,7 @@ describe("the SBOMs of a release", () => {
 
   it("are partly published inside the packages, for scanners of installed files", () => {
     expect(tarball("@mosaik/primitives").paths).toContain("dist/bundled.cdx.json");
-    expect(tarball("@mosaik/transport").paths).toContain("dist/libraries/bundled.cdx.json");
+    expect(tarball("@mosaik/transport").paths).not.toContain("dist/bundled.cdx.json");
     expect(tarball("@mosaik/cli").paths).toContain("dist/inspector/bundled.cdx.json");
   });
 });

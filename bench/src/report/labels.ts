@@ -220,6 +220,7 @@ export const labels: Readonly<Record<string, string>> = {
   firstAnswerMs: "Time until the first answer (ms)",
   firstAnswerCpuMs: "CPU time until the first answer (ms)",
   streamsKilobytes: "A page that reads a stream (kB)",
+  mapKilobytes: "A page that uses a map (kB)",
   everythingKilobytes: "Everything that `mosaik` exports (kB)",
   bareLibp2pKilobytes: "Bare libp2p (kB)",
   oursUs: "The default codec (µs)",

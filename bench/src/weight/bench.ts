@@ -1,6 +1,6 @@
 import { copyFile, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { superjsonCodec } from "@mosaik/primitives";
 import { bytesOf, installedPackages } from "../../../tooling/release/src/installed.ts";
 import { pnpm, run } from "../../../tooling/release/src/run.ts";
@@ -62,12 +62,24 @@ async function install(folder: string): Promise<void> {
 /** Compressed sizes of pages, with all that they load later. */
 async function measurePages(): Promise<Figures> {
   const { bundle } = await import("../../../tooling/bundle/src/bundle.ts"); // slow to load
-  const kilobytes = async (entry: string) => rounded((await bundle(entry)).gzipped / 1e3);
-  return {
-    streamsKilobytes: await kilobytes(join(root, "tooling/bundle/src/streams-client.ts")),
-    everythingKilobytes: await kilobytes("mosaik"),
-    bareLibp2pKilobytes: await kilobytes(join(import.meta.dirname, "bare-page.ts")),
+  const folder = await mkdtemp(join(tmpdir(), "mosaik-weight-"));
+  const kilobytes = async (entry: string) => rounded((await bundle(entry, folder)).gzipped / 1e3);
+  const page = async (source: string) => {
+    const copy = join(folder, basename(source));
+    await copyFile(join(root, source), copy);
+    return kilobytes(copy);
   };
+  try {
+    await install(folder);
+    return {
+      streamsKilobytes: await page("tooling/bundle/src/streams-client.ts"),
+      mapKilobytes: await page("tooling/bundle/src/data-client.ts"),
+      everythingKilobytes: await kilobytes("mosaik"),
+      bareLibp2pKilobytes: await page("bench/src/weight/bare-page.ts"),
+    };
+  } finally {
+    await rm(folder, { recursive: true, force: true });
+  }
 }
 
 /** The time to encode an object of 1 KiB with a Date, beside `JSON.stringify`, which makes no bytes. */

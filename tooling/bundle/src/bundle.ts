@@ -1,9 +1,8 @@
 import { isBuiltin } from "node:module";
 import { gzipSync } from "node:zlib";
 import { build, type InlineConfig, type Plugin } from "vite";
-import { unreachable } from "../../config/unreachable.ts";
 
-/** The result of bundling an entry for browsers from its sources. */
+/** The result of bundling an entry for browsers. */
 export interface Bundle {
   /** Imports of modules that only Node has, each with the importing file. */
   readonly ofNode: readonly string[];
@@ -15,8 +14,13 @@ export interface Bundle {
 
 const virtual = "\0entry";
 
-/** Bundles all that a module exports, as an application would: an entry, or the path of a file. */
-export async function bundle(entry: string): Promise<Bundle> {
+/**
+ * Bundles all that a module exports, as an application would: an entry, or the path of a file.
+ *
+ * @param root - A project that has installed the packed packages, and holds the file. Without it, the sources are
+ * bundled, which says nothing about the size that users get.
+ */
+export async function bundle(entry: string, root = import.meta.dirname): Promise<Bundle> {
   const ofNode = new Set<string>();
   const watch: Plugin = {
     name: "watch",
@@ -27,7 +31,7 @@ export async function bundle(entry: string): Promise<Bundle> {
       return undefined;
     },
   };
-  const built = await build(configOf(entry, watch));
+  const built = await build(configOf(entry, root, watch));
   if (!("output" in built)) throw new Error("vite built something else");
   const code = built.output.map((part) => (part.type === "chunk" ? part.code : ""));
   const modules = built.output
@@ -37,7 +41,7 @@ export async function bundle(entry: string): Promise<Bundle> {
 }
 
 /** The configuration of Vite for a page with all that a module exports. */
-function configOf(entry: string, ...plugins: readonly Plugin[]): InlineConfig {
+function configOf(entry: string, root: string, ...plugins: readonly Plugin[]): InlineConfig {
   const exporting: Plugin = {
     name: "entry",
     enforce: "pre",
@@ -45,11 +49,11 @@ function configOf(entry: string, ...plugins: readonly Plugin[]): InlineConfig {
     load: (id) => (id === virtual ? `export * from ${JSON.stringify(entry)}` : undefined),
   };
   return {
-    root: import.meta.dirname,
+    root,
     configFile: false,
     resolve: { conditions: ["mosaik-source", "module", "browser", "import"] },
     logLevel: "error",
-    plugins: [exporting, ...plugins, unreachable.browser], // as in the published transport
+    plugins: [exporting, ...plugins],
     build: {
       write: false,
       target: "es2024",

@@ -107,8 +107,8 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
 }
 
 /**
- * Keeps protocols of peers out of the peer store. libp2p would encode and write them, under a lock, for each protocol
- * that is served and each channel that is opened, and nothing here reads them.
+ * Keeps protocols of peers out of the peer store. Nothing here reads them, and libp2p would keep a record in memory
+ * for every key that has opened a channel, including those of strangers who were never admitted.
  */
 function forgetProtocols(peerStore: PeerStore): void {
   for (const method of ["merge", "patch"] as const) {

@@ -108,7 +108,7 @@ describe("libp2p in a page", () => {
     const page = await start();
     for (const type of ["secp256k1", "RSA"]) {
       const dialled = page.dial({ addresses: JSON.parse(other.line)[type] }, { signal });
-      await expect(dialled).rejects.toThrow(`keys of peers are of the type Ed25519, not ${type}`);
+      await expect(dialled).rejects.toThrow("denyOutboundEncryptedConnection");
     }
     await commands.stopNode(other.pid, "SIGKILL");
   });
