@@ -10,6 +10,8 @@ export const Command = z.object({
     "partition",
     /** Undo that. */
     "heal",
+    /** Stand still for as long as the file that `--pause-file` names exists. */
+    "pause",
     /** Say goodbye and end. */
     "leave",
   ]),

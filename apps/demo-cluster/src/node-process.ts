@@ -1,4 +1,5 @@
 // One node of the cluster, alone in its process. It knows a network, a seed and its own tags.
+import { existsSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
 import { stderrLog } from "@mosaik/cli/internal";
@@ -17,6 +18,9 @@ import { dataFounders, dataNodeSpaces, inBackground, spaceFounders } from "./sha
 /** The deadline for closing the node, in milliseconds. */
 const leaveTimeoutMs = 4_000;
 
+/** How often a paused process checks whether it may go on, in milliseconds. */
+const resumeCheckMs = 10;
+
 const { values } = parseArgs({
   options: {
     network: { type: "string" },
@@ -27,6 +31,7 @@ const { values } = parseArgs({
     tag: { type: "string", multiple: true, default: [] },
     log: { type: "string", default: "error" },
     metrics: { type: "string" },
+    "pause-file": { type: "string", default: "" },
   },
 });
 
@@ -85,11 +90,21 @@ function obey(node: Node, running: Work, reporting: Disposable): void {
   const commands: Record<Command["kind"], () => void> = {
     partition: () => partition.cut(),
     heal: () => partition.heal(),
+    pause: () => blockWhileExists(values["pause-file"]),
     leave: () => void leave(),
   };
   process.on("message", (message) => commands[Command.parse(message).kind]());
   process.off("disconnect", exit).once("disconnect", () => void leave());
   process.once("SIGTERM", () => void leave());
+}
+
+/**
+ * Blocks the event loop, so that connections stay open but nothing answers. SIGSTOP would do the same, but Windows
+ * does not have it. A blocked process receives no commands, so it watches a file instead.
+ */
+function blockWhileExists(file: string): void {
+  const neverChanged = new Int32Array(new SharedArrayBuffer(4));
+  while (existsSync(file)) Atomics.wait(neverChanged, 0, 0, resumeCheckMs);
 }
 
 const exit = (): never => process.exit(1);

@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
@@ -135,7 +135,7 @@ export class Supervisor {
   /** Makes a member leave the network and end, and waits until it is gone. */
   leave(name: string): Promise<void> {
     return this.#end(name, (child) => {
-      child.kill("SIGCONT");
+      this.resume(name);
       if (child.connected) child.send({ kind: "leave" } satisfies Command);
       const late = setTimeout(() => {
         this.#crashed.push(name);
@@ -145,14 +145,20 @@ export class Supervisor {
     });
   }
 
-  /** Suspends a member's process until it is resumed. */
+  /** Suspends a member's process until it is resumed. A process that is starting finishes that first. */
   pause(name: string): void {
-    if (this.#children.get(name)?.kill("SIGSTOP")) this.#change(name, { paused: true });
+    writeFileSync(this.#pauseFile(name), "");
+    if (this.#send(name, { kind: "pause" })) this.#change(name, { paused: true });
   }
 
   /** Lets a paused member go on. */
   resume(name: string): void {
-    if (this.#children.get(name)?.kill("SIGCONT")) this.#change(name, { paused: false });
+    rmSync(this.#pauseFile(name), { force: true });
+    this.#change(name, { paused: false });
+  }
+
+  #pauseFile(name: string): string {
+    return join(this.#disks, `${name}.paused`);
   }
 
   /** Cuts a member off from the network. */
@@ -194,6 +200,7 @@ export class Supervisor {
       "--seed": role === "seed" ? [] : address,
       "--data": remembering.includes(role) ? [join(this.#disks, name)] : [],
       "--tag": tagsOf(role, name),
+      "--pause-file": [this.#pauseFile(name)],
       "--log": [this.#init.log],
       "--metrics": this.#init.metrics ? ["127.0.0.1:0"] : [],
     };

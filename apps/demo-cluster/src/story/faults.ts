@@ -51,7 +51,7 @@ export const killAndRestart: Act = {
   },
 };
 
-/** A process is suspended for a while (SIGSTOP), as on an overloaded machine. */
+/** A process is suspended for a while, as on an overloaded machine. */
 export const pauseAndResume: Act = {
   title: "a sensor is paused for two seconds",
   async play(stage) {

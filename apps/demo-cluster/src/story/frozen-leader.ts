@@ -3,7 +3,7 @@ import { readBooks } from "../credits.ts";
 import { type Act, memberOf } from "./act.ts";
 import { poll } from "./polling.ts";
 
-/** The leader of the data nodes is suspended (SIGSTOP). Its connections stay open, so nobody is told. */
+/** The leader of the data nodes is suspended. Its connections stay open, so nobody is told. */
 export const leaderFreezes: Act = {
   title: "the leader of the data nodes freezes",
   async play(stage) {

@@ -130,7 +130,7 @@ async function moveQueue(stage: Stage): Promise<void> {
   });
 }
 
-/** Shows that the queue needs nothing from its old data nodes, by suspending all of them (SIGSTOP). */
+/** Shows that the queue needs nothing from its old data nodes, by suspending all of them. */
 async function pauseOldDataNodes(stage: Stage): Promise<void> {
   const { supervisor } = stage.cluster;
   const old = membersOf(stage, "aggregator");
