@@ -1,11 +1,33 @@
 import type { Reporter, SerializedError, TestCase, TestModule, Vitest } from "vitest/node";
 
-/** Ends a run with one plain line: `N passed, N failed, N skipped`. */
+/** The time between two lines of progress, in milliseconds. */
+const progressEveryMs = 10_000;
+
+/** Matches a line of progress. */
+export const progressLine: RegExp = /^\d+ of \d+ files done/;
+
+/** Prints the progress of a run, and ends it with one plain line: `N passed, N failed, N skipped`. */
 export default class CountReporter implements Reporter {
   #tagsFilter: readonly string[] = [];
+  #files = { done: 0, failed: 0 };
+  #progress: NodeJS.Timeout | undefined;
 
   onInit({ config }: Vitest): void {
     this.#tagsFilter = config.tagsFilter ?? [];
+  }
+
+  onTestRunStart(files: readonly unknown[]): void {
+    this.#files = { done: 0, failed: 0 };
+    this.#progress = setInterval(() => {
+      const { done, failed } = this.#files;
+      const failures = failed === 0 ? "" : `, ${failed} with failures`;
+      process.stdout.write(`${done} of ${files.length} files done${failures}\n`);
+    }, progressEveryMs).unref();
+  }
+
+  onTestModuleEnd(module: Pick<TestModule, "state">): void {
+    this.#files.done++;
+    if (module.state() === "failed") this.#files.failed++;
   }
 
   /** Vitest reports the tests that a tag leaves out as skipped, but another command runs them. */
@@ -18,6 +40,7 @@ export default class CountReporter implements Reporter {
     modules: readonly TestModule[],
     unhandledErrors: readonly SerializedError[] = [],
   ): void {
+    clearInterval(this.#progress);
     const count = { passed: 0, failed: unhandledErrors.length, skipped: 0 };
     for (const module of modules) {
       const tests = [...module.children.allTests()];

@@ -7,6 +7,7 @@ import { randomInt } from "node:crypto";
 import { globSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { parseArgs } from "node:util";
+import { tools } from "./tools.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 const { values, positionals } = parseArgs({
@@ -23,7 +24,8 @@ const files = globSync("{packages,apps}/*/{src,test}/**/*.test.ts", {
   .filter((file) => positionals.length === 0 || positionals.some((word) => file.includes(word)))
   .filter((file) => /\bfc\b|fuzzCases/.test(readFileSync(join(root, file), "utf8")));
 process.stdout.write(`seed ${values.seed}\n`);
-const { status } = spawnSync("vitest", ["run", "--test-timeout=3600000", ...files], {
+const args = [tools.vitest, "run", "--test-timeout=3600000", ...files];
+const { status } = spawnSync(process.execPath, args, {
   cwd: root,
   stdio: "inherit",
   env: {

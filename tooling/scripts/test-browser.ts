@@ -6,6 +6,7 @@ import { delimiter, join } from "node:path";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
 import { browserTests, nodeTests, pageTests } from "./browser/tests.ts";
 import { processEnv } from "./processes/env.ts";
+import { tools } from "./tools.ts";
 
 const root = join(import.meta.dirname, "..", "..");
 
@@ -26,11 +27,9 @@ if (findChromium() === undefined) {
     "tooling/config/vitest.browser.config.ts",
     ...process.argv.slice(2),
   ];
-  const shell = process.platform === "win32"; // where commands of packages are scripts of its shell
-  const child = spawn("vitest", args, {
+  const child = spawn(process.execPath, [tools.vitest, ...args], {
     cwd: root,
     env,
-    shell,
     stdio: ["ignore", "inherit", "inherit"],
   });
   child.on("close", (code) => {

@@ -7,17 +7,20 @@
 //   pnpm test:nightly       the upgrade, and the checks by outside validators
 //   pnpm test FILTER…       the matching tests of any tier, without a browser; arguments go to vitest
 //
-// A step that passes prints one line, and a step that fails prints all of its output. The last line
-// is always `N passed, N failed, N skipped`.
+// Tests print their progress while they run. A step that passes then prints one line, and a step that
+// fails prints all of its output. The last line is always `N passed, N failed, N skipped`.
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
 import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
+import { progressLine } from "./count-reporter.ts";
+import { tools } from "./tools.ts";
 
 interface Step {
   readonly name: string;
-  readonly command: string;
+  /** The file that Node.js runs. */
+  readonly program: string;
   readonly args: readonly string[];
 }
 
@@ -41,42 +44,42 @@ const bundled = join(root, "node_modules", ".cache", "bundled");
 
 const vitest = (name: string, ...args: readonly string[]): Step => ({
   name,
-  command: "vitest",
+  program: tools.vitest,
   args: ["run", ...args],
 });
 
 const browserTests: Step = {
   name: "browser tests",
-  command: "node",
-  args: ["tooling/scripts/test-browser.ts"],
+  program: "tooling/scripts/test-browser.ts",
+  args: [],
 };
 
 /** By default four checkers run, each with its own copy of the types: on two processors that is twice the work. */
 const typecheck: Step = {
   name: "typecheck",
-  command: "tsc",
+  program: tools.tsc,
   args: ["-p", "tsconfig.json", "--checkers", String(Math.min(4, availableParallelism()))],
 };
 
 const lint: Step = {
   name: "lint",
-  command: "biome",
+  program: tools.biome,
   args: ["ci", "--error-on-warnings", `--colors=${colors}`, "."],
 };
 const unused: Step = {
   name: "unused",
-  command: "knip",
+  program: tools.knip,
   args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
 };
 const bundle: Step = {
   name: "bundle",
-  command: "node",
-  args: ["tooling/scripts/processes/bundle.ts", bundled],
+  program: "tooling/scripts/processes/bundle.ts",
+  args: [bundled],
 };
 /** Tests that run side by side need the built packages and the inspector's page, and must not each build them. */
 const build: Step = {
   name: "build",
-  command: "turbo",
+  program: tools.turbo,
   args: ["run", "build", "--filter=./packages/*"],
 };
 
@@ -116,8 +119,8 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
   }
 }
 
-/** Runs a step and collects its output. */
-function run({ command, args }: Step): Promise<Outcome> {
+/** Runs a step, prints its progress, and collects the rest of its output. */
+function run({ name, program, args }: Step): Promise<Outcome> {
   const { PATH } = process.env;
   const env = {
     ...process.env,
@@ -126,11 +129,9 @@ function run({ command, args }: Step): Promise<Outcome> {
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     ...(process.stdout.isTTY ? { FORCE_COLOR: "1" } : { NO_COLOR: "1" }),
   };
-  const shell = process.platform === "win32"; // where commands of packages are scripts of its shell
-  const child = spawn(command, args, {
+  const child = spawn(process.execPath, [program, ...args], {
     cwd: root,
     env,
-    shell,
     stdio: ["ignore", "pipe", "pipe"],
   });
   let counts: Counts | undefined;
@@ -139,7 +140,8 @@ function run({ command, args }: Step): Promise<Outcome> {
   createInterface(child.stdout).on("line", (line) => {
     const [, passed, failed, skipped] =
       /^(\d+) passed, (\d+) failed, (\d+) skipped$/.exec(line) ?? [];
-    if (passed === undefined) output.push(line);
+    if (progressLine.test(line)) print(`       ${name}: ${line}`);
+    else if (passed === undefined) output.push(line);
     else counts = { passed: Number(passed), failed: Number(failed), skipped: Number(skipped) };
   });
   return new Promise((resolve, reject) => {
