@@ -31,6 +31,7 @@ jobs:
       - run: pnpm test
       - run: pnpm test:slow
       - run: pnpm test:integration
+        if: runner.os == 'Linux' # they assume its signals, /proc and commands
 
   upgrade:
     name: Upgrade from the last release

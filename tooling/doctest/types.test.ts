@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it } from "vitest";
+import { tools } from "../scripts/tools.ts";
 import { files, generate, isWhole, root } from "./src/generated.ts";
 
 const { folder, modules } = await generate("types");
@@ -37,9 +38,11 @@ describe("the examples of the documentation", () => {
         include: ["."],
       }),
     );
-    const tsc = join(root, "node_modules/.bin/tsc"); // one checker: each would read the same libraries
-    const args = ["-p", folder, "--checkers", "1"];
-    const { stdout, stderr, status } = spawnSync(tsc, args, { cwd: root, encoding: "utf8" });
+    const args = [tools.tsc, "-p", folder, "--checkers", "1"]; // each checker would read the same libraries
+    const { stdout, stderr, status } = spawnSync(process.execPath, args, {
+      cwd: root,
+      encoding: "utf8",
+    });
     const located = stdout.replaceAll(
       /\S*example-(\d+)\.ts/g,
       (path, index: string) => modules[Number(index)]?.title ?? path,

@@ -23,6 +23,7 @@ const started: Node[] = [];
 beforeEach(async () => {
   home = await mkdtemp(join(tmpdir(), "mosaik-home-"));
   vi.stubEnv("HOME", home);
+  vi.stubEnv("USERPROFILE", home);
   vi.stubEnv("MOSAIK_MDNS", "45358"); // a port of its own, for the tests that turn mDNS on
 });
 afterEach(async () => {

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { relative } from "node:path";
+import { join } from "node:path";
 
 /** A fenced `ts` block of a document or a doc comment. It may have a title in brackets, such as `ts [mosaik]`. */
 export interface Example {
@@ -18,13 +18,13 @@ export interface Example {
  * comment that says what to install. So is a file that begins with `// Save as`: the test of its page runs it.
  * One that begins with `// runs until` is only run if it stands on a page, in a process of its own.
  */
-export function examplesOf(root: string, path: string): Example[] {
-  const lines = readFileSync(path, "utf8").split("\n");
+export function examplesOf(root: string, file: string): Example[] {
+  const lines = readFileSync(join(root, file), "utf8").split("\n");
   const examples: Example[] = [];
   let block: string[] | undefined;
   let start = 0;
   for (const [index, line] of lines.entries()) {
-    const text = path.endsWith(".md") ? line : line.replace(/^\s*\* ?/, "");
+    const text = file.endsWith(".md") ? line : line.replace(/^\s*\* ?/, "");
     if (block === undefined) {
       if (/^```ts( \[.+\])?$/.test(text.trim())) {
         block = [];
@@ -35,7 +35,7 @@ export function examplesOf(root: string, path: string): Example[] {
       const first = block[0]?.trim() ?? "";
       if (!first.startsWith("//") || !/not run|— npm install|Save as/.test(first)) {
         const ends = !first.startsWith("// runs until");
-        examples.push({ file: relative(root, path), line: start, code, ends });
+        examples.push({ file, line: start, code, ends });
       }
       block = undefined;
     } else block.push(text);

@@ -1,5 +1,5 @@
 import { globSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join, resolve, sep } from "node:path";
 import { type Example, examplesOf } from "./examples.ts";
 import { programOf } from "./program.ts";
 
@@ -19,6 +19,7 @@ export const files: readonly string[] = [
   ...globSync("docs/**/*.md", { cwd: root, exclude: ["docs/reference/generated/**"] }),
   ...globSync("packages/*/src/**/*.ts", { cwd: root }),
 ]
+  .map((file) => file.replaceAll(sep, "/"))
   .filter((file) => !file.endsWith(".test.ts") && only.test(file))
   .sort();
 
@@ -35,7 +36,7 @@ export async function generate(name: string): Promise<{ folder: string; modules:
   const folder = join(import.meta.dirname, "..", "generated", name);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  const examples = files.flatMap((file) => examplesOf(root, join(root, file)));
+  const examples = files.flatMap((file) => examplesOf(root, file));
   const modules = examples.map(async (example, index) => {
     const path = join(folder, `example-${index}.ts`);
     writeFileSync(path, await programOf(example));

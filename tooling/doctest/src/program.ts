@@ -2,6 +2,7 @@
 // the names that it uses without declaring them are supplied here.
 import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { pathToFileURL } from "node:url";
 import ts from "typescript";
 import type { Example } from "./examples.ts";
 
@@ -78,7 +79,7 @@ function entryPointsOf(packageName: string | undefined, folder: string | undefin
 async function contextNames(file: string | undefined): Promise<string[]> {
   if (file === undefined) return [];
   const path = join(import.meta.dirname, "context", file);
-  const { context }: { context: object } = await import(path);
+  const { context }: { context: object } = await import(pathToFileURL(path).href);
   return Object.keys(context);
 }
 

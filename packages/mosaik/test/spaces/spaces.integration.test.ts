@@ -25,6 +25,7 @@ const started: Node[] = [];
 beforeEach(async () => {
   home = await mkdtemp(join(tmpdir(), "mosaik-home-"));
   vi.stubEnv("HOME", home);
+  vi.stubEnv("USERPROFILE", home);
 });
 afterEach(async () => {
   await Promise.all(started.splice(0).map((node) => node.close()));

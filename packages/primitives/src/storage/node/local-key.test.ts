@@ -9,6 +9,7 @@ let home = "";
 beforeEach(async () => {
   home = await mkdtemp(join(tmpdir(), "mosaik-home-"));
   vi.stubEnv("HOME", home);
+  vi.stubEnv("USERPROFILE", home);
 });
 
 afterEach(async () => {
@@ -16,13 +17,18 @@ afterEach(async () => {
   await rm(home, { recursive: true, force: true });
 });
 
-it("is the same for all programs of a user, and other users cannot read it", async () => {
+it("is the same for all programs of a user", async () => {
   const keys = await Promise.all(Array.from({ length: 20 }, () => localKey()));
   expect(keys[0]).toMatch(/^[0-9a-f]{64}$/);
   expect(new Set([...keys, await localKey()]).size).toBe(1);
   const folder = join(home, ".config", "mosaik");
   expect(await readdir(folder)).toEqual(["local-key"]);
-  expect((await stat(join(folder, "local-key"))).mode & 0o077).toBe(0);
+});
+
+// Windows has no modes. There the file inherits the access rights of the user's profile.
+it.skipIf(process.platform === "win32")("cannot be read by other users", async () => {
+  await localKey();
+  expect((await stat(join(home, ".config", "mosaik", "local-key"))).mode & 0o077).toBe(0);
 });
 
 it("is missing where it cannot be stored", async () => {
