@@ -208,7 +208,7 @@ test("the gauges count events, and a group is not counted as a queue too", async
   ]);
 });
 
-test("the gauges of a log fall to zero when it is dropped", async () => {
+test("the gauges of a log disappear when it is dropped", async () => {
   await using node = await createTestNode();
   await using tool = await node.diagnostics.inspect(node.peer);
   await appendMany(await openLog(node), 3);
@@ -216,5 +216,5 @@ test("the gauges of a log fall to zero when it is dropped", async () => {
   expect(await gaugesOf(tool)).toMatchObject({ log_group_lag: { "orders#billing": 3 } });
   await node.data.drop("orders");
   await untilMeasured(node);
-  expect(new Set(Object.values(await gaugesOf(tool)).flatMap(Object.values))).toEqual(new Set([0]));
+  expect(Object.values(await gaugesOf(tool)).flatMap(Object.keys)).toEqual([]);
 });
