@@ -44,7 +44,7 @@ describe("a confirmation", () => {
   const kept = join(env.XDG_CONFIG_HOME, "mosaik", "contexts", "field.json");
   const remove = () => openTerminal(["context", "rm", "field"], { cwd, env });
 
-  test("accepts only yes, not no, an empty answer or Ctrl-C", { tags: "slow" }, async () => {
+  test("accepts only yes, not no, an empty answer or Ctrl-C", async () => {
     const add = ["context", "add", "field", "-n", "weather", "-s", "192.0.2.1:1"];
     expect(await openTerminal(add, { cwd, env }).ended).toBe(0);
     for (const [answer, exitCode] of [
