@@ -90,7 +90,7 @@ const markSlotBytes = 4_096;
  * - `snapshot-…` files have their chunks at multiples of a fixed size.
  * - `mark` has the two latest commit marks.
  * - `probe` is written to see whether the disk still answers.
- * - `origin` contains its own creation time, which no longer matches in a copy.
+ * - `origin` contains the creation time of the empty file `created`, which no longer matches in a copy.
  */
 export class FileLogBackend implements LogBackend {
   readonly #directory: Directory;
@@ -198,17 +198,22 @@ export class FileLogBackend implements LogBackend {
 
   async isCopy(): Promise<boolean> {
     const file = await this.#file("origin");
-    const createdAt = await file.createdAt();
+    const createdAt = await this.#createdAt();
     const text = decodeUtf8(await file.read(0, await file.size()));
     return createdAt !== undefined && text !== createdAt;
   }
 
   async acceptCopy(): Promise<void> {
     const file = await this.#file("origin");
-    const text = encodeUtf8((await file.createdAt()) ?? "");
+    const text = encodeUtf8((await this.#createdAt()) ?? "");
     await file.write(0, text);
     await file.truncate(text.byteLength);
     await file.sync();
+  }
+
+  /** The file is never written, because some systems, such as Wine, report the last change as the creation time. */
+  async #createdAt(): Promise<string | undefined> {
+    return (await this.#file("created")).createdAt();
   }
 
   async mark(mark: Uint8Array): Promise<void> {
