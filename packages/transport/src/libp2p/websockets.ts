@@ -24,8 +24,21 @@ export function safeWebSockets(
     const transport = webSockets({ http })(components);
     const dial = transport.dial.bind(transport);
     const createListener = transport.createListener.bind(transport);
-    transport.dial = (address, options) =>
-      dial(address, { ...options, upgrader: minding(options.upgrader) });
+    transport.dial = async (address, options) => {
+      options.signal.throwIfAborted();
+      const upgrader = minding(options.upgrader);
+      const { upgradeOutbound } = upgrader;
+      upgrader.upgradeOutbound = (connection: MultiaddrConnection) =>
+        upgradeOutbound(connection, options);
+      return await dial(address, {
+        ...options,
+        upgrader,
+        // libp2p closes a socket that fails to open, unless it then finds the signal aborted.
+        get signal() {
+          return options.signal.aborted ? new AbortController().signal : options.signal;
+        },
+      });
+    };
     transport.createListener = (options) => {
       const listener = createListener({ ...options, upgrader: minding(options.upgrader) });
       protectListener(listener, settings, log);
