@@ -242,10 +242,13 @@ export class Publisher {
 
   /** Sends what is queued, and waits until the subscribers have confirmed it or their links make no progress. */
   async close(): Promise<void> {
-    const { context } = this.environment;
+    const { context, tuning } = this.environment;
     // Presence holds nothing back, and its entries must leave at once.
     if (this.#held !== undefined) {
-      await waitAtMost(context.clock, context.lifecycle.limitMs(drainMs), this.ready);
+      // Distant registrars and subscribers may each need `connectWaitMs`, but time must remain for sending.
+      const spareMs = context.lifecycle.limitMs(2 * tuning.connectWaitMs + drainMs) - drainMs;
+      const waitMs = Math.max(spareMs, context.lifecycle.limitMs(drainMs));
+      await waitAtMost(context.clock, waitMs, this.ready);
     }
     this.#release();
     this.#isEnding = true;
