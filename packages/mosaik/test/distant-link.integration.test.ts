@@ -3,6 +3,8 @@
  * line between them still run in virtual time, which a busy machine slows down for all of them alike.
  */
 
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Clock } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
@@ -60,6 +62,14 @@ async function startPair(scheme: string, line: LineConditions, connections = {})
   return { server, client, proxy };
 }
 
+/** Starts a client without waiting for it to join. */
+async function startClient(seed: string) {
+  const options = { network: "distant-link", log: silentLogger, tuning: { system: { clock } } };
+  const client = await createNode({ ...options, listen: [], seeds: [seed] });
+  toClose.push(() => client.close());
+  return client;
+}
+
 test.for([
   { name: "TCP", scheme: "", roundTripMs: 1_000, tuning: {} },
   { name: "WebSocket", scheme: "ws://", roundTripMs: 1_000, tuning: {} },
@@ -100,4 +110,27 @@ test.for([
     await server.topics.publish(Rows, "all", "x".repeat(10_000));
   await vi.waitUntil(() => counts.received + counts.missed >= 4_000, { timeout: 120_000 });
   expect(counts).toEqual({ received: 4_000, missed: 0 });
+});
+
+test("a distant node that publishes and closes at once delivers its message", async () => {
+  const { server, client } = await startPair("", { latencyMs: 500 });
+  await client.close();
+  const onMessage = vi.fn();
+  await server.topics.subscribe(Rows, "all", { onMessage });
+  const script = await startClient(server.invite());
+  await script.topics.publish(Rows, "all", "done");
+  await script.close();
+  expect(onMessage).toHaveBeenCalledOnce();
+});
+
+test("a dial that times out closes its socket to a silent WebSocket seed", async () => {
+  const port = await freePort();
+  const seed = createServer().listen(port, "127.0.0.1");
+  toClose.push(() => seed.close());
+  const accepted = once(seed, "connection");
+  await startClient(`ws://127.0.0.1:${port}`);
+  const [socket] = await accepted;
+  socket.on("error", () => {}).resume();
+  await new Promise<void>((resolve) => clock.after(11_000, resolve));
+  expect(socket.destroyed).toBe(true);
 });
