@@ -55,6 +55,7 @@ function packageName(folder: string): string {
 function minimalFiles(name: string): TemplateFiles["files"] {
   const manifest = {
     name: packageName(name),
+    version: "0.0.0", // `npm sbom` refuses a project without one
     private: true,
     type: "module",
     scripts: { test: "node --test" },
