@@ -223,7 +223,10 @@ test("the doctor does not say that WebRTC works if its package is missing", () =
     const { webrtcCheck } = await import("${checks}");
     console.log((await webrtcCheck()).text);`;
   const args = ["--conditions=mosaik-source", "--input-type=module", "--eval", program];
-  expect(String(execFileSync(process.execPath, args))).toContain("WebRTC is not installed");
+  const env = { ...process.env, NODE_OPTIONS: "" }; // the bundle of the tests has resolved its imports already
+  expect(String(execFileSync(process.execPath, args, { env }))).toContain(
+    "WebRTC is not installed",
+  );
 });
 
 test("the doctor finds names that are in two spaces", async () => {
