@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
-import { checkInteger, seriesRetentionMs } from "@mosaik/primitives/internal";
+import { checkInteger } from "@mosaik/primitives/internal";
 import { createNode } from "mosaik";
 import type { Sample } from "./plateau.ts";
 import { print, repeat, start } from "./processes.ts";
@@ -15,13 +15,13 @@ const { values } = parseArgs({
   options: { minutes: { type: "string", default: "30" } },
 });
 const minutes = Number(values.minutes);
-checkInteger("--minutes", minutes, 3);
+checkInteger("--minutes", minutes, 16);
 
 const perMinute = { rooms: 300, closed: 24, killed: 6 };
 const sampleIntervalMs = 5_000;
-/** Memory rightly grows until the first idle names and ended counters are forgotten. */
-const warmUpMs = Math.max(seriesRetentionMs, (minutes * 60_000) / 2);
-/** The growth that still counts as level, in megabytes: 5 kB a room in three minutes, and 330 bytes in thirty. */
+/** Memory rightly grows until the record of 4,096 released topics is full, which takes about eight minutes. */
+const warmUpMs = (minutes * 60_000) / 2;
+/** The growth that still counts as level, in megabytes: 330 bytes a room in thirty minutes. */
 const growthMax = 0.75;
 
 const seeds: string[] = [];
