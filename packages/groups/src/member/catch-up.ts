@@ -29,6 +29,8 @@ export class CatchUp {
   /** The commit index that it knew at `#goalMs`; 0 without a goal. */
   #goal = 0;
   #goalMs = 0;
+  /** True for the first goal after a snapshot, which may come from a message that waited behind the download. */
+  #mayGoalBeOld = false;
   /** The position at which it began to catch up on the log. */
   #from: number | undefined;
   #progress: CatchUpProgress | undefined;
@@ -54,6 +56,7 @@ export class CatchUp {
     const { raft, applied, lag, snapshot, hasStarted } = facts;
     if (snapshot !== undefined) {
       this.#isBehind = true;
+      this.#mayGoalBeOld = true;
       this.#goal = 0;
       this.#from = undefined;
       return snapshot;
@@ -68,6 +71,7 @@ export class CatchUp {
     if (lag > 0) this.#chase(facts);
     else if (knowsLag) {
       this.#isBehind = false;
+      this.#mayGoalBeOld = false;
       this.#goal = 0;
     }
     if (!this.#isBehind && (hasStarted || lag === 0)) {
@@ -85,7 +89,10 @@ export class CatchUp {
       if (tookMs > fallenBehindMs && raft.role !== "leader") this.#isBehind = true;
       return;
     }
-    if (this.#goal > 0 && tookMs <= caughtUpMs) this.#isBehind = false;
+    if (this.#goal > 0) {
+      if (tookMs <= caughtUpMs && !this.#mayGoalBeOld) this.#isBehind = false;
+      this.#mayGoalBeOld = false;
+    }
     this.#goal = applied + lag;
     this.#goalMs = nowMs;
   }
