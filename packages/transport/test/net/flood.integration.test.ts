@@ -8,6 +8,8 @@ import { startFloodedNode } from "./start-flooded-node.ts";
 
 const MiB = 1024 * 1024;
 const transport = libp2pTransport({ listen: [] });
+/** A member would otherwise close its unused connection if the flood takes longer than ten seconds. */
+const tuning = { connections: { idleMs: 600_000 } };
 
 /** Opens a thousand silent connections, and more half-open ones than a node keeps, with the start of large messages. */
 async function flood(addresses: readonly string[]): Promise<Strangers> {
@@ -25,7 +27,11 @@ it("a flood of silent, half-open and oversized connections takes little memory a
   onTestFinished(() => reaper.close());
   const { addresses, look } = await startFloodedNode(reaper);
   const join = async () => {
-    const node = await createEchoNode({ transport, secret: "9c41e7a05d3b86f2c0178e5fb6d2a394" });
+    const node = await createEchoNode({
+      transport,
+      tuning,
+      secret: "9c41e7a05d3b86f2c0178e5fb6d2a394",
+    });
     await node.echo.context.connect(addresses[0] ?? "");
     return node;
   };
