@@ -142,7 +142,7 @@ describe("a member that joins a group with a large state", () => {
       await cluster.sleep(10_000);
       expect(leader.reads).toBeGreaterThan(leader.chunks);
       expect(joiner.group.status.value.applied).toBe(0);
-      expect(await joiner.records()).toEqual([]);
+      await expect(joiner.records()).rejects.toMatchObject({ code: "NO_QUORUM" });
       leader.instead = (read) => read();
       await cluster.until(() => joiner.group.status.value.applied > 40, 60_000);
       expect(await sameState(joiner, leader)).toBe(true);
