@@ -15,7 +15,7 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline";
 import { enableBrowserTests, findChromium } from "./browser/chromium.ts";
 import { progressLine } from "./count-reporter.ts";
-import { tools } from "./tools.ts";
+import { nodePath, tools } from "./tools.ts";
 
 interface Step {
   readonly name: string;
@@ -126,6 +126,7 @@ function run({ name, program, args }: Step): Promise<Outcome> {
     ...process.env,
     GOGC: "400", // the compiler, which is written in Go, would collect garbage for a third of its time
     MOSAIK_BUNDLED: join(bundled, "entries.json"),
+    NODE_PATH: nodePath,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     ...(process.stdout.isTTY ? { FORCE_COLOR: "1" } : { NO_COLOR: "1" }),
   };

@@ -13,3 +13,6 @@ export const tools: Readonly<Record<"biome" | "knip" | "tsc" | "turbo" | "vitest
   turbo: join(modules, "turbo/bin/turbo"),
   vitest: join(modules, "vitest/vitest.mjs"),
 };
+
+/** The `NODE_PATH` that those commands would set. The bundle of the tests finds native addons through it. */
+export const nodePath: string = join(modules, ".pnpm", "node_modules");
