@@ -259,18 +259,19 @@ export interface ReadSnapshot<Machine extends MachineDefinition> {
  * ```
  */
 export async function readSnapshot<Machine extends MachineDefinition>(
-  { "~raw": definition }: Machine,
+  definition: Machine,
   file: SnapshotFile,
 ): Promise<ReadSnapshot<Machine>> {
-  const machine = new VersionedMachine(definition.versions);
+  const raw = definition["~raw"];
+  const machine = new VersionedMachine(raw.versions);
   const state = new SnapshotRestore(machine, () => {});
   const { head } = await readChunks(file, (head, chunk) => {
-    checkMachine(head, definition);
+    checkMachine(head, raw);
     for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
   });
   if (!state.finish()) throw bad("the file is incomplete or damaged");
   const query = (name: string, ...[input]: unknown[]): unknown => {
-    checkName(definition, "query", name, machine.rules.version);
+    checkName(raw, "query", name, machine.rules.version);
     return machine.query({ name, input });
   };
   return { head, query } as ReadSnapshot<Machine>; // the types are those of the handlers
