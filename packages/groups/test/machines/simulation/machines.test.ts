@@ -6,7 +6,7 @@ import { machines } from "./workload.ts";
 
 it.each([
   [2, ["fieldsRefusedByFolders", "freshReaders", "failedRuns", "slowRuns"]],
-  [9, ["refusals", "halts"]],
+  [1, ["refusals", "halts"]],
   [10, ["orderlyDeploys"]],
   [12, ["lateRollbacks", "earlyCommands", "newCommands", "fieldsRefusedByMembers"]],
 ])(
