@@ -353,7 +353,7 @@ export class RawConsumer {
     for (const entry of offering) {
       gone.delete(entry.peer);
       if (this.#subscriptions.has(entry.peer)) continue;
-      this.#subscriptions.set(entry.peer, new Subscription(this.#consumer, entry));
+      this.#subscriptions.set(entry.peer, new Subscription(this.#consumer, entry.peer));
     }
     this.#best?.choose(this.#candidates(offering));
     for (const entry of offering) {
@@ -485,10 +485,12 @@ export class RawConsumer {
 
   /** Returns the producers that `best` chooses from. */
   #candidates(offering: readonly PeerEntry[]): ProducerCandidate[] {
-    return offering.flatMap(({ peer }) => {
-      const subscription = this.#subscriptions.get(peer);
-      if (subscription === undefined || !this.#consumer.matchesPeers(subscription.info)) return [];
-      return { info: subscription.info, isUnavailable: subscription.isUnavailable };
+    return offering.flatMap((entry) => {
+      const subscription = this.#subscriptions.get(entry.peer);
+      if (subscription === undefined) return [];
+      const info = subscription.infoFor(entry);
+      if (!this.#consumer.matchesPeers(info)) return [];
+      return { info, isUnavailable: subscription.isUnavailable };
     });
   }
 

@@ -1,5 +1,6 @@
 import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
 import type { PeerId, Timer } from "@mosaik/primitives";
+import { invariant } from "@mosaik/primitives/internal";
 import { retryTimings } from "../config.ts";
 import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
 import type { StreamPosition } from "../start.ts";
@@ -59,7 +60,9 @@ export class Subscription implements IncomingStreamEvents {
   readonly #consumer: SubscribingConsumer;
   readonly #retry: SubscribeRetry;
   readonly #tracker = new SequenceTracker();
-  #entry: PeerEntry;
+  readonly #peer: PeerId;
+  /** The producer's last catalog entry. It takes kilobytes, so a subscription that is over does not keep it. */
+  #entry: PeerEntry | undefined;
   /** True while the producer is in the catalog. */
   #isOffered = false;
   /** Result of the `peers` rule before there was a link. */
@@ -72,13 +75,13 @@ export class Subscription implements IncomingStreamEvents {
   #former: IncomingStream[] = [];
   #timer: Timer | undefined;
 
-  constructor(consumer: SubscribingConsumer, entry: PeerEntry) {
+  constructor(consumer: SubscribingConsumer, peer: PeerId) {
     const { context } = consumer.environment;
     this.#consumer = consumer;
-    this.#entry = entry;
+    this.#peer = peer;
     this.#waitingSinceMs = consumer.startedAtMs;
     this.#retry = new SubscribeRetry(retryTimings, context.random);
-    const position = consumer.position?.get(entry.peer);
+    const position = consumer.position?.get(peer);
     if (position !== undefined) this.#tracker.resume(position.incarnation, position.sequence);
   }
 
@@ -116,8 +119,14 @@ export class Subscription implements IncomingStreamEvents {
 
   /** The producer's catalog entry and round-trip time. */
   get info(): PeerInfo {
-    const known = this.#consumer.environment.discovery.info(this.#entry.peer);
-    return withRoundTrip(known ?? this.#entry, known?.rttMs ?? this.#stream?.rttMs);
+    invariant(this.#entry !== undefined, "the producer is in the catalog or has a stream");
+    return this.infoFor(this.#entry);
+  }
+
+  /** Like {@link info}, for a producer that has appeared in the catalog since the last {@link update}. */
+  infoFor(entry: PeerEntry): PeerInfo {
+    const known = this.#consumer.environment.discovery.info(this.#peer);
+    return withRoundTrip(known ?? entry, known?.rttMs ?? this.#stream?.rttMs);
   }
 
   /**
@@ -126,7 +135,8 @@ export class Subscription implements IncomingStreamEvents {
    */
   update(entry: PeerEntry, areOwnClaimsNew: boolean): void {
     const mayAcceptNow = areOwnClaimsNew && this.refusal === "not-allowed";
-    const isChanged = mayAcceptNow || !this.#isOffered || !hasSameContent(this.#entry, entry);
+    const before = this.#isOffered ? this.#entry : undefined;
+    const isChanged = mayAcceptNow || before === undefined || !hasSameContent(before, entry);
     if (isChanged) this.#retry.outdate();
     const wasWanted = this.#isWanted;
     this.#entry = entry;
@@ -157,12 +167,13 @@ export class Subscription implements IncomingStreamEvents {
   withdraw(): void {
     // A node that is merely unreachable leaves the catalog as a whole.
     const { peers } = this.#consumer.environment.discovery.catalog.value;
-    this.isProducerClosing ||= peers.has(this.#entry.peer);
+    this.isProducerClosing ||= peers.has(this.#peer);
     this.#isOffered = false;
     this.#waitAgain();
     this.#retry.withdraw();
     this.#timer?.cancel();
     this.#timer = undefined;
+    if (this.isOver) this.#entry = undefined;
   }
 
   /** Ends the subscription. */
@@ -172,7 +183,7 @@ export class Subscription implements IncomingStreamEvents {
   }
 
   onLoad(consumers: number, isSubscribed: boolean): void {
-    this.#consumer.onLoad(this.#entry.peer, consumers, isSubscribed);
+    this.#consumer.onLoad(this.#peer, consumers, isSubscribed);
   }
 
   onOpen(): boolean {
@@ -189,7 +200,7 @@ export class Subscription implements IncomingStreamEvents {
 
   onOnline(isOnline: boolean): boolean {
     this.isUnavailable = !isOnline;
-    return this.#consumer.onActive(this.#entry.peer, isOnline);
+    return this.#consumer.onActive(this.#peer, isOnline);
   }
 
   onSubscribed(stream: IncomingStream): void {
@@ -213,12 +224,13 @@ export class Subscription implements IncomingStreamEvents {
     this.#stream = undefined;
     if (stream.waiting > 0) this.#former.push(stream);
     if (this.#consumer.request.asksOnline) this.isUnavailable = this.#isWanted;
-    this.#consumer.onActive(this.#entry.peer, false);
+    this.#consumer.onActive(this.#peer, false);
     if (reason === "not-wanted" || reason === "not-allowed") this.#isTurnedDown = true;
     this.#retry.end(this.#now(), reason);
     if (this.#isOffered) this.#scheduleRetry();
     else this.#retry.withdraw();
     this.#consumer.onEnd(this, stream);
+    if (this.isOver) this.#entry = undefined;
   }
 
   #subscribe(isChanged: boolean): void {
@@ -229,8 +241,7 @@ export class Subscription implements IncomingStreamEvents {
     this.#timer?.cancel();
     this.#retry.start();
     this.#waitAgain();
-    const { peer } = this.#entry;
-    this.#stream = new IncomingStream(this.#consumer, peer, window, this.#tracker, this);
+    this.#stream = new IncomingStream(this.#consumer, this.#peer, window, this.#tracker, this);
   }
 
   /** After a refusal, only the time from now on counts as waiting for the producer. */
