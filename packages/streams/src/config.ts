@@ -93,12 +93,6 @@ export const subscribeTimeoutMs = 10_000;
 export const firstConsumersMs = 1_000;
 
 /**
- * A producer with `recent` that ends within this time warns if none of the known consumers has come. An older producer
- * without consumers is more likely a standby.
- */
-export const shortAnswerMs = 5_000;
-
-/**
  * The maximum encoded size of an item, in bytes. All nodes must agree on it, because it limits the
  * protocol's frames.
  */

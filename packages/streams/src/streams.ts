@@ -395,11 +395,10 @@ export class Streams implements Service {
     const id = decodeId<StreamId>(message.stream);
     // A closing producer may still wait for the consumers of its recent items, which come before
     // the items of its successors.
-    const waiting = [...this.#closingProducers.keys()].filter(
-      (closing) => closing.definition.id === id && closing.awaits(link.peer),
-    );
-    const [fanOut, ...successors] = [...waiting, this.#producers.get(id)?.fanOut];
-    for (const successor of successors) successor?.divert(link.peer);
+    const fanOut =
+      [...this.#closingProducers.keys()].find(
+        (closing) => closing.definition.id === id && closing.awaits(link.peer),
+      ) ?? this.#producers.get(id)?.fanOut;
     if (fanOut === undefined) {
       link.close("not-found");
       return undefined;

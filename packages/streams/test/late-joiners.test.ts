@@ -393,16 +393,17 @@ describe("a short answer with recent items", () => {
     const producer = worker.streams.produce(Ticks, { recent: { items: 100 } });
     for (const tick of ticks(0, 3)) expect(producer.trySend(tick)).toBe("sent");
     const alarms = () =>
-      lines.filter(({ message }) => message.includes("before all consumers")).length;
+      lines.filter(({ message }) => message.includes("the producer closed before")).length;
     return { worker, producer, seen, alarms };
   }
 
   it.each(["producer", "node"])("reaches the known consumers if its %s closes at once", (closing) =>
     inCluster(async (cluster) => {
-      const { worker, producer, seen } = await answer(cluster);
+      const { worker, producer, seen, alarms } = await answer(cluster);
       await cluster.within(900, closing === "node" ? worker.close() : producer.close());
       await cluster.until(() => seen.flat().length === 9);
       expect(seen).toEqual([range(0, 3), range(0, 3), range(0, 3)]);
+      expect(alarms()).toBe(0);
     }),
   );
 
@@ -447,21 +448,26 @@ describe("a short answer with recent items", () => {
       expect(alarms()).toBe(lost.length);
     }));
 
-  it("does not warn of a consumer that prefers other producers", () =>
+  it.each([0, 10_000])("warns after %i ms if only some of the known consumers have come", (ageMs) =>
     inCluster(async (cluster) => {
       const { worker, producer, alarms } = await answer(cluster);
       worker.streams.consume(Ticks, { peers: () => false });
+      await cluster.sleep(ageMs);
       await producer.close();
-      expect(alarms()).toBe(0);
-    }));
+      expect(alarms()).toBe(1);
+    }),
+  );
 
-  it("does not warn when a standby closes", () =>
+  it.each([0, 1])("warns without any known consumer, unless it is empty (items: %i)", (items) =>
     inCluster(async (cluster) => {
-      const { producer, alarms } = await answer(cluster, false);
-      await cluster.sleep(10_000);
+      const { log, lines } = warnings();
+      const { streams } = await cluster.nodeWith({ log });
+      const producer = streams.produce(Ticks, { recent: { items: 100 } });
+      for (const tick of ticks(0, items)) await producer.send(tick);
       await producer.close();
-      expect(alarms()).toBe(0);
-    }));
+      expect(lines.filter(({ message }) => message.includes("any consumer"))).toHaveLength(items);
+    }),
+  );
 
   it("takes no more items and frees its name while close() waits", () =>
     inCluster(async (cluster) => {

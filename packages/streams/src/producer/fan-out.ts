@@ -6,7 +6,6 @@ import { afterIdle, frameHeaderBytes, payloadBytes } from "@mosaik/transport/int
 import {
   fullLinkStallMs,
   type StreamsEnvironment,
-  shortAnswerMs,
   stallMs,
   stallWarningMs,
   turnBytesMax,
@@ -341,11 +340,6 @@ export class FanOut {
     return this.#arrival !== undefined && !this.#expected?.hasArrived(peer);
   }
 
-  /** Records a consumer that an earlier producer of the stream serves first. */
-  divert(peer: PeerId): void {
-    this.#expected?.divert(peer);
-  }
-
   /** Lets the consumers that have come go on to the next producer, while `close()` waits for others. */
   #finishArrived(): void {
     for (const stream of [...(this.#subscribers?.direct ?? [])]) {
@@ -390,10 +384,8 @@ export class FanOut {
     this.#expectConsumers();
     this.#finishArrived();
     if (this.#arrival !== undefined) await this.#arrival.promise;
-    if (this.#hasWaitedInVain) {
-      const isShortAnswer = context.clock.monotonic() - this.#startedAtMs < shortAnswerMs;
-      this.#stats.warnOfUnfinished(this.#expected?.unserved(isShortAnswer) ?? []);
-    }
+    if (this.#expected !== undefined && this.#sequence > 0)
+      this.#stats.warnOfUnserved(this.#expected.absent());
     this.#offer[Symbol.dispose]();
     this.#search[Symbol.dispose]();
     this.connected.goOffline();

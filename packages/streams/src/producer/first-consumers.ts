@@ -17,8 +17,6 @@ export class FirstConsumers {
   readonly #arrived = new Map<PeerId, number>();
   /** The nodes whose consumers have all arrived. */
   readonly #complete = new Set<PeerId>();
-  /** The nodes that have asked for the stream, but were served by an earlier producer. */
-  readonly #diverted = new Set<PeerId>();
   #timer: Timer | undefined;
   #subscriptions: readonly Disposable[] = [];
 
@@ -39,20 +37,6 @@ export class FirstConsumers {
     const arrived = (this.#arrived.get(peer) ?? 0) + 1;
     this.#arrived.set(peer, arrived);
     if (arrived >= consumersOfNode) this.#complete.add(peer);
-  }
-
-  /** Records a consumer that an earlier producer of this node serves first. */
-  divert(peer: PeerId): void {
-    if (this.#diverted.size < rememberedMax) this.#diverted.add(peer);
-  }
-
-  /**
-   * The absent nodes that are worth a warning. The catalog does not show which consumers prefer other producers, so they
-   * are the nodes that have asked for the stream, or all if a short answer has reached nobody.
-   */
-  unserved(isShortAnswer: boolean): PeerId[] {
-    const isUnread = isShortAnswer && this.#arrived.size === 0;
-    return this.#absent().filter((peer) => isUnread || this.#diverted.has(peer));
   }
 
   /** True if all consumers of a node have arrived. */
@@ -83,10 +67,11 @@ export class FirstConsumers {
 
   haveAllArrived(): boolean {
     // A node that has just started does not know yet who is waiting, while its own consumers subscribe at once.
-    return this.#environment.discovery.joined.value && this.#absent().length === 0;
+    return this.#environment.discovery.joined.value && this.absent().length === 0;
   }
 
-  #absent(): PeerId[] {
+  /** The nodes with a known consumer that has not arrived. */
+  absent(): PeerId[] {
     const { context, discovery, consumerCounts } = this.#environment;
     const known = discovery.catalog.value.offering("stream.consumer", this.#stream);
     const absent = known.map(({ peer }) => peer).filter((peer) => !this.#complete.has(peer));

@@ -22,6 +22,7 @@ export class ProducerStats {
   /** The warnings that are logged only once, and have been. */
   readonly #warned = new Set<string>();
   #stateFailedAtMs = Number.NEGATIVE_INFINITY;
+  #hasAccepted = false;
   #lost = 0;
   /** Dropped items by minute of the monotonic clock, the oldest first. */
   readonly #lostByMinute = new Map<number, number>();
@@ -67,6 +68,17 @@ export class ProducerStats {
     if (consumers.length === 0) return;
     const message =
       "the producer closed before all consumers had its last items, which may be lost: await flush() first, or increase closeDeadlineMs";
+    this.#context.log.child(this.#stream).warn(message, { consumers });
+  }
+
+  /**
+   * Warns that the recent items end without having reached anybody, or the known `consumers` that never came. The
+   * catalog does not show whether those are late or prefer other producers.
+   */
+  warnOfUnserved(consumers: readonly PeerId[]): void {
+    if (this.#hasAccepted && consumers.length === 0) return;
+    const whom = this.#hasAccepted ? "all known consumers" : "any consumer";
+    const message = `the producer closed before ${whom} had subscribed, and its recent items are gone: if they must arrive, make send() wait for the consumers with onlineWhen, or use an event log`;
     this.#context.log.child(this.#stream).warn(message, { consumers });
   }
 
@@ -138,6 +150,7 @@ export class ProducerStats {
   }
 
   accept(consumer: PeerId): void {
+    this.#hasAccepted = true;
     this.#refused.delete(consumer);
     if (!this.#context.names.isTool(consumer)) this.#emit("stream.subscribed", { consumer });
   }

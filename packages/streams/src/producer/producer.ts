@@ -216,7 +216,8 @@ export class Producer<Item, Input = Item> {
    * queued then are lost**, and the producer logs a warning. To avoid this, call
    * {@link flush} first. It is safe to call more than once.
    *
-   * With `recent`, it first waits up to a second for known consumers, as {@link flush} does.
+   * With `recent`, it first waits up to a second for known consumers, as {@link flush} does. If it
+   * has sent items, it then logs a warning if one of those consumers has not come, or if it never had a consumer.
    */
   close(): Promise<void> {
     return this.#fanOut.close("done");
