@@ -27,6 +27,7 @@ import { movePromises } from "../../../packages/store/test/spaces/simulation/pro
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
+import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";
@@ -88,6 +89,8 @@ const solitary: readonly Workload[] = [
   verdict,
   // It fills its links, and takes every warning for a false alarm.
   slowLinks,
+  // It aims its own faults, and needs calm between them.
+  lifetimes,
 ];
 
 /** What `pnpm sim` can run, by name. */
