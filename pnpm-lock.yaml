@@ -1077,6 +1077,9 @@ importers:
       mosaik:
         specifier: workspace:*
         version: link:../../packages/mosaik
+      tinyexec:
+        specifier: 1.3.1
+        version: 1.3.1
       yaml:
         specifier: 2.9.1
         version: 2.9.1

@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
+import { normalizeSpawnCommand } from "tinyexec";
 import { root } from "./workspace.ts";
 
 const tools = join(root, "node_modules", ".bin");
@@ -32,9 +33,10 @@ export function run(
     readonly timeoutMs?: number;
   } = {},
 ): Promise<string> {
-  const { PATH } = process.env;
+  // Windows spells it `Path`, which would be searched instead of ours.
+  const { PATH, Path: _, ...inherited } = process.env;
   const env = {
-    ...process.env,
+    ...inherited,
     PATH: [tools, PATH].join(delimiter),
     TURBO_TELEMETRY_DISABLED: "1",
     NO_COLOR: "1",
@@ -42,10 +44,10 @@ export function run(
   };
   const { cwd = root, timeoutMs = 0 } = options;
   return new Promise((resolve, reject) => {
-    // on Windows, commands of packages are scripts of its shell
-    const shell = process.platform === "win32" && command !== process.execPath;
+    // On Windows, the commands of packages are scripts of its shell, which needs quoted arguments.
+    const call = normalizeSpawnCommand(command, args, { cwd, env });
     const limits = { maxBuffer: outputBytesMax, timeout: timeoutMs };
-    execFile(command, [...args], { cwd, env, shell, ...limits }, (error, stdout, stderr) => {
+    execFile(call.command, call.args, { ...call.options, ...limits }, (error, stdout, stderr) => {
       if (error === null) return resolve(stdout);
       const line = [command, ...args].join(" ");
       reject(new CommandError(`${line}\n${stdout}${stderr}`, { cause: error }));
