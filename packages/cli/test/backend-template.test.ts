@@ -24,6 +24,7 @@ test("init names the project after its folder, and makes it depend on this relea
   expect(exitCode).toBe(0);
   expect(JSON.parse(readFileSync(join(cwd, "My Shop", "package.json"), "utf8"))).toMatchObject({
     name: "my-shop",
+    version: "0.0.0", // `npm sbom` refuses a project without one
     dependencies: { mosaik: `^${version}`, "@mosaik/cli": `^${version}` },
   });
 });
