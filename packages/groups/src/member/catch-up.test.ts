@@ -1,11 +1,12 @@
 import { expect, test } from "vitest";
 import { memberId } from "../raft/membership.ts";
+import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 import { CatchUp } from "./catch-up.ts";
 
 /** Returns a function that reports the time and the positions of a follower, and returns the verdict. */
 function follower() {
   const catchUp = new CatchUp();
-  return (nowMs: number, applied: number, sentCommit: number) => {
+  return (nowMs: number, applied: number, sentCommit: number, snapshot?: SnapshotProgress) => {
     const raft = {
       role: "follower",
       leader: memberId("a", "1"),
@@ -13,7 +14,7 @@ function follower() {
       sentCommit,
     } as const;
     const lag = sentCommit - applied;
-    catchUp.update({ raft, applied, lag, snapshot: undefined, hasStarted: true, nowMs });
+    catchUp.update({ raft, applied, lag, snapshot, hasStarted: true, nowMs });
     return [catchUp.isBehind, catchUp.progress];
   };
 }
@@ -33,4 +34,12 @@ test("a member that falls five seconds behind is catching up until it is within 
   report(6_000, 100, 700);
   expect(report(8_000, 700, 900)).toEqual([true, { phase: "log", done: 680, total: 880 }]);
   expect(report(8_900, 900, 990)).toEqual([false, undefined]);
+});
+
+test("a member has not caught up when it reaches a commit index that waited behind its snapshot", () => {
+  const report = follower();
+  report(0, 0, 100, { phase: "download", done: 0, total: 1 });
+  report(20_000, 100, 110);
+  expect(report(20_100, 110, 900)).toEqual([true, { phase: "log", done: 10, total: 800 }]);
+  expect(report(21_000, 900, 950)).toEqual([false, undefined]);
 });

@@ -70,3 +70,27 @@ test("a large snapshot is synced and removed in steps of 8 MiB, so that the disk
   await backend.dropSnapshot(1);
   expect(steps).toEqual(["sync at 8", "sync at 16", "cut to 12", "cut to 4"]);
 });
+
+test("a reopened log is not taken for a copy if the system reports a file's last change as its creation time", async () => {
+  const files = new MemoryDisk().open(digest("test", "log"));
+  const changes = new Map<string, number>();
+  const { directory } = noted();
+  const open: Directory["open"] = async (name, writes) => {
+    const file = await files.open(name, writes);
+    return {
+      ...(await directory.open(name, writes)),
+      createdAt: async () => String(changes.get(name) ?? 0),
+      size: () => file.size(),
+      read: (offset, bytes) => file.read(offset, bytes),
+      write: (offset, bytes) => {
+        changes.set(name, (changes.get(name) ?? 0) + 1);
+        return file.write(offset, bytes);
+      },
+    };
+  };
+  const reopen = () => new FileLogBackend({ ...directory, open }, 0);
+  await reopen().acceptCopy();
+  expect(await reopen().isCopy()).toBe(false);
+  for (const name of await files.list()) changes.set(name, 100); // all files are restored from a backup
+  expect(await reopen().isCopy()).toBe(true);
+});
