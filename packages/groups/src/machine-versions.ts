@@ -1,23 +1,11 @@
 import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
-import { checkType, concatBytes, equalBytes } from "@mosaik/primitives/internal";
+import { checkType, concatBytes, equalBytes, recogniseCopies } from "@mosaik/primitives/internal";
 import type { GroupMember, GroupStatus } from "./groups.ts";
 import type { MachineVersion } from "./machine-definition.ts";
 import { describeChanges, needsNewVersion } from "./outline.ts";
 import { copyPlain } from "./plain-state/copy.ts";
 import type { MemberId } from "./raft/membership.ts";
 import { type ApplyContext, Rejection, type StateMachine } from "./state-machine.ts";
-
-/**
- * Lets `instanceof` recognise the objects of a second copy of a class. A member is loaded with
- * `import()`, so under tsx in a CommonJS project it has another copy than `defineMachine`.
- */
-function recogniseCopies(type: { readonly prototype: object }, name: string): void {
-  const brand = Symbol.for(`mosaik.${name}`);
-  Object.defineProperty(type.prototype, brand, { value: true });
-  Object.defineProperty(type, Symbol.hasInstance, {
-    value: (value: unknown) => typeof value === "object" && value !== null && brand in value,
-  });
-}
 
 /**
  * A command about the version of a state machine. `knows` says that a member has the code of a

@@ -1,6 +1,6 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError } from "@mosaik/primitives";
-import { abortable, backoffMs, sleep } from "@mosaik/primitives/internal";
+import { abortable, backoffMs, recogniseCopies, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";
@@ -91,6 +91,10 @@ interface SpaceCheck {
  * - The error with which its operation refused it, in which case nothing has changed.
  */
 export class KeyspaceClient implements Executor {
+  static {
+    recogniseCopies(KeyspaceClient, "KeyspaceClient");
+  }
+
   readonly context: ServiceContext;
   /** How long the writes of the application wait for the data nodes, in milliseconds. */
   readonly writeTimeoutMs: number;
