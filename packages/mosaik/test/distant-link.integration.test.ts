@@ -96,6 +96,8 @@ test("dialTimeoutMs also counts the admission", async () => {
 
 test.for([
   { name: "is 300 ms away", line: { latencyMs: 150 } },
+  // The proxy hides the slow start of TCP, so only at this distance does the first MiB take over two seconds.
+  { name: "is 600 ms away", line: { latencyMs: 300 } },
   { name: "reads only every 250 ms", line: { readEveryMs: 250 } },
 ])("a loop that awaits publish() loses nothing if its subscriber $name", async ({ line }) => {
   const { server, client } = await startPair("", line);
