@@ -137,3 +137,15 @@ test.each([
     await Promise.all([closed, dropped]);
   },
 );
+
+test("a response that has ended still reaches a slow client in full", async () => {
+  await using node = await startNode();
+  const body = "x".repeat(32_000_000); // more than the operating system buffers
+  const { server, url } = await listen((_, response) => response.end(body));
+  drainOnClose(node, server);
+  const [response] = await once(get(url), "response");
+  const closing = node.close();
+  await expect.poll(() => server.listening).toBe(false);
+  expect((await text(response)).length).toBe(body.length);
+  await closing;
+});

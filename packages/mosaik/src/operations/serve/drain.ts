@@ -7,6 +7,7 @@ import { checkNode } from "../node.ts";
 
 /** What {@link drainOnClose} uses of a socket. */
 interface DrainableSocket {
+  readonly writableLength: number;
   destroy(): unknown;
   once(event: "close", listener: () => void): unknown;
 }
@@ -100,6 +101,13 @@ export function drainOnClose(
     // `close()` alone would keep serving a client that always has a request under way.
     server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
     if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
+    // Node.js counts a connection as idle once its response has ended, even if much of it is unsent.
+    // The method is replaced because `close()` calls it too.
+    const { closeIdleConnections } = server;
+    server.closeIdleConnections = () => {
+      const isSending = [...responses.keys()].some((socket) => socket.writableLength > 0);
+      if (!isSending) closeIdleConnections.call(server);
+    };
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     const sweep = setInterval(() => {
       // Requests that began earlier leave their connections open when they end.
@@ -108,6 +116,7 @@ export function drainOnClose(
       if (responses.size === 0) grace ??= systemClock.after(drainGraceMs, destroySockets);
     }, idleSweepMs).unref();
     await closed;
+    server.closeIdleConnections = closeIdleConnections;
     clearInterval(sweep);
     grace?.cancel();
   });
