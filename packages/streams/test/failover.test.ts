@@ -161,3 +161,16 @@ describe("a consumer of the best producers", () => {
       expect(story()).toBe("initial-state main initial-state standby initial-state main");
     }));
 });
+
+it("a consumer that its own rule closes does not subscribe", () =>
+  inCluster(async (cluster) => {
+    const [hub, home] = [await cluster.node(), await cluster.node()];
+    const peers = (): boolean => {
+      consumer.close();
+      return true;
+    };
+    const consumer = home.streams.consume(Ticks, { peers });
+    const producer = hub.streams.produce(Ticks);
+    await cluster.sleep(5_000);
+    expect(producer.consumers).toEqual([]);
+  }));

@@ -234,6 +234,7 @@ export class Subscription implements IncomingStreamEvents {
   }
 
   #subscribe(isChanged: boolean): void {
+    if (!this.#isOffered) return; // a rule of the application may just have closed the consumer
     if (this.#stream !== undefined || !this.#retry.isDue(this.#now(), isChanged)) return;
     const held = this.#former.reduce((sum, { waiting }) => sum + waiting, 0);
     const window = remainingWindow(this.#consumer.request.window, held);
