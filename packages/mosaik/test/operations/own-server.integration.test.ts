@@ -144,8 +144,9 @@ test("a response that has ended still reaches a slow client in full", async () =
   const { server, url } = await listen((_, response) => response.end(body));
   drainOnClose(node, server);
   const [response] = await once(get(url), "response");
+  const listeners = server.listenerCount("request");
   const closing = node.close();
-  await expect.poll(() => server.listening).toBe(false);
+  await expect.poll(() => server.listenerCount("request")).toBe(listeners + 1); // the drain has begun
   expect((await text(response)).length).toBe(body.length);
   await closing;
 });

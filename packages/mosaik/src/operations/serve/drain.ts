@@ -15,6 +15,7 @@ interface DrainableSocket {
 type RequestListener = (
   request: { readonly socket: DrainableSocket },
   response: {
+    readonly writableEnded: boolean;
     setHeader(name: string, value: string): unknown;
     once(event: "close", listener: () => void): unknown;
   },
@@ -87,7 +88,13 @@ export function drainOnClose(
   checkInteger("delayMs", delayMs, 0);
   const sockets = new Set<DrainableSocket>();
   /** The last response of each socket that has a request under way. */
-  const responses = new Map<DrainableSocket, unknown>();
+  const responses = new Map<DrainableSocket, { readonly writableEnded: boolean }>();
+  // Node.js counts a connection as idle once its response has ended, even if much of it is unsent.
+  // Both `close()` and `closeIdleConnections()` would cut it.
+  const isFlushing = (): boolean =>
+    [...responses].some(
+      ([socket, response]) => response.writableEnded && socket.writableLength > 0,
+    );
   let grace: Timer | undefined;
   const destroySockets = (): void => {
     for (const socket of sockets) socket.destroy();
@@ -101,22 +108,16 @@ export function drainOnClose(
     // `close()` alone would keep serving a client that always has a request under way.
     server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
     if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
-    // Node.js counts a connection as idle once its response has ended, even if much of it is unsent.
-    // The method is replaced because `close()` calls it too.
-    const { closeIdleConnections } = server;
-    server.closeIdleConnections = () => {
-      const isSending = [...responses.keys()].some((socket) => socket.writableLength > 0);
-      if (!isSending) closeIdleConnections.call(server);
-    };
+    while (isFlushing() && !signal.aborted)
+      await sleep(systemClock, idleSweepMs, signal).catch(() => {});
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     const sweep = setInterval(() => {
       // Requests that began earlier leave their connections open when they end.
-      server.closeIdleConnections();
+      if (!isFlushing()) server.closeIdleConnections();
       // Node.js counts neither an upgraded connection as idle, nor one that a browser has opened in advance.
       if (responses.size === 0) grace ??= systemClock.after(drainGraceMs, destroySockets);
     }, idleSweepMs).unref();
     await closed;
-    server.closeIdleConnections = closeIdleConnections;
     clearInterval(sweep);
     grace?.cancel();
   });
