@@ -6,6 +6,7 @@ import { compareBytes } from "./bytes.ts";
 import { type Codec, throwIfUnsafeJson } from "./codec/codec.ts";
 import { MosaikError, type Result, type Schema, validate } from "./error.ts";
 import {
+  copyForSchema,
   copyValue,
   isPlainData,
   isSamePlainData,
@@ -78,7 +79,7 @@ const backups = /* @__PURE__ */ new BufferPool([
  */
 function validateCopy<Output>(schema: Schema<Output>, value: unknown): Result<Output> {
   const shared: Uint8Array[] = [];
-  const copy = copyValue(value, shared);
+  const copy = copyForSchema(value, shared);
   if (shared.length === 0) return validate(schema, copy);
 
   const backup = backups.take(shared.reduce((sum, bytes) => sum + bytes.length, 0));

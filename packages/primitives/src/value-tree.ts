@@ -7,6 +7,12 @@ import { builtInTypeOf, codecDepthMax, isPlainObject } from "./codec/codec.ts";
 
 type Fields = Record<string, unknown>;
 
+/**
+ * The key under which an object carries the stored fields that its schema has stripped. The symbol is registered, so that
+ * a second copy of mosaik finds them after a hot reload.
+ */
+export const carrierKey: unique symbol = /* @__PURE__ */ Symbol.for("mosaik.unknownFields");
+
 /** Like `isPlainObject`, but several times as fast for the usual case. This runs for every value that is sent. */
 function isRecord(value: object): value is Fields {
   return value.constructor === Object || isPlainObject(value);
@@ -15,15 +21,27 @@ function isRecord(value: object): value is Fields {
 /**
  * Copies a value deeply. Bytes and instances are shared with the original. A value with a cycle is returned
  * as it is. The copy of a date, map or set of another realm belongs to this realm.
+ */
+export function copyValue(value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  return copyObject(value, codecDepthMax) ?? value;
+}
+
+/**
+ * Like {@link copyValue}, but leaves out {@link carrierKey}, which a schema such as `z.record()` would reject.
  *
  * @param sharedBytes - collects the bytes that the copy shares.
  */
-export function copyValue(value: unknown, sharedBytes?: Uint8Array[]): unknown {
+export function copyForSchema(value: unknown, sharedBytes: Uint8Array[] = []): unknown {
   if (typeof value !== "object" || value === null) return value;
   return copyObject(value, codecDepthMax, sharedBytes) ?? value;
 }
 
-/** Returns `undefined` as soon as a branch is too deep, so that a cycle is followed only once. */
+/**
+ * Returns `undefined` as soon as a branch is too deep, so that a cycle is followed only once.
+ *
+ * @param sharedBytes - is given if the copy is for a schema.
+ */
 function copyObject(
   value: object,
   depthLeft: number,
@@ -33,6 +51,7 @@ function copyObject(
   if (Array.isArray(value)) return copyItems(value.slice(), depthLeft, sharedBytes);
   if (isRecord(value)) {
     const copy = { ...value };
+    if (sharedBytes !== undefined && carrierKey in value) Reflect.deleteProperty(copy, carrierKey);
     for (const key in value) {
       // biome-ignore lint/suspicious/noPrototypeBuiltins: V8 evaluates this form for free in such a loop
       if (!Object.prototype.hasOwnProperty.call(value, key)) return value; // the copy lacks inherited fields

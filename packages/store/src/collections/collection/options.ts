@@ -30,9 +30,10 @@ export interface ValueOptions<Value, Input = Value> extends SpaceOptions {
    */
   readonly codec?: Codec | undefined;
   /**
-   * What `update`, `compareAndSet` and transactions do to the stored fields that this schema strips or reads as
-   * something else, as with `catch()`. Default: `"keep"`, with which they keep the former and fail with `REJECTED` for
-   * the latter, and the first read of either logs a warning. `"drop"` overwrites both in silence, which suits caches.
+   * What happens to the stored fields that this schema strips or reads as something else, as with `catch()`. Default:
+   * `"keep"`. An object that is read then carries its stripped fields under a symbol, which a spread copies, and writing
+   * it stores them again. `update`, `compareAndSet` and transactions fail with `REJECTED` for a field that is read as
+   * something else. The first read of either kind logs a warning. `"drop"` overwrites both in silence, which suits caches.
    */
   readonly unknownFields?: "keep" | "drop" | undefined;
   /**

@@ -28,7 +28,7 @@ import { makeRoom } from "./positions.ts";
 const indexLayout = layout.checked(layout.float, Number.isSafeInteger);
 
 /** The entry at an index, which counts from the end if it is negative. @throws `TOO_LARGE` if the walk is too long. */
-function locate(table: ReadonlyTable, index: number): readonly [Key, Entry] | undefined {
+export function locate(table: ReadonlyTable, index: number): readonly [Key, Entry] | undefined {
   let reverse = index < 0;
   let steps = reverse ? -index - 1 : index;
   // A short walk does not ask for the size, on which a transaction would then depend.
