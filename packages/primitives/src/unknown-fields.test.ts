@@ -2,13 +2,9 @@ import { type } from "arktype";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import * as z from "zod";
+import { attachFields, restoreFields, traceInput } from "./carried-fields.ts";
 import { type Schema, validate } from "./error.ts";
-import {
-  findUnknownFields,
-  ObjectOrigins,
-  type Reading,
-  restoreUnknownFields,
-} from "./unknown-fields.ts";
+import { findUnknownFields, type Reading } from "./unknown-fields.ts";
 import { copyValue } from "./value-tree.ts";
 
 function readingOf(schema: Schema, stored: unknown, converted: string[] = []): Reading {
@@ -21,10 +17,22 @@ function find(schema: Schema, stored: unknown, converted?: string[]): string[] {
   return findUnknownFields(readingOf(schema, stored, converted)).map(({ path }) => path);
 }
 
-/** The value that is stored by a compare-and-set, or the fields for which the write is refused. */
+/** The value that is stored in place of another, or the fields for which the write is refused. */
 function restore(schema: Schema, stored: unknown, next: unknown): unknown {
-  const restored = restoreUnknownFields(next, readingOf(schema, stored), undefined, true);
-  return restored.ok ? restored.value.value : { refused: restored.error };
+  const destination = {
+    collection: "orders",
+    converted: [],
+    replaced: readingOf(schema, stored),
+    originOf: () => undefined,
+  };
+  const restored = restoreFields(copyValue(next), traceInput(next, next), destination);
+  return restored.ok ? restored.value : { refused: restored.error };
+}
+
+function carrying<Value>(schema: Schema<Value>, stored: unknown): Value {
+  const reading = readingOf(schema, stored);
+  attachFields(reading.read, reading, "orders");
+  return reading.read as Value;
 }
 
 const strip = { "+": "delete" } as const;
@@ -94,9 +102,10 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
     ]);
   });
 
-  it("they are put back beside changed fields, and into an array that has only grown", () => {
+  it("they are put back beside changed fields, and into the items that carry them", () => {
+    const { lines } = carrying(order, stored) as typeof read;
     const nut = { sku: "nut", count: 2 };
-    const changes = { state: "paid", address: { city: "Salem" }, lines: [nail, pin, nut] };
+    const changes = { state: "paid", address: { city: "Salem" }, lines: [...lines, nut] };
     expect(restore(order, stored, { ...read, ...changes })).toEqual({
       ...stored,
       state: "paid",
@@ -116,16 +125,9 @@ describe.each(Object.entries(libraries))("with %s", (_, { order }) => {
 
   it.each([
     ["reordered", [pin, nail]],
-    ["shortened", [pin]],
     ["edited", [{ ...nail, sku: "bolt" }, pin]],
-  ])("copies are new objects in an array that was %s", (_, lines) => {
-    const restored = restoreUnknownFields(
-      { ...read, lines },
-      readingOf(order, stored),
-      undefined,
-      true,
-    );
-    expect(restored).toMatchObject({ value: { hasNewObject: true } });
+  ])("rebuilt items are refused in an array that was %s", (_, lines) => {
+    expect(restore(order, stored, { ...read, lines })).toEqual({ refused: ["lines[0].isGift"] });
   });
 });
 
@@ -143,14 +145,10 @@ it("a generated default does not hide an unknown field", () => {
 it("the values of a Map are treated like the items of an array", () => {
   const schema = z.map(z.string(), z.object({ count: z.number() }));
   const stored = new Map([["nail", { count: 1, shelf: 7 }]]);
-  expect(restore(schema, stored, new Map([["nail", { count: 1 }]]))).toEqual(stored);
-  const renamed = restoreUnknownFields(
-    new Map([["pin", { count: 1 }]]),
-    readingOf(schema, stored),
-    undefined,
-    true,
-  );
-  expect(renamed).toMatchObject({ value: { hasNewObject: true } });
+  expect(restore(schema, stored, carrying(schema, stored))).toEqual(stored);
+  expect(restore(schema, stored, new Map([["pin", { count: 1 }]]))).toEqual({
+    refused: ["[0][1].shelf"],
+  });
 });
 
 const Status = z.enum(["open", "paid"]).catch("open");
@@ -186,59 +184,8 @@ describe.each<[string, z.ZodType, stored: unknown, changed: unknown, path: strin
   });
 });
 
-it("a field that was stripped cannot be written unseen", () => {
-  expect(restore(z.object({}), { fee: 3 }, { fee: 1 })).toEqual({ refused: ["fee"] });
-});
-
 it("the path of a converted field stands for every index", () => {
   const stored = { lines: [{ euros: 1 }, { euros: 2, isGift: true }] };
   const schema = z.object({ lines: z.array(z.object({})) });
   expect(find(schema, stored, ["lines[].euros"])).toEqual(["lines[1].isGift"]);
-});
-
-describe("an object with unknown fields", () => {
-  const Address = z.object({ street: z.string() });
-  const schema = z.record(z.string(), z.union([Address, z.array(Address)]));
-  const [elm, oak] = [{ street: "Elm" }, { street: "Oak" }];
-  const stored = { home: { ...elm, flat: 1 }, work: oak, former: [{ ...oak, flat: 2 }] };
-  const restore = (next: unknown) => restoreUnknownFields(next, readingOf(schema, stored));
-
-  it("keeps them in a swap, but cannot move while a new object takes its place", () => {
-    const reading = readingOf(schema, stored);
-    const origins = new ObjectOrigins();
-    origins.add(reading.read, reading);
-    const { home, work } = reading.read as typeof stored;
-    const move = (next: unknown) => restoreUnknownFields(next, reading, origins.trace(next, next));
-    const value = { home: oak, work: stored.home };
-    expect(move({ home: work, work: home })).toEqual({
-      ok: true,
-      value: {
-        value,
-        hasNewObject: false,
-        hasCopy: true,
-        copies: [expect.objectContaining({ read: schema.parse(stored) })],
-      },
-    });
-    expect(move({ home: oak, work: home })).toEqual({ ok: false, error: ["home.flat"] });
-  });
-
-  it.each([
-    ["under another name", { office: elm, work: oak }],
-    ["in another list", { home: elm, work: oak, former: [], next: [oak] }],
-  ])("is new as a copy %s", (_, next) => {
-    expect(restore(next)).toMatchObject({ value: { hasNewObject: true } });
-  });
-
-  it("can be removed although its like stays elsewhere", () => {
-    const value = { home: stored.home, work: oak };
-    expect(restore({ home: elm, work: oak })).toEqual({
-      ok: true,
-      value: {
-        value,
-        hasNewObject: false,
-        hasCopy: true,
-        copies: [expect.objectContaining({ read: schema.parse(stored) })],
-      },
-    });
-  });
 });

@@ -7,10 +7,7 @@ import {
   defineOnce,
   definePriorityQueue,
   type SharedMap,
-  type Transaction,
 } from "../../src/index.ts";
-import { defineEventLog } from "../../src/work/event-log/define-event-log.ts";
-import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { all, withClients } from "../clients.ts";
 import type { Client, Cluster } from "../cluster.ts";
 
@@ -85,29 +82,15 @@ describe("an old release keeps the fields that it does not know", () => {
       const error = { code: "REJECTED", data: { key: "7", fields: ["lines[0].isGift"] } };
       await expect(old.update("7", () => changed)).rejects.toMatchObject(error);
       await expect(old.update("7", () => paid)).rejects.toMatchObject(error);
-      await expect(old.compareAndSet("7", read, changed)).rejects.toMatchObject(error);
+      await expect(old.compareAndSet("7", read, structuredClone(changed))).rejects.toMatchObject(
+        error,
+      );
       expect(await current.get("7")).toEqual(stored);
     }));
 
   type Orders = ReturnType<typeof OldOrders.createTransactionHandle>;
-  test.each<[string, (orders: Orders) => Promise<unknown>]>([
-    ["delete and set", (orders) => orders.delete("7").then(() => orders.set("7", paid))],
-    ["set and delete", (orders) => orders.set("8", paid).then(() => orders.deleteMany(["7"]))],
-    ["clear and add", (orders) => orders.clear().then(() => orders.setIfAbsent("8", paid))],
-  ])("or refuses a transaction that may move the value with %s", (_, move) =>
+  test("or refuses a copy although the original has a backup", () =>
     withReleases(async ({ node, current }) => {
-      const moving = node.transaction(async (tx) => {
-        await tx.open(OldOrders).get("7");
-        await move(tx.open(OldOrders));
-      });
-      await expect(moving).rejects.toMatchObject(refusal);
-      expect(await all(current)).toEqual([["7", stored]]);
-    }),
-  );
-
-  test("or refuses a copy although the original has a backup, or a twin has one", () =>
-    withReleases(async ({ node, current }) => {
-      await current.set("twin", stored);
       const afterBackup = (of: string, write: (orders: Orders) => Promise<unknown>) =>
         node.transaction(async (tx) => {
           const orders = tx.open(OldOrders);
@@ -116,8 +99,7 @@ describe("an old release keeps the fields that it does not know", () => {
           await write(orders);
         });
       await expect(afterBackup("7", (orders) => orders.set("7", paid))).rejects.toThrow("isGift");
-      const move = (orders: Orders) => Promise.all([orders.delete("7"), orders.set("8", paid)]);
-      await expect(afterBackup("twin", move)).rejects.toMatchObject(refusal);
+      expect(await current.get("7")).toEqual(stored);
     }));
 
   test("or refuses what a wider definition has read", () =>
@@ -128,7 +110,7 @@ describe("an old release keeps the fields that it does not know", () => {
       await expect(narrowing).rejects.toThrow("isGift");
     }));
 
-  test("in a move to another collection, which is refused for a copy", () =>
+  test("in a move to another collection", () =>
     withReleases(async ({ node }) => {
       const Archive = defineList("archive", { schema: Old });
       const move = (pass: (order: Old) => Old) =>
@@ -137,47 +119,8 @@ describe("an old release keeps the fields that it does not know", () => {
           const order = await orders.update("7", pay);
           await Promise.all([archive.push(read), orders.delete("7"), archive.push(pass(order))]);
         });
-      await expect(move((order) => ({ ...order }))).rejects.toThrow("currency");
-      await move((order) => order);
+      await move((order) => ({ ...order }));
       expect(await (await node.open(defineList("archive", { schema: New }))).at(1)).toEqual(kept);
-    }));
-
-  const Message = z.union([z.string(), Old]);
-  test.each<[string, (tx: Transaction, message: z.infer<typeof Message>) => Promise<unknown>]>([
-    ["a job", (tx, message) => tx.open(defineQueue("jobs", { schema: Message })).add(message)],
-    [
-      "an event",
-      (tx, message) => tx.open(defineEventLog("log", { schema: Message })).append(message),
-    ],
-  ])("or refuses a move into %s, which may still name or repeat the value", (_, send) =>
-    withReleases(async ({ node, current }) => {
-      const run = (pass: (order: Old) => string | Old, { deletes = true } = {}) =>
-        node.transaction(async (tx) => {
-          await send(tx, pass((await tx.open(OldOrders).get("7")) as Old));
-          if (deletes) await tx.open(OldOrders).delete("7");
-        });
-      await expect(run((order) => order)).rejects.toMatchObject(refusal);
-      await expect(run((order) => structuredClone(order))).rejects.toMatchObject(refusal);
-      await run(pay, { deletes: false });
-      expect(await current.get("7")).toEqual(stored);
-      await run(() => "7");
-      expect(await current.size()).toBe(0);
-    }),
-  );
-
-  test("or refuses a move whose copy replaces a part of another value", () =>
-    withReleases(async ({ node }) => {
-      const Desk = defineCell("desk", { schema: z.object({ order: Old }) });
-      const NewDesk = defineCell("desk", { schema: z.object({ order: Old, clerk: z.string() }) });
-      await (await node.open(NewDesk)).set({ order: paid, clerk: "Ann" });
-      const move = (pass: (order?: Old) => unknown) =>
-        node.transaction(async (tx) => {
-          const order = pass(await tx.open(OldOrders).get("7"));
-          await tx.open(Desk).update((desk) => Object.assign(desk, { order }));
-          await tx.open(OldOrders).delete("7");
-        });
-      await expect(move(pay)).rejects.toThrow("currency");
-      await move((order) => order);
     }));
 
   test("in a move to a value that is written once", () =>
@@ -249,19 +192,19 @@ describe("the items of an array", () => {
   );
 
   test("are not mixed up by a schema that sorts them", () =>
-    withReleases(async ({ node }) => {
+    withReleases(async ({ node, current }) => {
       const lines = Old.shape.lines.transform((all) =>
         all.toSorted((a, b) => a.sku.localeCompare(b.sku)),
       );
       const sorted = await node.open(defineMap("orders", { schema: Old.extend({ lines }) }));
-      const adding = sorted.update("7", (order) => ({
+      await sorted.update("7", (order) => ({
         ...order,
         lines: [...order.lines, { sku: "axe" }],
       }));
-      await expect(adding).rejects.toThrow("isGift");
+      expect((await current.get("7"))?.lines).toEqual([{ sku: "axe" }, ...stored.lines]);
     }));
 
-  test("move to another key as the same objects, but not as copies", () =>
+  test("move to another key as copies", () =>
     withReleases(async ({ node, current }) => {
       const move = (pass: (lines: Lines) => Lines) =>
         node.transaction(async (tx) => {
@@ -273,8 +216,7 @@ describe("the items of an array", () => {
             initial: empty,
           });
         });
-      await expect(move((lines) => lines.map((line) => ({ ...line })))).rejects.toThrow("isGift");
-      await move((lines) => lines);
+      await move((lines) => lines.map((line) => ({ ...line })));
       expect((await current.get("8"))?.lines).toEqual(stored.lines);
     }));
 });
@@ -292,8 +234,6 @@ describe("a copy in the place of another object", () => {
     tray: { tasks: [task(`${id}3`)] },
   });
   const emptied = (desk: Desk): Desk => ({ ...desk, tray: { tasks: [] } });
-  const started = (desk: Desk) => ({ id: `${desk.tray.tasks[0]?.id}!` });
-  const refused = { code: "REJECTED", data: { reason: "unknown-fields" } };
   type Change = (a: Desk, b: Desk) => [string, Desk][];
 
   async function write(node: Client, change: Change): Promise<unknown[]> {
@@ -311,30 +251,13 @@ describe("a copy in the place of another object", () => {
   }
 
   test.each<[string, Change]>([
-    ["comes from an array", (a) => [["a", { ...emptied(a), now: started(a) }]]],
     [
-      "comes from another key",
+      "is swapped",
       (a, b) => [
-        ["a", emptied(a)],
-        ["b", { ...b, now: started(a) }],
+        ["a", { ...a, now: { ...a.next }, next: { ...a.now } }],
+        ["b", b],
       ],
     ],
-    ["is swapped", (a) => [["a", { ...a, now: { ...a.next }, next: { ...a.now } }]]],
-    ["is rotated", (a) => [["a", { ...a, now: { ...a.next }, next: { id: "new" } }]]],
-  ])("is refused if it %s", (_, change) =>
-    withClients((node) => expect(write(node, change)).rejects.toMatchObject(refused)),
-  );
-
-  test("is refused if compareAndSet swaps it", () =>
-    withClients(async (node) => {
-      const desk = Desk.parse((await write(node, () => []))[0]);
-      const swapped = { ...desk, now: desk.next, next: desk.now };
-      await expect(
-        (await node.open(Desks)).compareAndSet("a", desk, swapped),
-      ).rejects.toMatchObject(refused);
-    }));
-
-  test.each<[string, Change]>([
     [
       "contained the removed item",
       (a, b) => [
@@ -387,7 +310,8 @@ test("compareAndSet names a generated default that is not stored yet", () =>
     let last = 0;
     const schema = Old.extend({ id: z.int().default(() => ++last) });
     const orders = await node.open(defineMap("orders", { schema }));
-    const swap = async () => orders.compareAndSet("7", await orders.get("7"), paid);
+    const swap = () =>
+      orders.get("7").then((order) => orders.compareAndSet("7", order, pay(order)));
     await expect(swap()).rejects.toThrow("generates a default");
     await orders.update("7", (order) => order);
     expect(await swap()).toBe(true);
@@ -411,7 +335,7 @@ test("a definition that has declared the fields does not warn of them", () =>
     expect(warn).not.toHaveBeenCalled();
   }));
 
-describe("a plain set", () => {
+describe("a plain set of a new object", () => {
   const sources: Record<string, (releases: Releases) => Promise<unknown>> = {
     get: ({ old }) => old.get("7"),
     getMany: ({ old }) => old.getMany(["7"]),
@@ -468,15 +392,15 @@ describe("an object that is removed and added again", () => {
   const OldList = defineList("orders", { schema: Old });
   const NewList = defineList("orders", { schema: New });
 
-  test("loses its unknown fields outside a transaction", () =>
+  test("keeps its unknown fields outside a transaction", () =>
     withClients(async (node) => {
       const [old, current] = [await node.open(OldList), await node.open(NewList)];
       await current.push(stored);
       await old.push((await old.shift()) as Old);
-      expect(await all(current)).toEqual([{ ...read, currency: "EUR" }]);
+      expect(await all(current)).toEqual([stored]);
     }));
 
-  test("keeps them in a transaction, which refuses a copy", () =>
+  test("keeps them in a transaction", () =>
     withClients(async (node) => {
       const current = await node.open(NewList);
       await (await node.open(OldList)).push(paid);
@@ -486,7 +410,6 @@ describe("an object that is removed and added again", () => {
           const old = tx.open(OldList);
           for (let left = 3; left > 0; left--) await old.push(change((await old.shift()) as Old));
         });
-      await expect(rotate(structuredClone)).rejects.toMatchObject(refusal);
       await rotate((order) => order);
       expect(await all(current)).toEqual([stored, { ...paid, currency: "EUR" }]);
     }));
@@ -512,7 +435,7 @@ describe("the same holds for", () => {
       const current = await node.open(defineCell("order", { schema: New }));
       const old = await node.open(defineCell("order", { schema: Old }));
       await current.set(stored);
-      expect(await old.update(pay)).toEqual(paid);
+      expect(await old.update(pay)).toMatchObject(paid);
       expect(await current.get()).toEqual(kept);
     }));
 
@@ -524,7 +447,9 @@ describe("the same holds for", () => {
       await current.pushMany([stored, stored]);
       expect(await old.compareAndSet(0, read, paid)).toBe(true);
       await node.transaction(async (tx) => {
-        await tx.open(OldList).set(1, pay(await tx.open(OldList).at(1)));
+        await tx
+          .open(OldList)
+          .set(-1, { state: "paid", lines: pay(await tx.open(OldList).at(1)).lines });
       });
       await Promise.all([old.push(read), old.set(2, paid)]);
       expect(await all(current)).toEqual([kept, kept, { ...paid, currency: "EUR" }]);
@@ -539,7 +464,9 @@ describe("the same holds for", () => {
       await current.set(2, "b", stored);
       expect(await old.compareAndSet("a", read, paid)).toBe(true);
       await node.transaction(async (tx) => {
-        await tx.open(OldQueue).set(0, "b", pay((await tx.open(OldQueue).max())?.value));
+        await tx
+          .open(OldQueue)
+          .set(0, "b", { state: "paid", lines: pay((await tx.open(OldQueue).max())?.value).lines });
       });
       expect(await all(current)).toEqual([
         { priority: 0, key: "b", value: kept },

@@ -74,7 +74,7 @@ async function tryToLoseFields(node: Process["node"], order: number): Promise<vo
       node.transaction(async (tx) => {
         const invoice = await tx.open(OldInvoices).get(key);
         await tx.open(OldInvoices).delete(key);
-        if (invoice !== undefined) await tx.open(OldInvoices).set(key, invoice);
+        if (invoice !== undefined) await tx.open(OldInvoices).set(key, { ...invoice });
       }),
     () =>
       node.transaction(async (tx) => {
@@ -95,6 +95,13 @@ async function tryToLoseFields(node: Process["node"], order: number): Promise<vo
   await changes[order % changes.length]?.().catch(ignoreRefusal);
 }
 
+/** Writes the copy of an invoice back with a plain `set`, which must keep its unknown fields. */
+async function rewriteCopy(node: Process["node"], order: number): Promise<void> {
+  const copies = copiesOf(order, OldInvoice).createHandle(node.data.client);
+  const copy = await copies.at(0);
+  if (copy !== undefined) await copies.set(0, { ...copy });
+}
+
 function ignoreRefusal(error: unknown): void {
   if (!isMosaikError(error, "REJECTED")) throw error;
 }
@@ -109,8 +116,17 @@ export async function markPaid(
   // The code below is that of both releases, and uses only what the old one knows.
   const definition = (release === "old" ? OldInvoices : Invoices) as typeof OldInvoices;
   const key = String(number);
-  const pay = (invoice: OldInvoice): OldInvoice => ({ ...invoice, isPaid: true });
-  if (release === "old") await tryToLoseFields(node, number);
+  const pay = (invoice: OldInvoice): OldInvoice => ({
+    ...invoice,
+    isPaid: true,
+    // The new release knows the country, so a new address would remove it.
+    address: release === "old" ? { city: invoice.address.city } : invoice.address,
+    lines: invoice.lines.map((line) => ({ ...line })),
+  });
+  if (release === "old") {
+    await rewriteCopy(node, number);
+    await tryToLoseFields(node, number);
+  }
   const way = (["update", "transaction", "compareAndSet"] as const)[number % 3];
   if (way === "transaction") {
     return step.transaction(async (tx) => {
