@@ -35,8 +35,8 @@ function inSchema({ schema, bare }: Pick<TableName, "schema" | "bare">, suffix: 
 }
 
 /**
- * Returns the SQL statements that create the outbox table with its owner table, functions and
- * trigger, for a migration tool. They can be run more than once, and need PostgreSQL 13 or newer.
+ * Returns one SQL statement that creates the outbox table with its owner table, functions and
+ * trigger, for a migration tool. It can be run more than once, and needs PostgreSQL 13 or newer.
  *
  * @param table - the option `table` of the outbox. Default: `"mosaik.outbox"`.
  * @throws `RangeError` if the name is not allowed.
@@ -50,7 +50,8 @@ function inSchema({ schema, bare }: Pick<TableName, "schema" | "bare">, suffix: 
 export function outboxSql(table: string = tableDefault): string {
   const name = parseTableName(table);
   const schema = name.schema === undefined ? "" : `CREATE SCHEMA IF NOT EXISTS "${name.schema}";\n`;
-  return schema + tableStatements(name);
+  // Some tools send a migration as a prepared statement, which cannot hold several commands.
+  return `DO $outbox$ BEGIN\n${schema}${tableStatements(name)}END $outbox$;\n`;
 }
 
 /**
