@@ -79,7 +79,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   UNREADABLE_VALUE: {
     meaning:
       "A stored value or a result does not match this node's schema, or a job's result was not stored.",
-    hint: "use the same definition on all nodes, and a new `version` for each change",
+    hint: "use the same definition on all nodes, a new `version` for each change, and no rule that depends on the time",
   },
   QUOTA_EXCEEDED: {
     meaning:

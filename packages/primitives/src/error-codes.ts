@@ -87,7 +87,8 @@ export type ErrorCode =
   | "INVALID_VALUE"
   /**
    * A stored value or an answer does not match the schema or the codec of this node. If it is the
-   * answer to a call, **the call has run**. Use the same definition on all nodes.
+   * answer to a call, **the call has run**. Use the same definition on all nodes, and no rule that
+   * depends on the time.
    */
   | "UNREADABLE_VALUE"
   /** A value exceeds a size limit, so it was not sent. Split it, or send a reference to it. */

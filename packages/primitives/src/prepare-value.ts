@@ -3,10 +3,14 @@
 
 import { BufferPool } from "./buffer-pool.ts";
 import { compareBytes } from "./bytes.ts";
-import { type Codec, throwIfUnsafeJson } from "./codec/codec.ts";
+import { isBinary } from "./codec/binary.ts";
+import { type Codec, isPlainObject, throwIfUnsafeJson } from "./codec/codec.ts";
+import { superjsonCodec } from "./codec/superjson.ts";
 import { MosaikError, type Result, type Schema, validate } from "./error.ts";
 import {
   copyValue,
+  hasSurvived,
+  isEquivalent,
   isPlainData,
   isSamePlainData,
   isSameValue,
@@ -16,6 +20,7 @@ import {
 /**
  * Validates a value that is about to be sent or stored, and returns the output of the schema, which is what must
  * travel. If the output differs from the input, the schema runs again to check that it accepts the output unchanged.
+ * It may replace an instance with an equal instance.
  *
  * @throws `INVALID_VALUE` if the value does not fit the schema, if the schema returns a promise, or if it requires an
  * instance that the codec does not restore. The detail is `converting-schema` if it rejects or changes its own output.
@@ -40,7 +45,7 @@ export function prepareValue<Output>(
   if (isSamePlainData(output, input)) return output;
   const again = validateCopy(schema, output);
   if (!again.ok) throw converts(`rejects its own output (${again.error.message})`);
-  if (!isSameValue(again.value, output)) {
+  if (!isEquivalent(again.value, output)) {
     throwIfUnsafeJson(output); // A value that is too deep to compare is no fault of the schema.
     throw converts("changes its own output again");
   }
@@ -51,19 +56,27 @@ export function prepareValue<Output>(
 /**
  * Encodes what {@link prepareValue} returns, for readers that do not run the schema.
  *
- * @throws `INVALID_VALUE` as `prepareValue` does, or if the schema creates an instance that the codec does not restore.
+ * @throws `INVALID_VALUE` as `prepareValue` does, or if the schema's output has an instance that the codec does not restore.
  */
 export function encodeOutput(schema: Schema | undefined, codec: Codec, input: unknown): Uint8Array {
   const value = prepareValue(schema, codec, input);
   const bytes = codec.encode(value);
-  if (isSameValue(value, input) || isPlainData(value)) return bytes;
+  if (schema === undefined) return bytes;
+  if (isPlainData(value) && (codec === superjsonCodec || !hasDateMapOrSet(value))) return bytes;
   const decoded = codec.decode(bytes);
-  if (decoded.ok && looksTheSame(decoded.value, value)) return bytes;
+  if (decoded.ok && hasSurvived(value, decoded.value)) return bytes;
   throw new MosaikError(
     "INVALID_VALUE",
-    `the schema returns an instance of a class, which the codec ${codec.id} does not restore: let the schema return plain data, and create the instance where the value is read`,
+    `the schema returns an instance of a class, a function or a symbol, which the codec ${codec.id} does not restore: let the schema return plain data, and create the instance where the value is read`,
     { detail: "schema" },
   );
+}
+
+/** Finds the instances in plain data, which only the default codec is known to restore. */
+function hasDateMapOrSet(data: unknown): boolean {
+  if (typeof data !== "object" || data === null) return false;
+  if (Array.isArray(data) || isPlainObject(data)) return Object.values(data).some(hasDateMapOrSet);
+  return !isBinary(data);
 }
 
 const backups = /* @__PURE__ */ new BufferPool([

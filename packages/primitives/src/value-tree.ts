@@ -1,5 +1,5 @@
 import { equalBytes } from "./bytes.ts";
-import { binaryTypeOf, isBinary, viewBytes } from "./codec/binary.ts";
+import { binaryTypeOf, createBinary, isBinary, viewBytes } from "./codec/binary.ts";
 import { builtInTypeOf, codecDepthMax, isPlainObject } from "./codec/codec.ts";
 
 // Functions over values as trees of "plain data": primitives, plain objects, arrays, dates, maps, sets and
@@ -23,11 +23,17 @@ export function copyValue(value: unknown, sharedBytes?: Uint8Array[]): unknown {
   return copyObject(value, codecDepthMax, sharedBytes) ?? value;
 }
 
+/** Like {@link copyValue}, but also copies bytes. */
+export function copyWithBytes<Value>(value: Value): Value {
+  if (typeof value !== "object" || value === null) return value;
+  return (copyObject(value, codecDepthMax, "none") ?? value) as Value; // a copy has the same type
+}
+
 /** Returns `undefined` as soon as a branch is too deep, so that a cycle is followed only once. */
 function copyObject(
   value: object,
   depthLeft: number,
-  sharedBytes?: Uint8Array[],
+  sharedBytes?: Uint8Array[] | "none",
 ): object | undefined {
   if (depthLeft === 0) return undefined;
   if (Array.isArray(value)) return copyItems(value.slice(), depthLeft, sharedBytes);
@@ -56,7 +62,10 @@ function copyObject(
       return entries && new Map(entries);
     }
     default:
-      if (isBinary(value)) sharedBytes?.push(viewBytes(value));
+      if (!isBinary(value)) return value;
+      if (sharedBytes === "none")
+        return createBinary(binaryTypeOf(value), new Uint8Array(viewBytes(value)).buffer) ?? value;
+      sharedBytes?.push(viewBytes(value));
       return value;
   }
 }
@@ -81,7 +90,7 @@ export function containedItems(value: unknown): readonly unknown[] | undefined {
 function copyItems<Item>(
   items: Item[],
   depthLeft: number,
-  sharedBytes?: Uint8Array[],
+  sharedBytes?: Uint8Array[] | "none",
 ): Item[] | undefined {
   for (let index = 0; index < items.length; index++) {
     const item = items[index];
@@ -135,7 +144,25 @@ export function looksTheSame(one: unknown, other: unknown): boolean {
   return isEqual(one, other, codecDepthMax, { ...byIdentity, compared: new Map() });
 }
 
+/** Like {@link looksTheSame}, but a function, or an instance that shows nothing of its state, equals only itself. */
+export function isEquivalent(one: unknown, other: unknown): boolean {
+  return isEqual(one, other, codecDepthMax, {
+    ...byIdentity,
+    compared: new Map(),
+    needsVisibleState: true,
+  });
+}
+
+/** Like {@link looksTheSame}, for a value that has passed a codec, which need only keep the name and message of an error. */
+export function hasSurvived(original: unknown, decoded: unknown): boolean {
+  const rules = { ...byIdentity, compared: new Map(), comparesErrorsAsText: true };
+  // The dates, maps and sets of the copies belong to the same realm.
+  return isEqual(copyValue(original), copyValue(decoded), codecDepthMax, rules);
+}
+
 interface Rules {
+  readonly comparesErrorsAsText?: boolean;
+  readonly needsVisibleState?: boolean;
   readonly ignoresOrder?: boolean;
   /** If true, an instance does not even equal itself. */
   readonly plainOnly: boolean;
@@ -149,7 +176,8 @@ const asPlainData: Rules = { plainOnly: true, compared: undefined };
 function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules): boolean {
   if (Object.is(one, other)) return !rules.plainOnly || isPlainData(one);
   const { compared } = rules;
-  if (typeof one === "function") return compared !== undefined && typeof other === "function";
+  if (typeof one === "function")
+    return compared !== undefined && !rules.needsVisibleState && typeof other === "function";
   if (typeof one !== "object" || typeof other !== "object") return false;
   if (one === null || other === null || depthLeft === 0) return false;
   const below = depthLeft - 1;
@@ -162,6 +190,8 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
     if (!areBytes && binaryTypeOf(one) !== binaryTypeOf(other)) return false;
     return equalBytes(viewBytes(one), viewBytes(other));
   }
+  if (rules.comparesErrorsAsText && other instanceof Error)
+    return Error.prototype.toString.call(one) === Error.prototype.toString.call(other);
   if (Object.getPrototypeOf(one) !== Object.getPrototypeOf(other)) return false;
   if (one instanceof Date) return Object.is(one.getTime(), (other as Date).getTime());
   if (one instanceof Map || one instanceof Set) {
@@ -171,11 +201,23 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
   if (compared === undefined) return false;
   if (compared.get(one) === other) return true; // a cycle, such as a child that refers to its parent
   compared.set(one, other);
-  return haveEqualItems(appearanceOf(one), appearanceOf(other), below, rules);
+  if (!rules.needsVisibleState)
+    return haveEqualItems(appearanceOf(one), appearanceOf(other), below, rules);
+  const state = visibleStateOf(one);
+  return state !== undefined && isEqual(state, visibleStateOf(other), below, rules);
+}
+
+/** The state of an instance, or `undefined` if all of it is private. The fields beside a `toJSON` may be caches. */
+function visibleStateOf(instance: object): unknown {
+  const [fields, json, text] = appearanceOf(instance);
+  if (json !== undefined) return [json, text];
+  const data = Object.entries(fields).filter(([, field]) => typeof field !== "function");
+  if (data.length === 0 && text === Object.prototype.toString.call(instance)) return undefined;
+  return [Object.fromEntries(data), text];
 }
 
 /** What an instance shows of its state. A `URL` or a decimal number shows it only as text. */
-function appearanceOf(instance: object): readonly unknown[] {
+function appearanceOf(instance: object): readonly [fields: object, json: unknown, text: string] {
   const toJson: unknown = Reflect.get(instance, "toJSON");
   const json: unknown = typeof toJson === "function" ? toJson.call(instance) : undefined;
   return [{ ...instance }, json, String(instance)];

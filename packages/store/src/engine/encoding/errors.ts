@@ -34,7 +34,8 @@ export function invalid(place: ValuePlace, problem: unknown): MosaikError {
 /** The error for stored data that this node's definition cannot read. */
 export function unreadable(place: ValuePlace, cause: Error): MosaikError {
   const message =
-    `this node cannot read ${describePlace(place)}: ${cause.message}. It is still stored, and was probably ` +
-    "written by a release with another schema; use a schema that accepts both forms";
+    `this node cannot read ${describePlace(place)}: ${cause.message}. It is still stored. ` +
+    "Either a release with another schema wrote it, or the schema has a rule that depends on the time, such as a date in the future. " +
+    "Use a schema that accepts both forms, and check rules about the time before you write";
   return new MosaikError("UNREADABLE_VALUE", message, { cause, data: { ...place } });
 }
