@@ -6,7 +6,7 @@ import * as v from "valibot";
 import { describe, expect, it, vi } from "vitest";
 import * as z from "zod";
 import { binaryValue } from "../test/values.ts";
-import type { Codec } from "./codec/codec.ts";
+import { type Codec, jsonCodec } from "./codec/codec.ts";
 import { superjsonCodec } from "./codec/superjson.ts";
 import { type Schema, validate } from "./error.ts";
 import { encodeOutput, prepareValue } from "./prepare-value.ts";
@@ -201,6 +201,44 @@ it("readers without a schema get its output, unless the codec would lose its cla
   const rows = z.union([z.instanceof(Row), z.object({}).transform(() => new Row())]);
   expect(transmit(rows, row).read).toBeInstanceOf(Row);
   expect(() => encodeOutput(rows, superjsonCodec, row)).toThrow("instance of a class");
+});
+
+describe("a schema that rebuilds an instance", () => {
+  class Decimal {
+    readonly #text: string;
+    constructor(value: Decimal | string) {
+      this.#text = typeof value === "string" ? value : value.#text;
+    }
+    toJSON(): string {
+      return this.#text;
+    }
+  }
+  class Person extends Effect.Class<Person>("Person")({ name: Effect.String }) {}
+  const decimal = handWritten((it: string) => new Decimal(it));
+
+  it.each<[string, Schema, unknown]>([
+    ["Decimal", decimal, "1.5"],
+    ["URL", handWritten((it: string) => new URL(it)), "https://example.com/"],
+    ["Person", Effect.toStandardSchemaV1(Person), { name: "Ann" }],
+  ])("is accepted with an equal %s", (name, schema, input) => {
+    const { read } = transmit(schema, input);
+    expect(read?.constructor.name).toBe(name);
+    expect(JSON.stringify(transmit(schema, read).read)).toBe(JSON.stringify(input));
+  });
+
+  it("is refused if the instance differs", () => {
+    const longer = handWritten((it: string) => new URL(`${it}a`));
+    expect(() => transmit(longer, "https://example.com/")).toThrow(refusal);
+  });
+});
+
+it("readers without a schema get a caller's instance only if the codec restores it", () => {
+  const rows = z.union([z.instanceof(Row), z.object({}).transform(() => new Row())]);
+  expect(() => encodeOutput(rows, superjsonCodec, new Row())).toThrow("does not restore");
+  expect(() => encodeOutput(z.date(), jsonCodec, new Date(0))).toThrow("does not restore");
+  const restored = [new Date(0), new URL("https://example.com/"), new TypeError("no"), /a/];
+  expect(() => encodeOutput(z.unknown(), superjsonCodec, restored)).not.toThrow();
+  expect(() => encodeOutput(undefined, superjsonCodec, new Row())).not.toThrow();
 });
 
 it("a copy is the same value, and a value with one more item is not", () => {

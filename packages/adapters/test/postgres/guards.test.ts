@@ -278,3 +278,10 @@ describe("the relay's statements", () => {
     expect(names.size).toBe(4);
   });
 });
+
+it("the migration runs as one prepared statement, also for a second time", async () => {
+  await db.exec("DROP SCHEMA mosaik CASCADE");
+  await db.query(outboxSql());
+  await db.query(outboxSql());
+  expect(await run("SELECT FROM mosaik.outbox")).toEqual([]);
+});

@@ -96,6 +96,39 @@ test("errors about values name the collection, the key and the field", () => {
   );
 });
 
+test("the error of an unreadable value names both causes", () => {
+  const stored = new Values("reminders", z.date()).encode(new Date(0));
+  const later = new Values("reminders", z.date().min(new Date(1)));
+  expect(() => later.decode(stored)).toThrow(/another schema.*depends on the time/);
+});
+
+test("readers share no part of a default", () => {
+  const empty = () => ({ to: [], flags: Uint8Array.of(0) });
+  const mail = z
+    .object({ to: z.array(z.string()), flags: z.instanceof(Uint8Array) })
+    .default(empty());
+  const stored = new Values("mails", undefined).encode({});
+  for (const read of [
+    () => new Values("mails", z.object({ mail })).decode(stored).mail,
+    () => new Values("mails", mail).decodeNothing(),
+  ]) {
+    read().to.push("ann");
+    read().flags.fill(1);
+    expect(read()).toEqual(empty());
+  }
+});
+
+test("a comparison matches an instance that the schema rebuilds", () => {
+  const hooks = new Values(
+    "hooks",
+    z.union([z.url(), z.instanceof(URL)]).transform((it) => new URL(it)),
+  );
+  const stored = hooks.encode("https://example.com/a");
+  const { matches } = hooks.expect(hooks.decode(stored));
+  expect(matches(stored)).toBe(true);
+  expect(matches(hooks.encode("https://example.com/b"))).toBe(false);
+});
+
 test("decoded bytes share no memory with the stored bytes", () => {
   const files = new Values("files", z.instanceof(Uint8Array), rawCodec);
   const stored = files.encode(Uint8Array.of(1, 2));

@@ -16,6 +16,13 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ keys }) => keys !== undefined,
     seed: 3,
   },
+  {
+    name: "shared-default",
+    bug: "a handler gets the schema's own default instead of a copy",
+    patches: [{ from: ": copyWithBytes(read.value)", to: ": read.value" }],
+    violation: /the default of job .* has the data of job/,
+    seed: 1,
+  },
 ];
 
 /** Bugs that the model of interruptions must find. */

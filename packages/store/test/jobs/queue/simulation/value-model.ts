@@ -41,3 +41,28 @@ export async function checkOrdinaryJob(
     violations.push("a job whose result cannot be stored has not completed with the reason");
   return violations;
 }
+
+/** Two releases of a queue, of which the second has nested defaults. Each call has defaults of its own. */
+export function defineMails() {
+  const recipients = z.object({ to: z.array(z.string()) }).default({ to: [] });
+  const schema = z.object({ recipients }).prefault({});
+  return {
+    Former: defineQueue("mails", { schema: z.unknown() }),
+    Current: defineQueue("mails", { schema }),
+  };
+}
+
+/** Runs jobs of the former release with a handler that changes their defaults, and returns the violations. */
+export async function checkDefaults(
+  former: Queue<unknown>,
+  current: Pick<Queue<{ recipients: { to: string[] } }>, "work">,
+): Promise<string[]> {
+  const violations: string[] = [];
+  const worker = current.work(({ recipients: { to } }, { id }) => {
+    if (to.length > 0) violations.push(`the default of job ${id} has the data of job ${to}`);
+    to.push(id);
+  });
+  for (const value of [{}, undefined, {}]) await former.waitFor(await former.add(value));
+  await worker.close();
+  return violations;
+}

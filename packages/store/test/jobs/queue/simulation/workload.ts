@@ -35,7 +35,14 @@ import { checkLog } from "./log-model.ts";
 import { checkJournal } from "./model.ts";
 import { type JobChange, type Plan, planOf, settings } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { checkOrdinaryJob, ordinaryValues, unstorableResults, Webhooks } from "./value-model.ts";
+import {
+  checkDefaults,
+  checkOrdinaryJob,
+  defineMails,
+  ordinaryValues,
+  unstorableResults,
+  Webhooks,
+} from "./value-model.ts";
 import { defineJobs, Failures, Ledger, type Stage, WorkerProcess } from "./worker-process.ts";
 
 /** How long the jobs of a seed may take to end after its last fault, in milliseconds. */
@@ -220,6 +227,10 @@ class Story implements WorkloadRun {
     const webhooks = await this.#node.open(Webhooks);
     verdict.push(...(await checkOrdinaryJob(webhooks, value, dice.pick(unstorableResults))));
     verdict.push(...(await checkBackoffs(await this.#node.open(Retried), dice)));
+    const { Former, Current } = defineMails();
+    verdict.push(
+      ...(await checkDefaults(await this.#node.open(Former), await this.#node.open(Current))),
+    );
   }
 
   check(): string[] {
