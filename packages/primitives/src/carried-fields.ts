@@ -44,15 +44,25 @@ interface Destination {
   originOf(object: unknown): Reading | undefined;
 }
 
+/** An object within the items of an array. */
+interface Member {
+  readonly path: string;
+  /** The names of its own stripped fields. */
+  readonly names: readonly string[];
+  /** Whether the writer has created it. */
+  readonly isNew: boolean;
+}
+
 const noReading: Reading = { stored: undefined, read: undefined, converted: [] };
 
-/** Lets each plain object in `output`, which is the caller's own copy of what was read, carry its stripped fields. */
+/** Lets each object in `output`, which is the caller's own copy of what was read, carry its stripped fields. */
 export function attachFields(output: unknown, reading: Reading, collection: string): void {
   const parts = partsOf(reading);
+  if (parts === undefined) return;
   forEachObjectIn(output, (part, step) =>
-    attachFields(part, parts?.get(step) ?? noReading, collection),
+    attachFields(part, parts.get(step) ?? noReading, collection),
   );
-  if (!isPlainObject(output)) return;
+  if (!hasFields(output)) return;
   const stripped = strippedIn(reading, parts);
   if (stripped.fields.length > 0)
     Reflect.set(output, carrierKey, createCarrier(stripped, collection));
@@ -101,7 +111,7 @@ export function traceInput(input: unknown, output: unknown): InputTrace | undefi
   const parts = new Map<string | number, InputTrace | undefined>();
   let isNarrowed = false;
   let unplaced: Carrier[] = [];
-  if (isPlainObject(output)) {
+  if (hasFields(output)) {
     for (const name of Object.keys(input)) {
       if (Object.hasOwn(output, name))
         parts.set(name, traceInput(fieldOf(input, name), output[name]));
@@ -128,6 +138,7 @@ function matchItems(given: readonly unknown[], items: readonly unknown[]) {
   });
   // The search takes quadratic time at worst, so it is made only if fields depend on it.
   if (!carriesFields(left)) return { sources, ambiguous: left };
+  if (isUnaltered(given, items)) return { sources: new Map(given.entries()), ambiguous: [] };
   const altered: number[] = [];
   for (const [at, item] of items.entries()) {
     if (sources.has(at)) continue;
@@ -138,6 +149,19 @@ function matchItems(given: readonly unknown[], items: readonly unknown[]) {
   if (altered.length === 1 && left.length === 1)
     for (const at of altered) sources.set(at, left.pop());
   return { sources, ambiguous: altered.length > 0 ? left : [] };
+}
+
+/** Whether a schema has at most added and stripped fields, at any depth. */
+function isUnaltered(given: unknown, output: unknown): boolean {
+  if (given === output || given === undefined) return true;
+  if (Array.isArray(given) && Array.isArray(output))
+    return (
+      given.length === output.length && given.every((item, at) => isUnaltered(item, output[at]))
+    );
+  if (!hasFields(given) || !hasFields(output)) return looksTheSame(given, output);
+  const names = Object.keys(output).filter((name) => Object.hasOwn(given, name));
+  if (names.length === 0) return looksTheSame(given, output);
+  return names.every((name) => isUnaltered(given[name], output[name]));
 }
 
 /**
@@ -153,7 +177,7 @@ export function restoreFields(
   { collection, converted, replaced = noReading, originOf }: Destination,
 ): Result<unknown, string[]> {
   const refused = new Set<string>();
-  let restoredFields = 0;
+  const members: Member[] = [];
 
   const refuseFallbacks = (reading: Reading = noReading): void => {
     for (const field of findUnknownFields(reading)) if (field.isReplaced) refused.add(field.path);
@@ -197,6 +221,8 @@ export function restoreFields(
     const pathOf = (name: string): string => (path === "" ? name : `${path}.${name}`);
     const parts = partsOf(before);
     const { fields, fallback } = carriedBy(trace?.carrier) ?? strippedIn(before, parts);
+    const isNew = trace?.isNarrowed || originOf(trace?.object) === undefined;
+    members.push({ path, names: fields.map(([name]) => name), isNew });
     // A fallback for the whole object must not be mixed into the stored object.
     const known =
       fields.length > 0 && looksTheSame(fallback, written) ? [] : Object.entries(written);
@@ -205,7 +231,6 @@ export function restoreFields(
       restore(field, pathOf(name), trace?.parts.get(name), parts?.get(name)),
     ]);
     for (const [name, field] of fields) {
-      restoredFields++;
       // The writing schema may know the field. Then the writer's value counts, but a default does not.
       if (trace?.parts.has(name) || isConverted({ converted, path: pathOf(name) })) continue;
       delete written[name];
@@ -222,25 +247,46 @@ export function restoreFields(
   ): unknown[] => {
     for (const carrier of trace?.unplaced ?? [])
       for (const [name] of carriedBy(carrier)?.fields ?? []) refused.add(`${path}[].${name}`);
-    let carrying = 0;
-    const restored = items.map((item, at) => {
-      const restoredEarlier = restoredFields;
-      const result = restore(item, `${path}[${at}]`, trace?.parts.get(at));
-      if (restoredFields > restoredEarlier) carrying++;
-      return result;
-    });
+    const start = members.length;
+    const restored = items.map((item, at) => restore(item, `${path}[${at}]`, trace?.parts.get(at)));
     if (containedItems(before.read) === undefined) return restored;
-    const former = [...(partsOf(before)?.values() ?? [])].map(findUnknownFields);
-    const lost = former.filter((fields) => fields.length > 0).length - carrying;
-    // Removals do not explain the loss, so items may have been rebuilt without their fields.
-    if (lost > Math.max(0, former.length - items.length))
-      for (const field of former.flat()) refused.add(field.path);
+    for (const field of findLostFields(membersOf(before, path), members.slice(start)))
+      refused.add(field);
     return restored;
   };
 
   refuseFallbacks(replaced);
   const value = restore(next, "", input, replaced);
   return refused.size > 0 ? fail([...refused]) : ok(value);
+}
+
+/** The objects in what was read, with the paths that they would have below `path`. */
+function membersOf(reading: Reading, path: string): Member[] {
+  const parts = partsOf(reading);
+  if (parts === undefined) return [];
+  const inner = [...parts].flatMap(([step, part]) =>
+    membersOf(part, typeof step === "number" ? `${path}[${step}]` : `${path}.${step}`),
+  );
+  if (!isPlainObject(reading.read)) return inner;
+  const names = strippedIn(reading, parts).fields.map(([name]) => name);
+  return [{ path, names, isNew: false }, ...inner];
+}
+
+/**
+ * The paths of the fields whose loss removals do not explain, so that their objects may have been rebuilt. Each level,
+ * such as `lines[]` or `lines[].price`, is counted by itself, because the fields of one would hide a loss in another.
+ */
+function findLostFields(former: readonly Member[], written: readonly Member[]): string[] {
+  const levelOf = ({ path }: Member): string => path.replace(/\[\d+\]/g, "[]");
+  const carries = ({ names }: Member): boolean => names.length > 0;
+  const levels = Map.groupBy(written, levelOf);
+  return [...Map.groupBy(former, levelOf)].flatMap(([level, before]) => {
+    const after = levels.get(level) ?? [];
+    const lost = before.filter(carries).length - after.filter(carries).length;
+    const removed = Math.max(0, before.length - after.length);
+    if (lost <= removed || !after.some(({ isNew }) => isNew)) return [];
+    return before.flatMap(({ path, names }) => names.map((name) => `${path}.${name}`));
+  });
 }
 
 function strippedIn(reading: Reading, parts = partsOf(reading)): Stripped {
@@ -271,12 +317,19 @@ function carriersIn(value: unknown): Carrier[] {
   return carriers;
 }
 
-/** Visits the fields of a plain object, or the items of a list, that are objects. */
+/** Whether codecs store a value field by field. That includes an instance of a class without `toJSON`. */
+function hasFields(value: unknown): value is Record<string, unknown> {
+  if (isPlainObject(value)) return true;
+  const isInstance = Object.prototype.toString.call(value) === "[object Object]";
+  return isInstance && !("toJSON" in Object(value));
+}
+
+/** Visits the fields of an object, or the items of a list, that are objects. */
 function forEachObjectIn(
   value: unknown,
   visit: (part: object, step: string | number) => void,
 ): void {
-  if (isPlainObject(value)) {
+  if (hasFields(value)) {
     for (const name in value) {
       const field = value[name];
       if (typeof field === "object" && field !== null && Object.hasOwn(value, name))
