@@ -893,6 +893,9 @@ importers:
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
+      ws:
+        specifier: ^8.18.3
+        version: 8.23.4
     devDependencies:
       '@libp2p/webrtc':
         specifier: 6.0.33
@@ -909,6 +912,9 @@ importers:
       '@types/multicast-dns':
         specifier: 7.2.4
         version: 7.2.4
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
       uint8arraylist:
         specifier: 3.0.2
         version: 3.0.2

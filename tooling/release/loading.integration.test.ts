@@ -60,12 +60,16 @@ async function install(project: string, packages: readonly string[]): Promise<st
 const command = (cwd: string, name: string): string => join(cwd, "node_modules", ".bin", name);
 
 /** Starts a web server, which is told its port in `PORT`, and returns a function that gets the text at a path. */
-async function startServer(cwd: string, args: readonly string[]) {
+async function startServer(
+  cwd: string,
+  args: readonly string[],
+  variables: NodeJS.ProcessEnv = {},
+) {
   const port = await freePort();
   const server = spawn(process.execPath, args, {
     cwd,
     // Vitest sets NODE_ENV to "test", which Next.js would take for its mode.
-    env: { ...process.env, ...env, NODE_ENV: undefined, PORT: String(port) },
+    env: { ...process.env, ...env, ...variables, NODE_ENV: undefined, PORT: String(port) },
   });
   const ended = once(server, "exit");
   let output = "";
@@ -229,8 +233,17 @@ function testNext(bundler: "--turbopack" | "--webpack"): void {
     }, timeout);
 
     it("runs", { timeout }, async () => {
-      expect(await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"])).toBe(expected);
+      const variables = bundler === "--webpack" ? { WS_NO_BUFFER_UTIL: "1" } : {};
+      const get = await startServer(cwd, [next, "start", "--hostname", "127.0.0.1"], variables);
+      expect(await get("/check")).toBe(expected);
     });
+
+    if (bundler === "--webpack") {
+      it("names the setting that a WebSocket listener needs", { timeout }, async () => {
+        const answer = await askServer(cwd, [next, "start", "--hostname", "127.0.0.1"]);
+        expect(answer).toContain("set the environment variable WS_NO_BUFFER_UTIL=1");
+      });
+    }
 
     it("runs the application of the guide, with its worker", { timeout }, async () => {
       const [port, seed] = [await freePort(), `127.0.0.1:${await freePort()}`];

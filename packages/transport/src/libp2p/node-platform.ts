@@ -9,6 +9,7 @@ import { sharedPortOf, withSharedPorts } from "./shared-ports.ts";
 import { withoutSilentSockets } from "./silent-sockets.ts";
 import { socketTls } from "./tls.ts";
 import { Tunnelling } from "./tunnelling.ts";
+import { checkWebSocketMasking } from "./websocket-masking.ts";
 import { webSocketsOnDial } from "./websockets-on-dial.ts";
 import { socketYamux } from "./yamux/muxer.ts";
 
@@ -19,6 +20,12 @@ const isNode = !("bun" in process.versions || "deno" in process.versions);
 async function loadNoise() {
   const { noise, pureJsCrypto } = await import("@libp2p/noise");
   return noise("bun" in process.versions ? { crypto: pureJsCrypto } : {});
+}
+
+/** Only listeners use the package `ws`. It is not checked in Bun, which has its own version without a `Sender`. */
+async function loadListeningWebSockets() {
+  if (!("bun" in process.versions)) await checkWebSocketMasking();
+  return (await import("./websockets.ts")).safeWebSockets;
 }
 
 const socketTcp = tcp({ inboundSocketInactivityTimeout: 0, outboundSocketInactivityTimeout: 0 });
@@ -36,7 +43,7 @@ export const nodePlatform: Platform = {
       isNode ? withSharedPorts(withoutSilentSockets(socketTcp, settings.handshakesMax)) : socketTcp,
     ),
     settings.listen.some(isWebSocket)
-      ? withOwnPorts((await import("./websockets.ts")).safeWebSockets(settings, log))
+      ? withOwnPorts((await loadListeningWebSockets())(settings, log))
       : webSocketsOnDial(settings, log),
   ],
   encrypters: () => [...(isNode ? [socketTls()] : []), loadedOnUse("/noise", loadNoise)],
