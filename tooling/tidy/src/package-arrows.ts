@@ -11,9 +11,7 @@ const rule = "package-arrows";
 
 /** True for libraries that are built into the package which imports them: see its tsup.config.ts. */
 export function isBuiltIn(name: string): boolean {
-  return /^(cborg|multicast-dns|ws|libp2p|@libp2p\/(?!.*-metrics).*|@multiformats\/multiaddr|uint8arraylist)$/.test(
-    name,
-  );
+  return name === "cborg";
 }
 
 /** Packages depend only on packages below them, both in their package.json and in their imports. */
