@@ -34,8 +34,8 @@ async function measureCommands(options: BenchOptions, seats: Seats): Promise<Fig
 }
 
 async function measureLargeState(options: BenchOptions, seats: Seats): Promise<Figures> {
-  // The first snapshot is due at position 10,000. A million of these entries are hashed at multiples of 131,072.
-  const [entries, position] = options.quick ? [10_000, 12_000] : [1_000_000, 140_000];
+  // The first snapshot is due at position 10,000. A million of these entries are hashed at multiples of 1,048,576.
+  const [entries, position] = options.quick ? [10_000, 17_000] : [1_000_000, 1_060_000];
   const sides = prepareSides(options);
   const found = await inTurns(sides, 1, async (side) => {
     await using sites = new AsyncDisposableStack();

@@ -169,16 +169,25 @@ export const verifyPauseFactor = 4;
 /** The number of entries between two fingerprints of a hand-written machine. */
 export const fingerprintInterval = 256;
 
+/**
+ * The `writesPerLogByte` of a member whose state is in memory and whose log is on disk. Its commands wait for each
+ * snapshot, whereas a longer log costs it mostly disk space and a longer replay. Other members keep their log short:
+ * either it takes memory, or their checkpoints write only what has changed.
+ */
+export const writesPerDurableLogByte = 0.5;
+
 /** When a plain state is hashed. */
 export const stateHashing = {
   /** The least number of entries between two hashes. It must be a power of two. */
   intervalMin: 64,
-  /** How many words (about two characters each) may be hashed for each entry. That takes a few per cent of the entry's time. */
-  wordsPerEntry: 128,
+  /** How many words (about two characters each) may be hashed for each entry. Commands wait meanwhile. */
+  wordsPerEntry: 16,
+  /** The number of entries that each step of a failed hash adds to the interval. */
+  entriesPerFailedStep: 2_048,
   /** For how long the log must have been idle before the state at its end is hashed, in milliseconds. */
   idleMs: 1_000,
   /** What each entry of the interval adds to that, so that hashing a large state takes a small share of the time. */
-  idleMsPerEntry: 0.02,
+  idleMsPerEntry: 0.0025,
 } as const;
 
 /** How often a member sends its new hashes, in milliseconds. */

@@ -11,7 +11,13 @@ import type { Grant, ServiceContext } from "@mosaik/transport";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
-import { bondLimits, orphanElections, requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
+import {
+  bondLimits,
+  orphanElections,
+  requestTimeoutMsOf,
+  retryHeartbeats,
+  writesPerDurableLogByte,
+} from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
 import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
@@ -122,7 +128,11 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
   readonly #watching: Disposable[];
 
   constructor(init: GroupNodeInit<Command, Result, Query, Answer>) {
-    const { context, identity, storage, definition, limits, kind } = init;
+    const { context, identity, storage, definition, kind } = init;
+    const limits =
+      init.isVolatile || init.stored
+        ? init.limits
+        : { ...init.limits, writesPerLogByte: writesPerDurableLogByte };
     const { clock, random } = context;
     this.#init = init;
     this.definition = definition;
@@ -200,6 +210,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
         blocked: (entry) => this.#block(crashNote.describe(entry, definition)),
       },
       storage,
+      limits,
       clock,
       log: this.#log,
       listener: this,
@@ -260,7 +271,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       ask: (answered) => this.#leaderClient.read(answered),
     });
     if (predecessor) this.#carryover = this.#carryOver(predecessor, retryMs);
-    const node = createRaftNode(init, this.id);
+    const node = createRaftNode({ ...init, limits }, this.id);
     const hasStoredState = storage.stored !== undefined && node.status().commit > 0;
     this.#isReadable = hasStoredState || definition.isBuiltIn === true;
     this.overview.subscribe(({ online, isLeader }) => {

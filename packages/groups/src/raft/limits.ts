@@ -46,8 +46,9 @@ export interface GroupLimits {
   readonly snapshotEntries: number;
   /**
    * A snapshot is due after this many bytes of log, however few entries they are. For a large state
-   * the limit grows to half of the state's size, up to 256 MiB. The trailing entries may take a
-   * quarter of `snapshotLogBytes`. Default: 32 MiB. Local.
+   * the limit grows to half of the state's size, or to four times its size if the state is in memory
+   * and the log on disk, up to 256 MiB. The trailing entries may take a quarter of
+   * `snapshotLogBytes`. Default: 32 MiB. Local.
    */
   readonly snapshotLogBytes: number;
   /**
@@ -107,6 +108,8 @@ export interface RaftLimits extends GroupLimits {
   /** How many entries before a snapshot are kept for members that lag. Default: 1,000. Local. */
   readonly snapshotTrailing: number;
   readonly snapshotLogBytesMax: number;
+  /** How many bytes snapshots may write for each byte of the log. Local. */
+  readonly writesPerLogByte: number;
   /**
    * How many bytes of log stay in memory if the storage can read entries back. Members that lag by
    * more are served from disk. Default: 16 MiB. Local.
@@ -279,6 +282,7 @@ export const raftLimits: RaftLimits = {
   snapshotTimeoutMs: 10_000,
   snapshotLogBytes: 32 * 1_024 * 1_024,
   snapshotLogBytesMax: 256 * 1_024 * 1_024,
+  writesPerLogByte: 4,
   logMemoryBytes: 16 * 1_024 * 1_024,
   applyBacklogBytes: 32 * 1_024 * 1_024,
   heldLogBytes: 64 * 1_024 * 1_024,

@@ -325,13 +325,10 @@ export interface Acceptor {
   readonly accepted: AcceptedGenesis | undefined;
 }
 
-/** Bytes that snapshots may write per byte of the log. */
-export const writesPerLogByte = 4;
-
 /** The limits that decide when a snapshot is due. */
 type SnapshotLimits = Pick<
   RaftLimits,
-  "snapshotEntries" | "snapshotLogBytes" | "snapshotLogBytesMax"
+  "snapshotEntries" | "snapshotLogBytes" | "snapshotLogBytesMax" | "writesPerLogByte"
 >;
 
 /**
@@ -408,14 +405,18 @@ export class SnapshotPolicy {
       return 2 ** Math.max(0, Math.floor(Math.log2(bytesMax / average)));
     }
     if (this.#isOverdue) return every;
-    const wanted = this.#snapshotBytes / writesPerLogByte;
+    const wanted = this.#snapshotBytes / limits.writesPerLogByte;
     let stride = 1;
     while (stride * bytesBetween < wanted && 2 * stride * bytesBetween <= bytesMax) stride *= 2;
     return stride * every;
   }
 
   /** The most log between two snapshots, in bytes. It grows with the state, so that snapshots stay affordable. */
-  #logBytesMax({ snapshotLogBytes, snapshotLogBytesMax }: SnapshotLimits): number {
+  #logBytesMax({
+    snapshotLogBytes,
+    snapshotLogBytesMax,
+    writesPerLogByte,
+  }: SnapshotLimits): number {
     const forState = (2 * this.#snapshotBytes) / writesPerLogByte;
     return Math.max(snapshotLogBytes, Math.min(forState, snapshotLogBytesMax));
   }

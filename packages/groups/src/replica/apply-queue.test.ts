@@ -8,6 +8,7 @@ import {
   snapshotSliceMs,
   snapshotSliceMsMax,
 } from "../config.ts";
+import { raftLimits } from "../raft/limits.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { VolatileLog } from "../storage/memory/memory-storage.ts";
@@ -41,6 +42,7 @@ function scene() {
   } as unknown as AnyReplica<never>; // nothing else of it is used here
   const log = new VolatileLog("one", () => {});
   const queue = new ApplyQueue<never>({
+    limits: raftLimits,
     replica,
     storage: log,
     clock: { ...spread(clock), monotonic: () => clock.monotonic() + machine.busyMs },
@@ -197,6 +199,7 @@ test("a long snapshot is taken in slices, with pauses of the same length", async
     },
   } as unknown as AnyReplica<never>; // nothing else of it is used here
   const queue = new ApplyQueue<never>({
+    limits: raftLimits,
     replica,
     storage: new VolatileLog("one", () => {}),
     clock: { ...spread(clock), monotonic: () => clock.monotonic() + busyMs },

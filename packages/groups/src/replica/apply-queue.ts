@@ -2,9 +2,9 @@ import type { Clock, Logger } from "@mosaik/primitives";
 import { backoffMs, detached, inspectable } from "@mosaik/primitives/internal";
 import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotPauseFactor } from "../config.ts";
 import { UnknownVersion } from "../machine-versions.ts";
-import { raftLimits } from "../raft/limits.ts";
+import type { RaftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
-import { entryBytes, rangeBytes, writesPerLogByte } from "../raft/log.ts";
+import { entryBytes, rangeBytes } from "../raft/log.ts";
 import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
@@ -59,6 +59,7 @@ export interface ApplyQueueInit<Result> {
   /** Present if the log outlives the process. */
   readonly guard?: CrashGuard | undefined;
   readonly storage: GroupLog;
+  readonly limits: Pick<RaftLimits, "writesPerLogByte" | "snapshotLogBytesMax">;
   readonly clock: Clock;
   readonly log: Logger;
   readonly listener: ApplyListener<Result>;
@@ -195,7 +196,7 @@ export class ApplyQueue<Result> {
         continue;
       }
       this.#turnBytes += entry.data.byteLength;
-      this.#spareBytes = Math.max(0, this.#spareBytes - entry.data.byteLength);
+      this.#spareBytes = Math.max(0, this.#spareBytes - entryBytes(entry));
       this.#position = entry.index;
       const { index, term, configuration } = entry;
       this.#term = term;
@@ -281,7 +282,8 @@ export class ApplyQueue<Result> {
       const bytes = await this.#restore(replica, new TimeSlicer(this.#init.clock));
       if (this.#closed) return;
       this.#position = replica.position;
-      this.#spareBytes = Math.min(bytes / writesPerLogByte, raftLimits.snapshotLogBytesMax);
+      const { writesPerLogByte, snapshotLogBytesMax } = this.#init.limits;
+      this.#spareBytes = Math.min(bytes / writesPerLogByte, snapshotLogBytesMax);
     }
     this.#reading = false;
     this.#isBlocked = false;

@@ -66,7 +66,7 @@ export class StateHasher implements Disposable {
 
   *#scan(state: object, isObsolete: () => boolean): Generator<void> {
     const { replica, hashed, failed } = this.#init;
-    const { intervalMin, wordsPerEntry } = stateHashing;
+    const { intervalMin, wordsPerEntry, entriesPerFailedStep } = stateHashing;
     let steps = 0;
     try {
       const hashing = hashState(state);
@@ -80,7 +80,7 @@ export class StateHasher implements Disposable {
       hashed({ position: replica.position, hash });
     } catch (error) {
       // The size of the state is unknown, so the work up to the failure decides when to try again.
-      this.#interval = powerOfTwoFrom((steps + 1) * fingerprintInterval);
+      this.#interval = powerOfTwoFrom(fingerprintInterval + steps * entriesPerFailedStep);
       failed(error);
     }
   }
