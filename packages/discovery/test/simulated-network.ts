@@ -16,6 +16,7 @@ import {
   createMemoryNetwork,
   type MemoryConditions,
   type MemoryNetwork,
+  type MemoryTrace,
 } from "@mosaik/transport/memory";
 import { cachingEd25519 } from "./caching-ed25519.ts";
 
@@ -65,7 +66,10 @@ export interface ManualNode {
 }
 
 /** How a simulated network is. */
-export type SimulationInit = { readonly seed?: number } & Partial<MemoryConditions>;
+export type SimulationInit = {
+  readonly seed?: number;
+  readonly trace?: MemoryTrace;
+} & Partial<MemoryConditions>;
 
 /** A network in memory and in virtual time, in which a test of a service above discovery runs. */
 export class SimulatedNetwork {

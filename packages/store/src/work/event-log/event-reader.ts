@@ -1,10 +1,4 @@
-import {
-  type ChangeStream,
-  condition,
-  isMosaikError,
-  type MosaikError,
-  WatchSource,
-} from "@mosaik/primitives";
+import { type ChangeStream, isMosaikError } from "@mosaik/primitives";
 import {
   changeStream,
   checkOptions,
@@ -15,20 +9,12 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import type { ReadResult } from "../../engine/requests.ts";
 import type { Start } from "../jobs/queue/operations/feed-record.ts";
-import { readPatiently } from "../jobs/queue/patient-read.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
-import { blockLayout, logKeys } from "./operations/log-layout.ts";
+import { LogTail, type TailPage } from "./log-tail.ts";
+import { blockLayout } from "./operations/log-layout.ts";
 import { type EventPage, readEvents } from "./operations/log-operations.ts";
-
-/** What a subscription has told a reader about the head of its log. */
-interface HeadChanges {
-  /** Counts the notifications that the head may have changed. */
-  readonly changes: number;
-  readonly failure?: MosaikError;
-}
 
 /** Is told, before an event is yielded, that the schema has put fallbacks into some of its fields. */
 export type FallbackListener = (offset: number, fields: readonly string[]) => void;
@@ -44,7 +30,6 @@ export class EventReader<Value> {
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
-  readonly #head = new WatchSource<HeadChanges>({ changes: 0 });
 
   constructor(
     client: KeyspaceClient,
@@ -67,57 +52,44 @@ export class EventReader<Value> {
     this.#format = format;
     this.#onFallback = onFallback;
     const open = (ended: AbortSignal): AsyncGenerator<LoggedEvent<Value>> => {
-      const subscription = follow ? this.#subscribe() : undefined;
+      const tail = follow ? LogTail.join(client, log, ended) : undefined;
       const aborting = onAbort(signal, (reason) => this.#ended.abort(reason));
       onAbort(ended, () => {
         this.#ended.abort();
-        subscription?.[Symbol.dispose]();
         aborting[Symbol.dispose]();
       });
-      const first = start.kind === "latest" && follow ? this.#findLatest() : Promise.resolve(start);
+      const first =
+        start.kind === "latest" && tail ? this.#findLatest(tail) : Promise.resolve(start);
       first.catch(() => {}); // the iteration reports it, if it is ever begun
-      return this.#iterate(first, follow, onGap);
+      return this.#iterate(first, tail, onGap);
     };
     // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
     this.events = changeStream(open, follow ? signal : undefined);
-  }
-
-  #subscribe(): Disposable {
-    const head = this.#head;
-    const changed = (): void => head.set({ changes: head.value.changes + 1 });
-    return this.#client.subscribe(
-      this.#log,
-      { prefix: logKeys.head },
-      {
-        changes: changed,
-        resync: changed,
-        failed: (failure) => head.set({ ...head.value, failure }),
-      },
-    );
   }
 
   /**
    * Finds the end of the log at once, without waiting for the loop. The start of the subscription would not do, because
    * the data node that serves it may lag.
    */
-  async #findLatest(): Promise<Start> {
-    const read = () => this.#read({ kind: "latest" }, true);
+  async #findLatest(tail: LogTail): Promise<Start> {
+    const read = () => tail.read({ kind: "latest" }, this.#ended.signal);
     const { output, point } = await this.#client.runSteps("start", this.#log, undefined, read);
     return { kind: "resume", offset: output.offset, version: point.version };
   }
 
   async *#iterate(
     first: Promise<Start>,
-    follows: boolean,
+    tail: LogTail | undefined,
     onGap: ReadEventsOptions["onGap"],
   ): AsyncGenerator<LoggedEvent<Value>> {
     const { signal } = this.#ended;
     try {
       let start = await first;
+      let followed: TailPage | undefined = await tail?.read(start, signal);
       for (let end = Number.POSITIVE_INFINITY; ; ) {
-        const { changes } = this.#head.value;
-        const { output: page, point } = await this.#read(start, follows);
-        if (!follows) end = Math.min(end, page.next);
+        const { output: page, point } =
+          followed ?? (await this.#client.read(call(this.#log, readEvents, start), { signal }));
+        if (!tail) end = Math.min(end, page.next);
         let { offset } = page;
         if (offset < page.first) {
           const gap = { from: offset, to: Math.min(page.first, end) };
@@ -133,12 +105,12 @@ export class EventReader<Value> {
           offset++;
         }
         if (offset >= end) return;
-        start = { kind: "resume", offset, version: point.version };
-        if (offset >= page.next) await this.#untilHeadChanges(changes);
+        if (tail && followed) followed = await tail.readNext(followed, offset, signal);
+        else start = { kind: "resume", offset, version: point.version };
       }
     } catch (error) {
       signal.throwIfAborted();
-      if (!(follows && isMosaikError(error, "CLOSED"))) throw error;
+      if (!(tail && isMosaikError(error, "CLOSED"))) throw error;
     }
   }
 
@@ -156,24 +128,5 @@ export class EventReader<Value> {
         yield { offset, version, atMs, id: decodeName(id), key: decodeName(key), value };
       }
     }
-  }
-
-  #read(start: Start, isPatient: boolean): Promise<ReadResult<EventPage>> {
-    const { signal } = this.#ended;
-    const read = call(this.#log, readEvents, start);
-    // A reader that follows the log gets every event eventually, so its reads need not wait for this node's pending
-    // appends.
-    return isPatient
-      ? readPatiently(this.#client, read, { signal, isUnordered: true })
-      : this.#client.read(read, { signal });
-  }
-
-  /** Waits until there have been more than `changes` notifications about the head. */
-  async #untilHeadChanges(changes: number): Promise<void> {
-    const hasChanged = (head: HeadChanges): boolean =>
-      head.changes > changes || head.failure !== undefined;
-    await condition(this.#head, hasChanged, { signal: this.#ended.signal });
-    const { failure } = this.#head.value;
-    if (failure !== undefined) throw failure;
   }
 }

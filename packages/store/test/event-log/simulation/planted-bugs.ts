@@ -12,6 +12,18 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /has the offsets \d+ and \d+/,
     seed: 2,
   },
+  {
+    name: "shared-event-value",
+    bug: "the readers that share a request get the same object as an event's value",
+    patches: [
+      {
+        from: "const value = this.#format.values.decode(encoded, offset);",
+        to: "const value = (blocks[offset] ??= this.#format.values.decode(encoded, offset));",
+      },
+    ],
+    violation: /event \d+ has changed/,
+    seed: 7,
+  },
 ];
 
 /** Bugs that the model of a group's output must find. */

@@ -25,16 +25,27 @@ export class Reader {
     this.#log = log;
   }
 
-  /** Reads on after a bookmark, for as long as the process lives. */
-  async follow(bookmark: Bookmark): Promise<void> {
+  /** Reads on after a bookmark, for as long as the process lives. A restless follower often aborts and resumes. */
+  async follow(bookmark: Bookmark, isRestless: boolean): Promise<void> {
     const { after } = bookmark;
+    const { dice, clock } = this.#process;
+    const abort = new AbortController();
+    if (isRestless && this.#stage.sim.isStormy)
+      clock.after(dice.between(0, 300), () => abort.abort());
     try {
-      await this.#read(after ? { after } : { offset: 0 }, true, Number.POSITIVE_INFINITY, bookmark);
+      await this.#read(
+        after ? { after } : { offset: 0 },
+        true,
+        Number.POSITIVE_INFINITY,
+        bookmark,
+        abort.signal,
+      );
     } catch (error) {
       if (!this.#stage.journal.isRestored || !isMosaikError(error, "DATA_LOST")) throw error;
       this.#stage.sim.count("rolledBackReaders");
-      return this.follow(Object.assign(bookmark, new Bookmark()));
+      return this.follow(Object.assign(bookmark, new Bookmark()), isRestless);
     }
+    if (abort.signal.aborted) return this.follow(bookmark, isRestless);
     throw new Error("a reader has stopped following");
   }
 
@@ -81,7 +92,13 @@ export class Reader {
     }
   }
 
-  async #read(start: EventStart, follow: boolean, limit: number, bookmark: Bookmark) {
+  async #read(
+    start: EventStart,
+    follow: boolean,
+    limit: number,
+    bookmark: Bookmark,
+    signal?: AbortSignal,
+  ) {
     const { sim, journal } = this.#stage;
     const process = this.#process;
     const { dice, clock, machine } = process;
@@ -98,6 +115,7 @@ export class Reader {
     const events = this.#log.read({
       start,
       follow,
+      signal,
       onGap: ({ from, to }) => {
         sim.trace(`${machine.name} is told of the gap from ${from} to ${to}`);
         sim.count("gapsOfReaders");
@@ -112,6 +130,8 @@ export class Reader {
       if (reading.passed === undefined && start === "first") journal.seeRemoval(info.offset);
       reading.beginsWithGap ??= false;
       const event = journal.see(value, info);
+      // The other readers of this node must not see this change.
+      value.padding += "!";
       bookmark.events.set(info.offset, event);
       pass(info.offset, info.offset + 1);
       bookmark.after = { offset: info.offset, version };

@@ -62,8 +62,8 @@ class Story implements WorkloadRun {
   readonly #dice: Dice;
   /** The machine that retries dead letters, discards events, moves a group, and looks at everything in the end. */
   readonly #operator: Machine;
-  /** The machines that append and read, each with the place of its follower. */
-  readonly #applications = new Map<Machine, Bookmark>();
+  /** The machines that append and read, each with the places of its followers. */
+  readonly #applications = new Map<Machine, Bookmark[]>();
   /** The machines of the workers, each with the release that its next process will run. */
   readonly #installed = new Map<Machine, Release>();
   readonly #producing: Promise<void>[] = [];
@@ -82,12 +82,12 @@ class Story implements WorkloadRun {
     );
     this.#operator = sim.addMachine({ name: "events operator", isSpared: true });
     for (let slot = 0; slot < 2; slot++) {
-      const bookmark = new Bookmark();
+      const bookmarks = [new Bookmark(), new Bookmark(), new Bookmark()];
       const machine = sim.addMachine({
         name: `events application ${slot}`,
-        program: (process) => void inProcess(process, () => this.#use(process, bookmark)),
+        program: (process) => void inProcess(process, () => this.#use(process, bookmarks)),
       });
-      this.#applications.set(machine, bookmark);
+      this.#applications.set(machine, bookmarks);
     }
     for (let slot = 0; slot < plan.workers; slot++) {
       const machine: Machine = sim.addMachine({
@@ -136,7 +136,7 @@ class Story implements WorkloadRun {
       new Map(await insist(sim, async () => collect((await node.open(definition)).entries())));
     this.#verdict.push(
       ...(journal.isRestored
-        ? checkRestoredLog(kept, this.#applications.values())
+        ? checkRestoredLog(kept, [...this.#applications.values()].flat())
         : checkLog(this.#stage, end, await read(Commits))),
     );
 
@@ -194,14 +194,14 @@ class Story implements WorkloadRun {
     return insist(this.#stage.sim, () => node.open(defineLog(this.#stage.plan)));
   }
 
-  async #use(process: Process, bookmark: Bookmark): Promise<void> {
+  async #use(process: Process, bookmarks: readonly Bookmark[]): Promise<void> {
     const log = await this.#open(process);
     await this.#acting.promise;
     const reader = new Reader(this.#stage, process, log);
     const producer = new Producer(this.#stage, process, log);
     this.#producing.push(inProcess(process, () => producer.run()));
     await Promise.all([
-      reader.follow(bookmark),
+      ...bookmarks.map((bookmark, at) => reader.follow(bookmark, at === 0)),
       reader.browse(),
       new Viewer(this.#stage, process).run(),
       produceAndRecord(this.#stage, process),
@@ -322,7 +322,7 @@ class Story implements WorkloadRun {
   /** Waits until no group has a lag, and the followers have reached the end. */
   async #untilDone(log: EventLog<Value>): Promise<void> {
     const { sim } = this.#stage;
-    const bookmarks = [...this.#applications.values()];
+    const bookmarks = [...this.#applications.values()].flat();
     for (const endMs = sim.now + endingMsMax; ; await sim.sleep(500)) {
       const status = await insist(sim, () => log.status());
       const { nextOffset, groups } = status;
