@@ -151,6 +151,7 @@ export class Host {
       meter: silentMeter,
       diagnostics: {
         addSection: () => nothing,
+        addTransfer: () => nothing,
         addAction: () => nothing,
         problems: () => new ProblemRegistry(this.clock).createReporter(silentLogger),
         emit: () => {},

@@ -251,6 +251,15 @@ export const diagnosticsLimits = {
   messageBytesMax: 1_024 * 1_024,
   /** The bytes that a forwarding node holds for a full link. Even a fast link is full after one large answer. */
   forwardedBytesMax: 4 * 1_024 * 1_024,
+  /** The maximum number of transfers of one client. Their windows together fit into the backlog of its link. */
+  transfersMax: 3,
+  /** The bytes of a transfer that may be in flight or unread. This fills 400 Mbit/s at a round trip of 80 ms. */
+  transferWindowBytes: 4 * 1_024 * 1_024,
+  /** The largest part of a transfer, and the largest frame whose buffer is used again, in bytes. */
+  transferPartBytesMax: 1_024 * 1_024,
+  transferBufferBytes: 256 * 1_024,
+  /** How long a node waits for a client to read or write the next part before it ends the transfer, in milliseconds. */
+  transferIdleMs: 60_000,
   /** The maximum number of sections of a node, and of its actions. */
   sectionsMax: 256,
   /**

@@ -10,6 +10,7 @@ export function withFacts(context: ServiceContext, always: LogFacts | undefined)
     ...context,
     log,
     diagnostics: {
+      addTransfer: (...given) => diagnostics.addTransfer(...given),
       addSection: (...given) => diagnostics.addSection(...given),
       addAction: (...given) => diagnostics.addAction(...given),
       emit: (...given) => diagnostics.emit(...given),

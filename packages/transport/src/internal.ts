@@ -27,8 +27,9 @@ export {
   MetricsSection,
   ProblemsSection,
 } from "./diagnostics/built-in-sections.ts";
+export type { OpenTransfer } from "./diagnostics/client.ts";
 export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
-export type { EventFact } from "./diagnostics/diagnostics.ts";
+export type { EventFact, Transfer } from "./diagnostics/diagnostics.ts";
 export { hasFacts, severities } from "./diagnostics/problem.ts";
 export { describeProblems, ProblemRegistry } from "./diagnostics/problem-registry.ts";
 export {
@@ -38,6 +39,7 @@ export {
   RefusalsSection,
   RelaySection,
 } from "./diagnostics/sections.ts";
+export type { TransferStream } from "./diagnostics/transfer.ts";
 export { raceDials } from "./dial-race.ts";
 export { failedDials, formatAddress, wasRefused } from "./failed-dials.ts";
 export {

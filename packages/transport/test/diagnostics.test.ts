@@ -18,7 +18,12 @@ import {
   type ServiceContext,
   type ServiceFactory,
 } from "../src/index.ts";
-import { DialsSection, MetricsSection, RefusalsSection } from "../src/internal.ts";
+import {
+  DialsSection,
+  MetricsSection,
+  RefusalsSection,
+  type TransferStream,
+} from "../src/internal.ts";
 import { createMemoryNetwork } from "../src/memory/index.ts";
 import { version } from "../src/version.ts";
 import { signedTicket } from "./signed-ticket.ts";
@@ -614,5 +619,57 @@ describe("a forwarded connection", () => {
       link.send({ kind: "hello", nonce: new Uint8Array(32), to: String(count).padStart(64, "0") });
     }
     expect((await inspectFromAnother()).closed).toBe(false);
+  });
+});
+
+describe.each(["download", "upload"] as const)("a transfer in the direction %s", (direction) => {
+  const Endless = { name: "endless", version: 1, direction, input: v.void(), output: v.void() };
+  const part = new Uint8Array(100_000);
+
+  /** An operator for ten seconds, and a transfer whose reader takes one part per second. */
+  async function setUp() {
+    const nodes = new Nodes();
+    const { world } = nodes;
+    const { one, two } = await nodes.pair();
+    const counts = { written: 0, read: 0 };
+    const write = async (stream: TransferStream) => {
+      for (; counts.written < 1_000; counts.written++) await stream.write(part);
+    };
+    const read = async (stream: TransferStream) => {
+      for (; await stream.read(); counts.read++) await world.sleep(1_000);
+    };
+    const [serve, use] = direction === "download" ? [write, read] : [read, write];
+    two.tally.context.diagnostics.addTransfer(Endless, (_, stream) => serve(stream));
+    await appoint(nodes, one.tally, 10_000);
+    const client = await world.settle(one.diagnostics.inspect(two.peer));
+    const start = () =>
+      use(client.transfer(Endless, undefined, undefined).stream).catch((error) => error.code);
+    return { world, client, counts, start };
+  }
+
+  test("keeps its writer one window ahead of its reader", async () => {
+    const { world, counts, start } = await setUp();
+    void start();
+    await world.run(5_500);
+    const window = Math.floor(diagnosticsLimits.transferWindowBytes / part.byteLength);
+    expect(counts).toEqual({ read: 5, written: 5 + window });
+  });
+
+  test("ends with the client's right, and cannot be started again", async () => {
+    const { world, client, counts, start } = await setUp();
+    expect(await world.settle(start())).toBe("NOT_ALLOWED");
+    expect(await world.settle(start())).toBe("NOT_ALLOWED");
+    expect(counts.read).toBeGreaterThan(8);
+    expect(counts.read).toBeLessThan(13);
+    expect(client.closed).toBe(false);
+  });
+
+  test("is refused beyond the limit of a client, and as a plain action", async () => {
+    const { world, client, start } = await setUp();
+    for (let count = 0; count < diagnosticsLimits.transfersMax; count++) void start();
+    expect(await world.settle(start())).toBe("OVERLOADED");
+    await expect(world.settle(client.act(Endless, undefined))).rejects.toMatchObject({
+      code: "UNSUPPORTED",
+    });
   });
 });

@@ -21,7 +21,8 @@ import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";
 import { proofOf } from "./access.ts";
 import { applyDelta, leastBytesOf, type Plain } from "./delta.ts";
-import type { Action, DiagnosticEvent, MissedEvents, Section } from "./diagnostics.ts";
+import type { Action, DiagnosticEvent, MissedEvents, Section, Transfer } from "./diagnostics.ts";
+import { routeFrames, TransferStream } from "./transfer.ts";
 import type { DiagnosticsLink, DiagnosticsMessage, failures } from "./wire.ts";
 
 /**
@@ -46,8 +47,17 @@ interface ReportFilter {
 
 /** A request that waits for answers. */
 interface PendingDiagnosticsRequest {
+  readonly stream?: TransferStream;
   message(message: DiagnosticsMessage): void;
   ended(error: MosaikError): void;
+}
+
+/** The client's end of a transfer. Disposing of it stops the transfer. */
+export interface OpenTransfer<Output> extends Disposable {
+  /** Its calls throw the errors of {@link DiagnosticsClient.read}. */
+  readonly stream: TransferStream;
+  /** Waits for the node's answer, and throws like {@link DiagnosticsClient.act}. The signal no longer counts. */
+  result(): Promise<Output>;
 }
 
 type PendingRequests = Map<number, PendingDiagnosticsRequest>;
@@ -85,6 +95,7 @@ export function connectClient(
           resolve(new DiagnosticsClient(link, message, pending, clock, to));
         } else link.close("protocol-violation");
       },
+      data: (frames) => routeFrames(link, frames, (id) => pending.get(id)?.stream),
       closed(reason) {
         const requests = [...pending.values()];
         pending.clear();
@@ -193,6 +204,48 @@ export class DiagnosticsClient implements AsyncDisposable {
       unconfirmed,
     );
     return checked(output, answer);
+  }
+
+  /** @internal Starts a transfer on the node. */
+  transfer<Input, Output>(
+    { name, version, output }: Transfer<Input, Output>,
+    input: Input,
+    signal: AbortSignal | undefined,
+  ): OpenTransfer<Output> {
+    signal?.throwIfAborted();
+    const id = this.#nextId++;
+    this.#send({ kind: "transfer", id, name, version, input: input as Plain }); // as in `act`
+    const stream = new TransferStream(this.#link, id, this.clock);
+    const answer = Promise.withResolvers<Plain>();
+    answer.promise.catch(() => {}); // the stream throws it too
+    const fail = (error: unknown, outcome: unknown = error): void => {
+      this.#stop(id);
+      stream.abort(error);
+      answer.reject(outcome);
+    };
+    this.#pending.set(id, {
+      stream,
+      message: (message) => {
+        if (message.kind === "credit") return stream.credited(message.cost);
+        if (message.kind !== "value") return fail(failureOf(message));
+        this.#pending.delete(id);
+        stream.ended();
+        answer.resolve(message.value);
+      },
+      ended: (error) => fail(error, unconfirmed(error)),
+    });
+    const aborting = onAbort(signal, fail);
+    return {
+      stream,
+      async result() {
+        aborting[Symbol.dispose]();
+        return checked(output, await answer.promise);
+      },
+      [Symbol.dispose]: () => {
+        aborting[Symbol.dispose]();
+        this.#stop(id);
+      },
+    };
   }
 
   /**

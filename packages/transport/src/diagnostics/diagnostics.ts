@@ -2,6 +2,7 @@ import type { Logger, Schema } from "@mosaik/primitives";
 import { checkDefineArguments, checkInteger, type OptionNames } from "@mosaik/primitives/internal";
 import * as v from "valibot";
 import type { ProblemDefinition, ProblemFacts, ProblemReporter } from "./problem.ts";
+import type { TransferStream } from "./transfer.ts";
 
 /** The value of one field of an event. */
 export type EventFact = string | number | boolean;
@@ -76,6 +77,15 @@ export interface Diagnostics {
     isRestricted?: (input: Input) => boolean,
   ): Disposable;
   /**
+   * @internal Adds a transfer. No rate limit applies, so `run` must bound its concurrent calls. The stream is aborted
+   * when the client stops, stalls or loses its right.
+   */
+  addTransfer<Input, Output>(
+    transfer: Transfer<Input, Output>,
+    run: (input: Input, stream: TransferStream) => Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
+  ): Disposable;
+  /**
    * Emits an event. Use events for rare things, because only the newest 4,096 are kept. Texts among
    * the facts are cut to 512 characters.
    */
@@ -116,6 +126,11 @@ export interface Action<Input, Output> {
   readonly version: number;
   readonly input: Schema<Input>;
   readonly output: Schema<Output>;
+}
+
+/** An action with a stream of bytes. A download needs the right to read content, and an upload the right to act. */
+export interface Transfer<Input, Output> extends Action<Input, Output> {
+  readonly direction: "download" | "upload";
 }
 
 const sectionOptions: OptionNames<Omit<Section<unknown>, "name">> = {

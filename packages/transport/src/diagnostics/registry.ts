@@ -2,9 +2,10 @@ import type { Clock, Logger, Meter } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import { transportMetrics } from "../metrics.ts";
-import type { Action, DiagnosticEvent, Diagnostics, Section } from "./diagnostics.ts";
+import type { Action, DiagnosticEvent, Diagnostics, Section, Transfer } from "./diagnostics.ts";
 import type { ProblemReporter } from "./problem.ts";
 import { ProblemRegistry } from "./problem-registry.ts";
+import type { TransferStream } from "./transfer.ts";
 
 type Restriction = ((request: unknown) => boolean) | undefined;
 
@@ -17,7 +18,9 @@ export interface RegisteredSection {
 interface RegisteredAction {
   readonly isRestricted: Restriction;
   readonly action: Action<unknown, unknown>;
-  readonly act: (input: unknown) => unknown;
+  /** Only a transfer has a direction, and gets a stream. */
+  readonly direction?: Transfer<unknown, unknown>["direction"];
+  readonly act: (input: unknown, stream?: TransferStream) => unknown;
 }
 
 /** The sections, actions and events of a node, as its parts registered them. */
@@ -82,6 +85,19 @@ export class DiagnosticsRegistry implements Diagnostics {
     });
   }
 
+  addTransfer<Input, Output>(
+    transfer: Transfer<Input, Output>,
+    run: (input: Input, stream: TransferStream) => Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
+  ): Disposable {
+    return add(this.actions, transfer.name, {
+      action: transfer,
+      direction: transfer.direction,
+      act: run as RegisteredAction["act"], // both arguments are checked before they are given
+      isRestricted: isRestricted as Restriction, // likewise
+    });
+  }
+
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {
     this.events.add({ at: this.#clock.now(), name, facts: shortened(facts) });
     for (const listener of this.#listeners) listener();
@@ -124,6 +140,14 @@ export class DiagnosticsScope implements Diagnostics {
     isRestricted?: (input: Input) => boolean,
   ): Disposable {
     return this.registry.addAction(action, act, isRestricted);
+  }
+
+  addTransfer<Input, Output>(
+    transfer: Transfer<Input, Output>,
+    run: (input: Input, stream: TransferStream) => Promise<Output>,
+    isRestricted?: (input: Input) => boolean,
+  ): Disposable {
+    return this.registry.addTransfer(transfer, run, isRestricted);
   }
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {

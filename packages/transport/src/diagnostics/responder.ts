@@ -17,6 +17,7 @@ import type { Plain } from "./delta.ts";
 import type { Diagnostics } from "./diagnostics.ts";
 import { describeProblems } from "./problem-registry.ts";
 import type { DiagnosticsRegistry, RegisteredSection } from "./registry.ts";
+import type { TransferStream } from "./transfer.ts";
 import type { failures } from "./wire.ts";
 
 /** The outcome of a request. */
@@ -68,6 +69,11 @@ export class DiagnosticsResponder {
     return this.#sections.get(name)?.section.isContent === true;
   }
 
+  /** True for a transfer that only reads. */
+  isDownload(name: string): boolean {
+    return this.#actions.get(name)?.direction === "download";
+  }
+
   /** True if the network's secret alone does not allow this query of a section. */
   isRestrictedQuery(name: string, query: unknown): boolean {
     const registered = this.#sections.get(name);
@@ -108,14 +114,21 @@ export class DiagnosticsResponder {
     return answer;
   }
 
-  /** Runs an action. */
-  async act(name: string, version: number, input: unknown): Promise<DiagnosticsResponse> {
+  /** Runs an action, or a transfer if there is a stream. */
+  async act(
+    name: string,
+    version: number,
+    input: unknown,
+    stream?: TransferStream,
+  ): Promise<DiagnosticsResponse> {
     const registered = this.#actions.get(name);
     if (registered?.action.version !== version) return unknownName("action", name, version);
+    if ((registered.direction === undefined) !== (stream === undefined))
+      return unknownName(stream ? "transfer" : "action", name, version);
     const asked = validate(registered.action.input, input);
     if (!asked.ok) return failed("malformed", asked.error.message);
     try {
-      const output = await registered.act(asked.value);
+      const output = await registered.act(asked.value, stream);
       for (const section of this.#sections.values()) this.#cacheOf(section).made = undefined; // it may show
       return { ok: true, value: output as Plain }; // the encoder refuses what is not
     } catch (error) {
@@ -204,7 +217,7 @@ function listed({ name, version }: { name: string; version: number }) {
 }
 
 function unknownName(
-  kind: "section" | "action",
+  kind: "section" | "action" | "transfer",
   name: string,
   version: number,
 ): DiagnosticsResponse {

@@ -7,6 +7,7 @@ import { difference, type Plain } from "./delta.ts";
 import { type Forwarding, forward } from "./forward.ts";
 import type { DiagnosticsRegistry } from "./registry.ts";
 import type { DiagnosticsResponder, DiagnosticsResponse } from "./responder.ts";
+import { routeFrames, TransferStream } from "./transfer.ts";
 import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
 
 /**
@@ -21,6 +22,12 @@ interface ServedRequest {
   resume: () => void;
   /** The section that the request follows, if any. */
   followed?: RequestedSection;
+}
+
+/** A transfer whose handler is running. */
+interface ServedTransfer {
+  readonly request: MessageOfKind<"transfer">;
+  readonly stream: TransferStream;
 }
 
 type RequestedSection = Pick<MessageOfKind<"read">, "name" | "query">;
@@ -67,6 +74,7 @@ export class DiagnosticsServer {
   readonly #nonce: Uint8Array;
   readonly #requestLimit: TokenBucket;
   readonly #open = new Map<number, ServedRequest>();
+  readonly #transfers = new Map<number, ServedTransfer>();
   readonly #deadline: Timer | undefined;
   readonly #countForwarded: ServerResources["countForwarded"];
   #hello: MessageOfKind<"hello"> | undefined;
@@ -98,12 +106,14 @@ export class DiagnosticsServer {
     }
     link.listen({
       message: (message) => this.#receive(message),
+      data: (frames) => this.#receiveData(frames),
       drained: () => this.#resumeAll(),
       closed: () => {
         this.#deadline?.cancel();
         this.#reviewing?.[Symbol.dispose]();
         for (const request of this.#open.values()) this.#end(request);
         this.#open.clear();
+        for (const id of this.#transfers.keys()) this.#stop(id);
         this.#onward?.close();
         ended();
       },
@@ -115,6 +125,11 @@ export class DiagnosticsServer {
     if (!this.#hasEntered) return this.#authorize(message);
     if (message.kind === "stop") return this.#stop(message.id);
     if (!("id" in message)) return this.#link.close("protocol-violation");
+    if (message.kind === "credit")
+      return this.#transfers.get(message.id)?.stream.credited(message.cost);
+    // Transfers have limits of their own, but a refusal costs a request like any other.
+    const refusal = message.kind === "transfer" ? this.#refusalToStart(message) : undefined;
+    if (message.kind === "transfer" && refusal === undefined) return void this.#transfer(message);
     if (!this.#requestLimit.take(this.#context.clock.monotonic())) {
       const answer = {
         ok: false,
@@ -125,6 +140,7 @@ export class DiagnosticsServer {
         this.#answer(message.id, answer),
       );
     }
+    if (refusal !== undefined) return this.#answer(message.id, refusal);
     switch (message.kind) {
       case "read":
         return this.#read(message);
@@ -137,6 +153,12 @@ export class DiagnosticsServer {
       default:
         this.#link.close("protocol-violation");
     }
+  }
+
+  #receiveData(frames: Uint8Array): void {
+    if (this.#onward !== undefined) return; // the far node refuses the transfer
+    if (!this.#hasEntered) return this.#link.close("protocol-violation");
+    routeFrames(this.#link, frames, (id) => this.#transfers.get(id)?.stream);
   }
 
   #authorize(message: DiagnosticsMessage): void {
@@ -226,13 +248,21 @@ export class DiagnosticsServer {
       const refusal = followed && this.#refusalOf(followed);
       if (refusal !== undefined) this.#fail(id, refusal);
     }
+    for (const [id, { request }] of this.#transfers) {
+      if (this.#refusalOfTransfer(request) !== undefined) this.#stop(id);
+    }
   }
 
   /** The answer to a client that may not read a section at this moment; `undefined` if it may. */
   #refusalOf({ name, query }: RequestedSection): DiagnosticsResponse | undefined {
-    if (!this.#responder.isContent(name) || this.#isOperator()) return undefined;
+    if (!this.#responder.isContent(name)) return undefined;
+    return this.#refusalOfContent(() => this.#responder.isRestrictedQuery(name, query));
+  }
+
+  #refusalOfContent(isRestricted: () => boolean): DiagnosticsResponse | undefined {
+    if (this.#isOperator()) return undefined;
     if (this.#hello?.isForwarded) return refused("reading this data");
-    if (this.#isSecretEnough() && !this.#responder.isRestrictedQuery(name, query)) return undefined;
+    if (this.#isSecretEnough() && !isRestricted()) return undefined;
     // Every node that has the read key could use it on the others, so it opens no content. If grants are checked, the
     // key of this machine's user does not count either.
     if (this.#entrance === "same-user" && !this.#context.gate.checksGrants) return undefined;
@@ -267,12 +297,44 @@ export class DiagnosticsServer {
     else request.timer = this.#context.clock.after(waitMs, queue);
   }
 
-  #act({ id, name, version, input }: MessageOfKind<"act">): void {
+  #refusalOfAction(name: string, input: unknown): DiagnosticsResponse | undefined {
     const isAllowed =
       this.#isOperator() ||
       (this.#isSecretEnough() && !this.#responder.isRestrictedAction(name, input));
-    if (!isAllowed || this.#hello?.isForwarded) return this.#answer(id, refused("acting"));
+    return !isAllowed || this.#hello?.isForwarded ? refused("acting") : undefined;
+  }
+
+  #act({ id, name, version, input }: MessageOfKind<"act">): void {
+    const refusal = this.#refusalOfAction(name, input);
+    if (refusal !== undefined) return this.#answer(id, refusal);
     void this.#responder.act(name, version, input).then((answer) => this.#answer(id, answer));
+  }
+
+  #refusalOfTransfer({ name, input }: MessageOfKind<"transfer">): DiagnosticsResponse | undefined {
+    if (!this.#responder.isDownload(name)) return this.#refusalOfAction(name, input);
+    return this.#refusalOfContent(() => this.#responder.isRestrictedAction(name, input));
+  }
+
+  #refusalToStart(request: MessageOfKind<"transfer">): DiagnosticsResponse | undefined {
+    if (this.#transfers.size < diagnosticsLimits.transfersMax)
+      return this.#refusalOfTransfer(request);
+    return { ok: false, why: "busy", text: "too many transfers are running: wait for one to end" };
+  }
+
+  async #transfer(request: MessageOfKind<"transfer">): Promise<void> {
+    const { id, name, version, input } = request;
+    if (this.#transfers.has(id)) return this.#link.close("protocol-violation");
+    const stream = new TransferStream(
+      this.#link,
+      id,
+      this.#context.clock,
+      diagnosticsLimits.transferIdleMs,
+    );
+    this.#transfers.set(id, { request, stream });
+    const answer = await this.#responder.act(name, version, input, stream);
+    this.#transfers.delete(id);
+    // An upload that had arrived before the right ended has taken effect, so it must not be reported as refused.
+    this.#answer(id, answer.ok ? answer : (this.#refusalOfTransfer(request) ?? answer));
   }
 
   #follow({ id, name, version, query, everyMs }: MessageOfKind<"follow">): void {
@@ -352,6 +414,7 @@ export class DiagnosticsServer {
   }
 
   #stop(id: number): void {
+    this.#transfers.get(id)?.stream.abort(new Error("the transfer was stopped"));
     this.#end(this.#open.get(id));
     this.#open.delete(id);
   }

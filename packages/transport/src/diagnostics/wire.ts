@@ -83,6 +83,10 @@ const schema = v.variant("kind", [
   v.object({ kind: v.literal("act"), ...id, name, version, input: v.optional(plain) }),
   v.object({ kind: v.literal("events"), ...id, after: count }),
   v.object({ kind: v.literal("stop"), ...id }),
+  // A transfer is an action with a stream of bytes, which travel in data frames until the answer or `stop`.
+  v.object({ kind: v.literal("transfer"), ...id, name, version, input: v.optional(plain) }),
+  // The reader of a transfer has dealt with a part, whose cost is its length plus 32.
+  v.object({ kind: v.literal("credit"), ...id, cost: v.pipe(count, v.minValue(1)) }),
   // Answers.
   v.object({ kind: v.literal("value"), ...id, value: v.optional(plain) }),
   v.object({ kind: v.literal("delta"), ...id, delta }),
@@ -93,6 +97,9 @@ const schema = v.variant("kind", [
 /** A message of {@link DiagnosticsProtocol}. */
 export type DiagnosticsMessage = v.InferOutput<typeof schema>;
 
+/** A data frame has the id of its transfer in this many bytes, big-endian, and then a part of the stream. */
+export const transferIdBytes = 4;
+
 /** The close reasons of this protocol, in addition to the common reasons. */
 const reasons = { refused: 100 } as const;
 
@@ -100,6 +107,7 @@ const reasons = { refused: 100 } as const;
 export const DiagnosticsProtocol = defineProtocol("diagnostics", {
   version: 1,
   runOnLimitedConnection: true,
+  dataBytesMax: transferIdBytes + diagnosticsLimits.transferPartBytesMax,
   message: defineMessage<DiagnosticsMessage>("mosaik/diagnostics", {
     bytesMax: diagnosticsLimits.messageBytesMax,
     schema,
