@@ -69,7 +69,12 @@ function withOptions(args: readonly string[], options: readonly string[]): reado
 
 /** The output and exit code of a command. */
 function text(site: Site, { show = String, sorted }: Run, { exitCode, out, err }: Invoked): string {
-  const side = err === "" ? "" : `--- stderr\n${normalised(err, site.nodes)}`;
+  // A terminal does not keep a line of progress that was cleared.
+  const kept = err
+    .split("\n")
+    .map((line) => line.split("\r\u001b[2K").at(-1))
+    .join("\n");
+  const side = kept === "" ? "" : `--- stderr\n${normalised(kept, site.nodes)}`;
   const lines = normalised(show(out), site.nodes).match(/.*\n/g) ?? [];
   return `${(sorted ? lines.sort() : lines).join("")}${side}exit ${exitCode}\n`;
 }

@@ -257,12 +257,11 @@ export const pinnedSnapshotsMax = 3;
  */
 export const pinnedSnapshotIdleMs = 30_000;
 /**
- * States that a node holds while diagnostics clients read them, and the idle time after which one
- * is released, ms. Changes made meanwhile are in memory twice, so the number is small.
+ * States that a node holds while diagnostics clients read them. Changes made meanwhile are in memory twice, so the
+ * number is small.
  */
 export const capturesMax = 2;
-export const captureIdleMs = 60_000;
-/** How long a request for a captured state waits for its copy before it is answered as pending, in milliseconds. */
+/** How often a client gets a sign of life while the state that it wants is being copied, in milliseconds. */
 export const capturePendingMs = 1_000;
 /**
  * A restored state gets a position that is a multiple of this, and at least this far ahead of the log.

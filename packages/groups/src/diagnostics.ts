@@ -1,9 +1,10 @@
 import type { GroupId, Infer } from "@mosaik/primitives";
 import { summarizeValue } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { type Action, defineAction, defineSection, type Section } from "@mosaik/transport";
+import { type Action, defineAction, defineSection } from "@mosaik/transport";
+import type { Transfer } from "@mosaik/transport/internal";
 import * as v from "valibot";
-import { GroupSnapshotSection, SnapshotExport } from "./backup/snapshot-export.ts";
+import { SnapshotExport } from "./backup/snapshot-export.ts";
 import { SnapshotUploads } from "./backup/snapshot-import.ts";
 import type { GroupStatus } from "./groups.ts";
 import type { RawDefinition } from "./machine-definition.ts";
@@ -184,26 +185,30 @@ export const RecoverAction = defineAction("groups.recover", {
 });
 
 /**
- * Replaces the state of a group by that of a snapshot file, sent chunk by chunk to one member, which
- * then continues the group in a new instance. The other members follow it by themselves. A first chunk
- * aborts an earlier upload, and so does a minute without a chunk. If the action fails, the group is unchanged.
+ * Sends a node's copy of a group's state as the bytes of a snapshot file. The state of a persistent machine is first
+ * copied to a file, and an empty part is sent every second meanwhile.
  */
-export const RestoreAction = defineAction("groups.restore", {
+export const SnapshotDownload = {
+  name: "groups.snapshot",
   version: 1,
-  input: v.object({
-    group: text,
-    machine: text,
-    signature: text,
-    position: count,
-    term: count,
-    chunk: count,
-    /** Absent after the last chunk: then `hash` covers all chunks. */
-    bytes: v.optional(v.custom<Uint8Array>((it) => it instanceof Uint8Array)),
-    hash: v.optional(text),
-  }),
-  /** The new instance, after the last chunk, unless the member stopped while it restored the state. */
+  direction: "download",
+  input: v.object({ group: text }),
+  output: v.void(),
+} satisfies Transfer<unknown, unknown>;
+
+/**
+ * Replaces the state of a group by that of a snapshot file. The stream has a part for each chunk, an empty part, and
+ * the hash of the chunks. The member then continues the group in a new instance, and the other members follow it by
+ * themselves. An upload aborts an earlier one. If it fails, the group is unchanged.
+ */
+export const SnapshotUpload = {
+  name: "groups.restore",
+  version: 1,
+  direction: "upload",
+  input: v.object({ group: text, machine: text, signature: text, position: count, term: count }),
+  /** The new instance, unless the member stopped while it restored the state. */
   output: v.object({ instance: v.optional(text) }),
-});
+} satisfies Transfer<unknown, unknown>;
 
 /** Upper limits for entries per answer, and characters per command. */
 const entriesMax = 64;
@@ -232,17 +237,15 @@ export function describeGroups(
   // The key of a group protects it from the other peers. Only the groups of the data nodes have a public key.
   const isPrivate = ({ group }: { readonly group: string }): boolean =>
     !/^mosaik\/keyspace(\/|$)/.test(memberships.get(group as GroupId)?.machineName ?? ""); // as above
-  const addContent = <Value, Query extends { readonly group: string }>(
-    section: Section<Value, Query>,
-    describe: (query: Query) => Value | Promise<Value>,
-  ) => diagnostics.addSection(section, describe, isPrivate);
   const addAction = <Input extends { readonly group: string }, Output>(
     action: Action<Input, Output>,
     act: (input: Input) => Output | Promise<Output>,
   ) => diagnostics.addAction(action, act, isPrivate);
-  addContent(GroupLogSection, ({ group, from }) => logOf(memberOf(group), from));
-  const snapshots = new SnapshotExport(context, hash);
-  addContent(GroupSnapshotSection, (query) => snapshots.answer(query, memberOf(query.group)));
+  diagnostics.addSection(
+    GroupLogSection,
+    ({ group, from }) => logOf(memberOf(group), from),
+    isPrivate,
+  );
   addAction(StepDownAction, ({ group, to }) => {
     const member = memberOf(group);
     const transferee = to === undefined ? transfereeOf(member) : findTransferee(member, to);
@@ -265,11 +268,21 @@ export function describeGroups(
     const instance = await member.operator.recover();
     return { instance, position: member.status.value.lastIndex };
   });
-  const uploads = new SnapshotUploads(context.clock, hash);
-  addAction(RestoreAction, async (part) => {
-    const instance = await uploads.add(memberOf(part.group), part);
-    return instance === undefined ? {} : { instance };
-  });
+  const snapshots = new SnapshotExport(context.clock, hash);
+  diagnostics.addTransfer(
+    SnapshotDownload,
+    ({ group }, stream) => snapshots.send(memberOf(group), group, stream),
+    isPrivate,
+  );
+  const uploads = new SnapshotUploads(hash);
+  diagnostics.addTransfer(
+    SnapshotUpload,
+    async (head, stream) => {
+      const instance = await uploads.receive(memberOf(head.group), head, stream);
+      return instance === undefined ? {} : { instance };
+    },
+    isPrivate,
+  );
 }
 
 /** A bonded voter that could take over leadership. */

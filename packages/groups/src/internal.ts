@@ -5,7 +5,6 @@
  * @module
  */
 
-export { GroupSnapshotSection } from "./backup/snapshot-export.ts";
 export {
   ConfigureAction,
   type GroupLogEntry,
@@ -39,6 +38,6 @@ export { compareSurvivors } from "./raft/longest-log.ts";
 export { isMemoryInstance, peerOf } from "./raft/membership.ts";
 export { defineRawMachine, type RawMachine } from "./raw-machine.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
-export { peekSnapshot } from "./snapshot.ts";
+export { peekSnapshot, streamSnapshot } from "./snapshot.ts";
 export type { StateMachine } from "./state-machine.ts";
 export { snapshotChunkBytesMax, snapshotStagesMax } from "./storage/port.ts";

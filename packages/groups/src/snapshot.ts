@@ -1,36 +1,28 @@
-import { type GroupId, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { checkOptions, encodeHex, equalBytes, waitOptions } from "@mosaik/primitives/internal";
+import { type GroupId, MosaikError } from "@mosaik/primitives";
+import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
-import { GroupSnapshotSection } from "./backup/snapshot-export.ts";
-import { recordReserveBytes } from "./config.ts";
-import { RestoreAction } from "./diagnostics.ts";
+import type { OpenTransfer } from "@mosaik/transport/internal";
+import { corrupt, SnapshotFileReader } from "./backup/snapshot-reader.ts";
+import { SnapshotDownload, SnapshotUpload } from "./diagnostics.ts";
 import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
 import type { CallArguments, QueryInput, QueryName, QueryOutput } from "./machine-types.ts";
 import { VersionedMachine } from "./machine-versions.ts";
 import { checkName } from "./named-call.ts";
 import { SnapshotRestore } from "./replica/replica.ts";
-import {
-  decodeHead,
-  emptyChain,
-  encodeHead,
-  extendChain,
-  framed,
-  RecordJoiner,
-  type SnapshotHead,
-} from "./snapshots/snapshot-file.ts";
+import type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 
 /**
  * Downloads the current state of a group from an inspected node. It yields the bytes of a file for
- * {@link readSnapshot} or {@link uploadSnapshot}, at the rate that the node allows (at most 13 MB
- * per second).
+ * {@link readSnapshot} or {@link uploadSnapshot}. The node sends them as fast as you read, at most
+ * 4 MiB ahead. Leaving the loop ends the download.
  *
  * A persistent machine first copies its state to a file, and an empty part is yielded every second
  * meanwhile. Discard the file after any error.
  *
  * @throws `CORRUPT_DATA` if the chunks do not match their hash.
- * @throws `HANDLER_FAILED` if the node does not keep the group's state, or two other clients are
- * already reading it.
+ * @throws `HANDLER_FAILED` if the node does not keep the group's state, two other clients are
+ * already reading it, or you have read nothing for a minute.
  * @throws The other errors of `DiagnosticsClient.read`, or the reason of `signal`.
  * @example
  * ```ts
@@ -48,49 +40,26 @@ export async function* downloadSnapshot(
   options: { readonly signal?: AbortSignal } = {},
 ): AsyncGenerator<Uint8Array, SnapshotHead> {
   checkOptions("downloadSnapshot()", options, waitOptions);
-  const { signal } = options;
-  let name: string | undefined;
-  let chain = emptyChain;
-  for (let chunk = 0; ; ) {
-    const query = { group, chunk, ...(name === undefined ? {} : { name }) };
-    const told = await whenAccepted(() =>
-      inspection.read(GroupSnapshotSection, { query, ...(signal && { signal }) }),
-    );
-    name = told.name;
-    if (told.isPending) {
-      yield new Uint8Array(); // a sign of life, for callers that limit the time between two parts
-      continue;
-    }
-    const { machine, signature, position, term } = told;
-    const head = { group, machine, signature, position, term };
-    if (chunk++ === 0) yield framed(encodeHead(head));
-    if (told.bytes === undefined) {
-      if (told.hash !== encodeHex(chain))
-        throw bad("the chunks do not match the hash of the captured state");
-      yield framed(chain);
-      return head;
-    }
-    chain = extendChain(systemSha256, chain, told.bytes);
-    yield framed(told.bytes);
-  }
+  return yield* streamSnapshot(inspection, group, options.signal, (part) => new Uint8Array(part));
 }
 
-/**
- * Repeats a request while the node refuses it as one of too many. The node has done nothing then, and has
- * delayed its refusal by a second, so no pause is needed here.
- */
-async function whenAccepted<Value>(request: () => Promise<Value>): Promise<Value> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await request();
-    } catch (error) {
-      if (!isMosaikError(error, "OVERLOADED") || attempt === busyAttemptsMax) throw error;
-    }
+/** Like {@link downloadSnapshot}, but each part is valid only until the next is requested, unless `keep` copies it. */
+export async function* streamSnapshot(
+  inspection: DiagnosticsClient,
+  group: GroupId,
+  signal: AbortSignal | undefined,
+  keep: (part: Uint8Array) => Uint8Array = (part) => part,
+): AsyncGenerator<Uint8Array, SnapshotHead> {
+  using download = inspection.transfer(SnapshotDownload, { group }, signal);
+  const { stream } = download;
+  const reader = new SnapshotFileReader(systemSha256);
+  for (let part = await stream.read(); part !== undefined; part = await stream.read()) {
+    for (const { head } of reader.take(part))
+      if (head.group !== group) throw corrupt("the node has sent the state of another group");
+    yield keep(part);
   }
+  return reader.finish().head;
 }
-
-/** More refusals in a row mean that something else uses up the requests of the connection. */
-const busyAttemptsMax = 10;
 
 /** The bytes of a snapshot file, in parts of any size, such as those of `createReadStream`. */
 type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
@@ -131,25 +100,22 @@ export async function uploadSnapshot(
   options: { readonly signal?: AbortSignal } = {},
 ): Promise<string> {
   checkOptions("uploadSnapshot()", options, waitOptions);
-  let chunk = 0;
-  const partOf = ({ machine, signature, position, term }: SnapshotHead) => {
-    return { group, machine, signature, position, term, chunk: chunk++ };
+  let upload: OpenTransfer<{ readonly instance?: string | undefined }> | undefined;
+  const open = (head: SnapshotHead) => {
+    upload ??= inspection.transfer(SnapshotUpload, { ...head, group }, options.signal);
+    return upload;
   };
-  const { head, hash } = await readChunks(file, async (head, bytes) => {
-    try {
-      const part = { ...partOf(head), bytes };
-      await whenAccepted(() => inspection.act(RestoreAction, part, options));
-    } catch (cause) {
-      // It does not matter whether this chunk has arrived: only the last part changes the group.
-      if (!isMosaikError(cause, "UNKNOWN_OUTCOME")) throw cause;
-      const message = "the connection ended during the upload, and the group is unchanged";
-      throw new MosaikError("UNAVAILABLE", message, { cause });
-    }
-  });
-  options.signal?.throwIfAborted();
-  const last = { ...partOf(head), hash };
-  const { instance } = await whenAccepted(() => inspection.act(RestoreAction, last));
-  if (instance !== undefined) return instance;
+  try {
+    const { head, hash } = await readChunks(file, (head, bytes) => open(head).stream.write(bytes));
+    const { stream, result } = open(head);
+    await stream.write();
+    // Only the hash changes the group. Holding it back keeps the outcome certain for as long as possible.
+    await stream.flush();
+    const [{ instance }] = await Promise.all([result(), stream.write(hash)]);
+    if (instance !== undefined) return instance;
+  } finally {
+    upload?.[Symbol.dispose]();
+  }
   const message = "the member stopped while it restored the state: check the group once it is back";
   throw new MosaikError("UNKNOWN_OUTCOME", message);
 }
@@ -201,34 +167,21 @@ export async function peekSnapshot(
   const state = new SnapshotRestore({ restore }, () => {});
   const { head } = await readChunks(file, (_, chunk) => {
     if (firstChunk !== undefined) return;
-    for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
+    for (const isOurs of state.take(chunk)) if (!isOurs) throw corrupt("the file is damaged");
   });
   return { head, firstChunk };
 }
 
-/** Passes each chunk of a file to `take`, and compares their hash with the one at its end. */
+/** Passes each chunk of a file to `take`, which must not keep it, and compares their hash with the one at its end. */
 async function readChunks(
   file: SnapshotFile,
   take: (head: SnapshotHead, chunk: Uint8Array) => Promise<void> | void,
-): Promise<{ readonly head: SnapshotHead; readonly hash: string }> {
-  let head: SnapshotHead | undefined;
-  let chain = emptyChain;
-  let last: Uint8Array | undefined;
-  for await (const frame of framesOf(file)) {
-    if (head === undefined) {
-      head = decodeHead(frame);
-      if (head === undefined) throw bad("the file is not a snapshot of a group");
-      continue;
-    }
-    if (last !== undefined) {
-      chain = extendChain(systemSha256, chain, last);
-      await take(head, last);
-    }
-    last = frame;
+): Promise<{ readonly head: SnapshotHead; readonly hash: Uint8Array }> {
+  const reader = new SnapshotFileReader(systemSha256);
+  for await (const part of file) {
+    for (const { head, bytes } of reader.take(part)) await take(head, bytes);
   }
-  if (head === undefined || last === undefined) throw bad("the file is incomplete");
-  if (!equalBytes(last, chain)) throw bad("the file is incomplete or damaged");
-  return { head, hash: encodeHex(chain) };
+  return reader.finish();
 }
 
 /** A state that was read from a file. */
@@ -267,9 +220,9 @@ export async function readSnapshot<Machine extends MachineDefinition>(
   const state = new SnapshotRestore(machine, () => {});
   const { head } = await readChunks(file, (head, chunk) => {
     checkMachine(head, raw);
-    for (const isOurs of state.take(chunk)) if (!isOurs) throw bad("the file is damaged");
+    for (const isOurs of state.take(chunk)) if (!isOurs) throw corrupt("the file is damaged");
   });
-  if (!state.finish()) throw bad("the file is incomplete or damaged");
+  if (!state.finish()) throw corrupt("the file is incomplete or damaged");
   const query = (name: string, ...[input]: unknown[]): unknown => {
     checkName(raw, "query", name, machine.rules.version);
     return machine.query({ name, input });
@@ -280,21 +233,7 @@ export async function readSnapshot<Machine extends MachineDefinition>(
 function checkMachine(head: SnapshotHead, { name, signature }: MachineIdentity): void {
   if (head.machine === name && head.signature === signature) return;
   const other = head.machine === name ? `another version of '${name}'` : `'${head.machine}'`;
-  throw bad(`the snapshot is of ${other}`);
+  throw corrupt(`the snapshot is of ${other}`);
 }
 
 type MachineIdentity = Pick<RawDefinition, "name" | "signature">;
-
-async function* framesOf(file: SnapshotFile): AsyncGenerator<Uint8Array> {
-  const joiner = new RecordJoiner(recordReserveBytes);
-  for await (const part of file) {
-    const frames = joiner.take(part);
-    if (frames === undefined) throw bad("the file is damaged or not a snapshot of a group");
-    yield* frames;
-  }
-  if (!joiner.isBetweenRecords) throw bad("the file is incomplete");
-}
-
-function bad(message: string): MosaikError {
-  return new MosaikError("CORRUPT_DATA", message);
-}

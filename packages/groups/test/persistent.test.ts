@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { describe, expect, test } from "vitest";
+import { diagnosticsLimits } from "../../transport/src/config.ts";
 import {
-  captureIdleMs,
   checkpointAfterMs,
   checkpointBytes,
   pinnedSnapshotIdleMs,
@@ -444,7 +444,7 @@ describe("the backup of a persistent machine", () => {
       expect((await member.notes()).join() === notes.join()).toBe(true);
     }));
 
-  test("may have more chunks than a node accepts requests in a row", () =>
+  test("does not count against the limit on requests", () =>
     inCluster(
       async (cluster) => {
         const member = at(await startNotes(cluster, 1), 0);
@@ -489,8 +489,9 @@ describe("the backup of a persistent machine", () => {
       await expect(uploadSnapshot(inspection, member.group.id, damaged)).rejects.toMatchObject({
         code: "CORRUPT_DATA",
       });
-      expect(member.files("s")).toHaveLength(4);
-      await cluster.sleep(2 * captureIdleMs);
+      await cluster.sleep(1_000);
+      expect(member.files("s")).toHaveLength(2); // the download may still continue
+      await cluster.sleep(diagnosticsLimits.transferIdleMs);
       expect(member.files("s")).toEqual(["state-1"]);
     }));
 });

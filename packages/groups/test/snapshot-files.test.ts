@@ -5,9 +5,16 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, test } from "vitest";
-import { captureIdleMs, capturesMax } from "../src/config.ts";
-import { defineMachine, downloadSnapshot, type Group, groups, readSnapshot } from "../src/index.ts";
-import { GroupSnapshotSection } from "../src/internal.ts";
+import { diagnosticsLimits } from "../../transport/src/config.ts";
+import { capturesMax } from "../src/config.ts";
+import {
+  defineMachine,
+  downloadSnapshot,
+  type Group,
+  groups,
+  readSnapshot,
+  uploadSnapshot,
+} from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 
@@ -26,35 +33,43 @@ const Notes = defineMachine("notes", {
 });
 const notes = ["a", "b", "c", "d"].map((letter) => letter.repeat(150_000));
 
+const bytesPerSecond = 100e6 / 8;
+const { transferIdleMs } = diagnosticsLimits;
+
 type NotesGroup = Group<typeof Notes>;
 
-/** Runs a test with a node that leads its own group, and an inspection of it. */
+/** Runs a test with a node that leads its own group, and an operator who is 80 ms and 100 Mbit/s away. */
 async function withGroup(
   script: (world: World, group: NotesGroup, inspection: DiagnosticsClient) => Promise<void>,
 ): Promise<void> {
   const world = new World({ seed: 1 });
   const system = { clock: world.clock(), random: world.random("network") };
-  const memory = createMemoryNetwork(system);
+  const memory = createMemoryNetwork({ ...system, latencyMs: [40, 40], bytesPerSecond });
   const run = async (): Promise<void> => {
-    const node = await composeNode({
-      network: "test",
-      transport: memory.transport({ address: "/memory/1" }),
-      services: { discovery: discovery(), groups: groups(), diagnostics: diagnostics() },
-      tuning: { system: { clock: world.clock(), random: world.random("node") } },
-    });
+    const start = (name: string, grants = {}) =>
+      composeNode({
+        grants,
+        network: "test",
+        transport: memory.transport(),
+        services: { discovery: discovery(), groups: groups(), diagnostics: diagnostics() },
+        tuning: { system: { clock: world.clock(), random: world.random(name) } },
+      });
+    const operator = await start("operator");
+    const node = await start("node", { [operator.peer]: ["operate:node"] });
+    await operator.connect(node.addresses[0] ?? "");
     const init = { key: testKey(), founders: 1, storage: memoryStorage() };
     const group = await node.groups.join(Notes, init);
     await world.within(20_000, group.when.online());
-    await script(world, group, await node.diagnostics.inspect(node.peer));
-    await node.close();
+    await script(world, group, await operator.diagnostics.inspect(node.peer));
+    await Promise.all([node.close(), operator.close()]);
   };
   await world.settle(run(), { withinMs: 300_000 });
 }
 
 async function collect(parts: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  let all: Uint8Array = new Uint8Array();
-  for await (const part of parts) all = concatBytes(all, part);
-  return all;
+  const all: Uint8Array[] = [];
+  for await (const part of parts) all.push(part);
+  return concatBytes(...all);
 }
 
 test("a snapshot file has the state at the time of the request, and restores a machine", () =>
@@ -105,26 +120,62 @@ test("a file that is truncated, changed, from another machine or not a snapshot 
     });
   }));
 
-test("a node holds few states for readers, releases unused ones, and sends their chunks in order", () =>
-  withGroup(async (world, { id: group }, inspection) => {
-    const read = (chunk: number, name?: string) =>
-      inspection.read(GroupSnapshotSection, {
-        query: { group, chunk, ...(name === undefined ? {} : { name }) },
-      });
-    const held = await Promise.all(Array.from({ length: capturesMax }, () => read(0)));
-    const [first] = held;
-    await expect(read(0)).rejects.toMatchObject({
-      message: "2 snapshots are already being read: try again later",
+test("a node holds few states for readers, and releases those that are read, left or stalled", () =>
+  withGroup(async (world, { id }, inspection) => {
+    const begin = async () => {
+      const download = downloadSnapshot(inspection, id);
+      await download.next();
+      return download;
+    };
+    const [read, left] = [await begin(), await begin()];
+    await expect(begin()).rejects.toThrow(
+      `${capturesMax} snapshots are already being read: try again later`,
+    );
+    await world.sleep(transferIdleMs / 2);
+    for await (const _ of left) break;
+    await collect(read);
+    const [stalled] = [await begin(), await begin()];
+    await world.sleep(transferIdleMs + 1_000);
+    await expect(collect(stalled)).rejects.toThrow("no progress for 60 s");
+    await Promise.all([begin(), begin()]);
+  }));
+
+test("a backup and a restore each use more than half of a link of 80 ms and 100 Mbit/s", () =>
+  withGroup(async (world, group, inspection) => {
+    for (let count = 0; count < 100; count++) await group.execute("add", "n".repeat(200_000));
+    const clock = world.clock();
+    const startMs = clock.monotonic();
+    const file = await collect(downloadSnapshot(inspection, group.id));
+    const savedMs = clock.monotonic();
+    await uploadSnapshot(inspection, group.id, [file]);
+    for (const ms of [savedMs - startMs, clock.monotonic() - savedMs]) {
+      const share = file.byteLength / (ms / 1_000) / bytesPerSecond;
+      expect(share).toBeGreaterThan(0.5);
+      expect(share).toBeLessThan(1);
+    }
+  }));
+
+test("an upload that is cancelled, overtaken or cut off before its end changes nothing", () =>
+  withGroup(async (world, group, inspection) => {
+    const file = await collect(downloadSnapshot(inspection, group.id));
+    const interrupted = async (interrupt: () => unknown, options = {}) => {
+      async function* parts() {
+        yield file;
+        await world.sleep(1_000);
+        await interrupt();
+        await group.execute("add", "kept");
+      }
+      const error = await uploadSnapshot(inspection, group.id, parts(), options).catch(
+        (error) => error,
+      );
+      await world.sleep(1_000);
+      expect((await group.query("all")).value).toContain("kept");
+      return error;
+    };
+    const cancel = new AbortController();
+    expect(await interrupted(() => cancel.abort("stop"), { signal: cancel.signal })).toBe("stop");
+    expect(await interrupted(() => uploadSnapshot(inspection, group.id, [file]))).toMatchObject({
+      message: "another restore has begun on this node",
     });
-    await expect(read(2, first?.name)).rejects.toMatchObject({
-      message: "expected a request for chunk 1",
-    });
-    await world.sleep(captureIdleMs / 2);
-    expect(await read(1, first?.name)).toMatchObject({ hash: expect.any(String) });
-    await read(0); // in place of the one that is read
-    await world.sleep(captureIdleMs);
-    await expect(read(1, held[1]?.name)).rejects.toMatchObject({
-      message: "the capture has expired: start again without a name",
-    });
-    await Promise.all(held.map(() => read(0)));
+    expect(await interrupted(() => inspection.close())).toMatchObject({ code: "UNAVAILABLE" });
   }));

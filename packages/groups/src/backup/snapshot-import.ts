@@ -1,6 +1,5 @@
-import type { Clock, Timer } from "@mosaik/primitives";
 import { detached, encodeHex } from "@mosaik/primitives/internal";
-import { captureIdleMs } from "../config.ts";
+import type { TransferStream } from "@mosaik/transport/internal";
 import type { AnyMember } from "../member/joined-group.ts";
 import type { SnapshotLoader } from "../replica/checkpoints.ts";
 import { SnapshotRestore } from "../replica/replica.ts";
@@ -24,47 +23,44 @@ export interface SnapshotPart {
 
 /** The upload that a node is receiving. There is one at a time, since a restore is an operator's last resort. */
 export class SnapshotUploads {
-  readonly #clock: Clock;
   readonly #hash: Hash;
-  #upload: SnapshotImport | undefined;
-  #idle: Timer | undefined;
+  /** The upload that is still arriving. `ended` settles once its files are gone. */
+  #current: { readonly stream: TransferStream; readonly ended: Promise<void> } | undefined;
 
-  constructor(clock: Clock, hash: Hash) {
-    this.#clock = clock;
+  constructor(hash: Hash) {
     this.#hash = hash;
   }
 
-  /** Adds a part to the upload, or starts a new upload with the first part. Resolves as `SnapshotImport.add` does. */
-  async add(member: AnyMember, part: SnapshotPart): Promise<string | undefined> {
-    if (part.chunk === 0) {
-      while (this.#upload !== undefined) await this.#abandon();
-      this.#upload = new SnapshotImport(member, this.#hash, part);
-    }
-    const upload = this.#upload;
-    if (upload?.member !== member) throw new RangeError("start again with the first chunk");
-    this.#idle?.cancel();
-    // After its last part nothing may discard the upload any more, not even the start of another one.
-    if (part.bytes === undefined) this.#upload = undefined;
+  /** Aborts an earlier upload, receives a state, and restores it. Resolves as `SnapshotImport.add` does at the end. */
+  async receive(
+    member: AnyMember,
+    head: Pick<SnapshotPart, "machine" | "signature" | "position" | "term">,
+    stream: TransferStream,
+  ): Promise<string | undefined> {
+    const earlier = this.#current;
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
+    this.#current = { stream, ended };
+    const leave = (): void => {
+      if (this.#current?.stream === stream) this.#current = undefined;
+      end();
+    };
+    earlier?.stream.abort(new Error("another restore has begun on this node"));
+    await earlier?.ended;
+    let upload: SnapshotImport | undefined;
     try {
-      const instance = await upload.add(part);
-      // An upload that its client has given up would otherwise take twice its size on the disk for good.
-      if (this.#upload === upload) {
-        this.#idle?.cancel();
-        this.#idle = this.#clock.after(captureIdleMs, () => void this.#abandon());
-      }
-      return instance;
+      let chunk = 0;
+      upload = new SnapshotImport(member, this.#hash, { ...head, chunk });
+      for (let bytes = await stream.read(); bytes?.byteLength; bytes = await stream.read())
+        await upload.add({ ...head, chunk: chunk++, bytes });
+      const hash = await stream.read();
+      // After its last part nothing may discard the upload any more, not even the start of another one.
+      leave();
+      return await upload.add({ ...head, chunk, hash: hash && encodeHex(hash) });
     } catch (error) {
-      if (this.#upload === upload) this.#upload = undefined;
-      await upload.discard();
+      await upload?.discard();
+      leave();
       throw error;
     }
-  }
-
-  async #abandon(): Promise<void> {
-    const upload = this.#upload;
-    this.#upload = undefined;
-    this.#idle?.cancel();
-    await upload?.discard();
   }
 }
 

@@ -29,9 +29,14 @@ export interface SnapshotHead {
 /** The initial value of the hash chain. */
 export const emptyChain: Uint8Array = new Uint8Array(32);
 
-/** The hash chain after one more chunk. */
-export function extendChain(hash: Hash, chain: Uint8Array, chunk: Uint8Array): Uint8Array {
-  return hash(concatBytes(chain, chunk));
+/** The hash chain after one more chunk. It links the chunks' digests, which a storage may know already. */
+export function extendChain(
+  hash: Hash,
+  chain: Uint8Array,
+  chunk: Uint8Array,
+  digest: Uint8Array = hash(chunk),
+): Uint8Array {
+  return hash(concatBytes(chain, digest));
 }
 
 export function encodeHead(head: SnapshotHead): Uint8Array {
@@ -106,14 +111,15 @@ export function* cutRecords(
   if (at > 0) yield chunk.subarray(0, at);
 }
 
-function lengthOf(record: Uint8Array): Uint8Array {
+/** The four bytes that precede a frame or a record. */
+export function lengthOf(record: Uint8Array): Uint8Array {
   const head = new Uint8Array(4);
   new DataView(head.buffer).setUint32(0, record.byteLength);
   return head;
 }
 
 /**
- * Restores the records from the chunks of a snapshot, or the frames from the parts of a file. It buffers
+ * Restores the records from the chunks of a snapshot. It buffers
  * one incomplete record at most, and never throws.
  */
 export class RecordJoiner {

@@ -8,15 +8,35 @@
 
 import { open } from "node:fs/promises";
 import { MosaikError } from "@mosaik/primitives";
+import type { ByteProgress } from "../../output/progress.ts";
 
 const mark = Buffer.from("mosaik/backup/1\n");
 /** A longer list of sizes is damage. This is enough for thousands of spaces. */
 const listBytesMax = 64 * 1_024;
+/** How much of a file is read at a time. */
+const readBytes = 1_024 * 1_024;
 
-/** Where a snapshot lies in a file, as `createReadStream` takes it: `end` is its last byte. */
+/** Where a snapshot lies in a file. `end` is its last byte. */
 export interface ByteRange {
   readonly start?: number;
   readonly end?: number;
+}
+
+/** Reads a file through one buffer, so each part is valid only until the next is requested. */
+export async function* readParts(
+  path: string,
+  { start = 0, end = Number.POSITIVE_INFINITY }: ByteRange = {},
+  progress?: ByteProgress,
+): AsyncGenerator<Uint8Array> {
+  await using file = await open(path);
+  const buffer = new Uint8Array(readBytes);
+  for (let at = start; at <= end; ) {
+    const { bytesRead } = await file.read(buffer, 0, Math.min(readBytes, end + 1 - at), at);
+    if (bytesRead === 0) return;
+    at += bytesRead;
+    yield buffer.subarray(0, bytesRead);
+    progress?.add(bytesRead);
+  }
 }
 
 /** Yields the bytes of a backup with these snapshots, and returns their results. */

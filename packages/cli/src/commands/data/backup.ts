@@ -1,4 +1,4 @@
-import { createReadStream, existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { fileStorage, snapshotFromFiles } from "@mosaik/groups/node";
@@ -22,7 +22,7 @@ import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
 import { findSpaceGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
-import { joinSnapshots } from "./backup-file.ts";
+import { joinSnapshots, readParts } from "./backup-file.ts";
 import {
   chooseSpaces,
   describeSilent,
@@ -153,17 +153,20 @@ async function saveSpaces(
       saved.push({ space, bytes: size, peer, isOnline: group.reports.get(peer)?.online === true });
       // A single space has no other to fit, and a restore checks it against the network.
       if (sources.length === 1) return { size, saved };
-      const { move, lastMoves } = await readBackedUpSpace(createReadStream(target));
+      const { move, lastMoves } = await readBackedUpSpace(readParts(target));
       const before = (report.lastMoves ?? []).map(({ id }) => id);
       const isSame =
         lastMoves.length === before.length && lastMoves.every(({ id }) => before.includes(id));
       if (move !== null || !isSame) throw movedMeanwhile(space);
     }
     const parts = sources.map(async function* (source) {
-      yield* createReadStream(partOf(source));
+      yield* readParts(partOf(source));
       await rm(partOf(source)); // so that the backup needs little more room than its file
     });
-    return { size: (await saveFile(file, joinSnapshots(parts), session)).size, saved };
+    return {
+      size: (await saveFile(environment, options, file, joinSnapshots(parts), session)).size,
+      saved,
+    };
   } finally {
     await Promise.all(sources.map((source) => rm(partOf(source), { force: true })));
   }
@@ -196,7 +199,7 @@ async function saveFolder(
         peer,
       }),
     );
-    const { result, size } = await saveFile(file, joinSnapshots(snapshots), {
+    const { result, size } = await saveFile(environment, options, file, joinSnapshots(snapshots), {
       deadline: environment.signal,
     });
     for (const [at, { head, haltReason }] of result.entries()) {

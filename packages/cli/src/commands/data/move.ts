@@ -16,6 +16,7 @@ import { CliError } from "../../errors.ts";
 import { type ClientNode, deadlineOf, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { factLines, formatDuration, notice, Printer } from "../../output/printer.ts";
+import { ProgressLine, progressEveryMs } from "../../output/progress.ts";
 import type { Line } from "../../output/text.ts";
 import { connectToData, connectToSpaces, quoted } from "./data-nodes.ts";
 
@@ -34,10 +35,6 @@ export type MoveFlags = ActFlags & {
 
 type MoveRoute = Pick<Move, "from" | "to" | "set">;
 
-/** How often progress within a step is reported, in milliseconds: on a terminal, and in a log. */
-const progressEveryMs = { terminal: 200, log: 5_000 };
-/** Moves the cursor to the start of its line, and clears that line. */
-const clearLine = "\r\u001b[2K";
 const unfinishedText = "the data nodes will call the move off, or finish it if it is too late";
 
 /** Moves collections, queues, event logs and locks to another space, or calls such a move off. */
@@ -184,36 +181,29 @@ async function callOff(environment: Environment, options: MoveFlags): Promise<vo
 
 /** Reports the progress of a move: in one line on a terminal, as objects with `ndjson`, and else in lines for a log. */
 class ProgressReport implements Disposable {
-  readonly #environment: Environment;
-  readonly #options: MoveFlags;
+  readonly #line: ProgressLine;
   readonly #printer: Printer;
-  readonly #isRedrawn: boolean;
   #last: { readonly step: string; readonly at: number } | undefined;
 
   constructor(environment: Environment, options: MoveFlags, printer: Printer) {
-    this.#environment = environment;
-    this.#options = options;
+    this.#line = new ProgressLine(environment, options);
     this.#printer = printer;
-    const isTerminal = environment.stderr.isTTY === true && environment.env["TERM"] !== "dumb";
-    this.#isRedrawn = isTerminal && !options.quiet && printer.format !== "ndjson";
   }
 
   show(progress: MoveProgress): void {
     const { step } = progress;
     const at = performance.now();
-    const everyMs = progressEveryMs[this.#isRedrawn ? "terminal" : "log"];
+    const isJson = this.#printer.format === "ndjson";
+    const everyMs = isJson ? progressEveryMs.log : this.#line.everyMs;
     if (this.#last?.step === step && at - this.#last.at < everyMs) return;
     this.#last = { step, at };
     const text = progressText(progress);
-    const { stderr } = this.#environment;
-    if (this.#printer.format === "ndjson") this.#printer.item({ progress }, () => [{ text }]);
-    // A line that wraps could not be cleared.
-    else if (this.#isRedrawn) stderr.write(clearLine + text.slice(0, (stderr.columns || 80) - 1));
-    else notice(this.#environment, this.#options, text);
+    if (isJson) this.#printer.item({ progress }, () => [{ text }]);
+    else this.#line.show(text);
   }
 
   [Symbol.dispose](): void {
-    if (this.#isRedrawn && this.#last !== undefined) this.#environment.stderr.write(clearLine);
+    this.#line[Symbol.dispose]();
   }
 }
 

@@ -1,4 +1,3 @@
-import { createReadStream } from "node:fs";
 import { resolve } from "node:path";
 import { addRecords, defaultSpace, keyspaceMachineName } from "@mosaik/store/internal";
 import { readBackedUpSpace } from "@mosaik/store/internal/machine";
@@ -7,9 +6,10 @@ import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
+import type { ByteProgress } from "../../output/progress.ts";
 import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
 import { findSpaceGroup, readGroupViews } from "../groups/views.ts";
-import { findSnapshots } from "./backup-file.ts";
+import { findSnapshots, readParts } from "./backup-file.ts";
 import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
 import { findSplitMoves, undoesMove } from "./split-moves.ts";
 
@@ -27,7 +27,9 @@ export async function restore(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const path = resolve(environment.cwd, file);
-  const inFile = await verifyFile(path, () => readBackup(path));
+  const inFile = await verifyFile(environment, options, path, (progress) =>
+    readBackup(path, progress),
+  );
   const chosen = chooseSpaces(inFile, options, path);
   await withNode(environment, options, async (session) => {
     const [live, groups] = await Promise.all([
@@ -127,10 +129,10 @@ async function recordNames(
 }
 
 /** Reads a backup to its end, and describes the spaces in it. */
-async function readBackup(path: string) {
+async function readBackup(path: string, progress: ByteProgress) {
   const spaces = [];
   for (const range of await findSnapshots(path)) {
-    const found = await readBackedUpSpace(createReadStream(path, range));
+    const found = await readBackedUpSpace(readParts(path, range, progress));
     if (found.space === undefined) {
       const message = `${path} is a snapshot of the group '${found.machine}', not a backup of the shared data`;
       throw new CliError("USAGE", message, { hint: "mosaik groups restore GROUP FILE" });

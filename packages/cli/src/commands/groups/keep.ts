@@ -87,7 +87,14 @@ export async function keepInstance(
     const moved: MovedMember[] = [];
     for (const [at, other] of others.entries()) {
       const target = at === 0 ? file : `${file}.${at + 1}`;
-      const ended = await endInstance(session, { group, other, open }, kept.id, target);
+      const ended = await endInstance(
+        environment,
+        options,
+        session,
+        { group, other, open },
+        kept.id,
+        target,
+      );
       saved.push(ended.saved);
       moved.push(...ended.moved);
     }
@@ -151,6 +158,8 @@ async function checkAccess(
 
 /** Saves the state of an instance, and tells its members to join another instance. */
 async function endInstance(
+  environment: Environment,
+  options: ActFlags,
   session: NodeSession<CliNode>,
   ending: DiscardedInstance,
   kept: string,
@@ -170,7 +179,7 @@ async function endInstance(
   };
   const keeper = keeperOf(other);
   await using source = await open(keeper);
-  let saved = await saveState(session, source, group, file, false);
+  let saved = await saveState(environment, options, session, source, group, file, false);
   // Without the other voters nothing more is committed, so the second save is usually the last one.
   const rest = [...other.reports].filter(([peer]) => peer !== keeper);
   const isObserver = ([, { preference }]: (typeof rest)[number]): boolean =>
@@ -186,7 +195,7 @@ async function endInstance(
         hint: "stop its writers, then run this again",
       });
     }
-    saved = await saveState(session, source, group, file, true);
+    saved = await saveState(environment, options, session, source, group, file, true);
   }
   for (const [peer] of rest.filter(isObserver)) {
     await using client = await open(peer);
@@ -220,6 +229,8 @@ async function askToJoin(
 
 /** Saves the state of an instance as a snapshot. */
 async function saveState(
+  environment: Environment,
+  options: ActFlags,
   session: NodeSession<CliNode>,
   source: DiagnosticsClient,
   { id }: GroupView,
@@ -227,6 +238,6 @@ async function saveState(
   replaces: boolean,
 ): Promise<Omit<SavedState, "file" | "instance">> {
   const download = downloadSnapshot(source, id as GroupId, { signal: session.signal });
-  const { result, size } = await saveFile(file, download, session, replaces);
+  const { result, size } = await saveFile(environment, options, file, download, session, replaces);
   return { bytes: size, position: result.position };
 }

@@ -1,12 +1,13 @@
-import { createReadStream, existsSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { resolve } from "node:path";
-import { downloadSnapshot, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
+import { basename, resolve } from "node:path";
+import { uploadSnapshot, verifySnapshot } from "@mosaik/groups";
 import {
   compareSurvivors,
   type GroupMembership,
   GroupsSection,
   RecoverAction,
+  streamSnapshot,
 } from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
@@ -21,8 +22,9 @@ import { type CliNode, type NodeSession, withNode } from "../../network/join.ts"
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer, shortenId } from "../../output/printer.ts";
+import { ByteProgress } from "../../output/progress.ts";
 import { pause } from "../../output/repeat.ts";
-import { type ByteRange, joinSnapshots } from "../data/backup-file.ts";
+import { type ByteRange, joinSnapshots, readParts } from "../data/backup-file.ts";
 import { saveFile } from "./snapshot.ts";
 import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
 
@@ -155,7 +157,7 @@ async function discardUnapplied(
   await using client = await inspectToWrite(environment, options, session, peer);
   const id = group.id as GroupId;
   const { signal } = session;
-  const state = downloadSnapshot(client, id, { signal });
+  const state = streamSnapshot(client, id, signal);
   const instance = await uploadSnapshot(client, id, state, { signal });
   await awaitService(session, client, group, instance);
   const behind = await awaitFollowers(environment, options, session, group, { peer, instance });
@@ -256,7 +258,9 @@ export async function restoreGroup(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const path = resolve(environment.cwd, file);
-  const head = await verifyFile(path, () => verifySnapshot(createReadStream(path)));
+  const head = await verifyFile(environment, options, path, (progress) =>
+    verifySnapshot(readParts(path, {}, progress)),
+  );
   await withNode(environment, options, async (session) => {
     const groups = await readGroupViews(environment, options, session);
     const group = findGroup(groups, nameOrId);
@@ -293,12 +297,16 @@ export async function restoreGroup(
  * @throws `FILE_ERROR` or `CORRUPT_DATA`.
  */
 export async function verifyFile<Result>(
+  environment: Environment,
+  options: ActFlags,
   path: string,
-  verify: () => Promise<Result>,
+  verify: (progress: ByteProgress) => Promise<Result>,
 ): Promise<Result> {
   if (!existsSync(path)) throw new CliError("FILE_ERROR", `${path} does not exist`);
+  const step = `checking ${basename(path)}`;
+  using progress = new ByteProgress(environment, options, step, statSync(path).size);
   try {
-    return await verify();
+    return await verify(progress);
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
     const message = `${path} cannot be restored: ${messageOf(cause)}`;
@@ -345,12 +353,16 @@ export async function restoreSnapshots(
   const { signal } = session;
   const downloads = begun.map(async function* ({ group, peer }) {
     await using client = await inspectToWrite(environment, options, session, peer);
-    return yield* downloadSnapshot(client, group.id as GroupId, { signal });
+    return yield* streamSnapshot(client, group.id as GroupId, signal);
   });
   const saved =
     begun.length === 0
       ? undefined
-      : { file, bytes: (await saveFile(file, joinSnapshots(downloads), session)).size };
+      : {
+          file,
+          bytes: (await saveFile(environment, options, file, joinSnapshots(downloads), session))
+            .size,
+        };
 
   const done: ((typeof targets)[number] & { readonly instance: string })[] = [];
   for (const target of targets) {
@@ -360,7 +372,10 @@ export async function restoreSnapshots(
       // The question may have been open for long.
       if (spaceOfMachine(group.name) !== undefined && !isTrusted(session.node, { peer }))
         throw new CliError("NOT_ALLOWED", `${peerLabel(peer)} has lost the grant "keep:data"`);
-      const bytes = createReadStream(path, range);
+      const { start = 0, end = statSync(path).size - 1 } = range;
+      const step = `restoring ${basename(path)}`;
+      using progress = new ByteProgress(environment, options, step, end + 1 - start);
+      const bytes = readParts(path, range, progress);
       const instance = await uploadSnapshot(client, group.id as GroupId, bytes, { signal });
       done.push({ ...target, instance });
     };

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
-import { resolve } from "node:path";
-import { downloadSnapshot, type SnapshotHead } from "@mosaik/groups";
-import type { GroupMembership } from "@mosaik/groups/internal";
+import { basename, resolve } from "node:path";
+import type { SnapshotHead } from "@mosaik/groups";
+import { type GroupMembership, streamSnapshot } from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { abortable, formatBytes } from "@mosaik/primitives/internal";
 import { type InspectFlags, requireOption } from "../../config/options.ts";
@@ -12,6 +12,7 @@ import { inspectToRead } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer, shortenId } from "../../output/printer.ts";
+import { ByteProgress } from "../../output/progress.ts";
 import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
 
 /**
@@ -60,8 +61,8 @@ export async function saveSnapshot(
 ): Promise<{ readonly head: SnapshotHead; readonly size: number; readonly peer: PeerId }> {
   const saveFrom = async (peer: PeerId) => {
     await using inspection = await inspectToRead(environment, options, session, peer);
-    const download = downloadSnapshot(inspection, group.id as GroupId, { signal: session.signal });
-    const { result: head, size } = await saveFile(file, download, session);
+    const download = streamSnapshot(inspection, group.id as GroupId, session.signal);
+    const { result: head, size } = await saveFile(environment, options, file, download, session);
     return { head, size, peer };
   };
   let peer = keeperOf(group);
@@ -105,12 +106,14 @@ export function keeperOf({ reports, id }: GroupView | GroupInstance): PeerId {
 }
 
 /**
- * Writes chunks to a temporary file, which is renamed once it is complete.
+ * Writes chunks to a temporary file, which is renamed once it is complete, and shows the progress.
  *
  * @param replaces - true if the file may exist already.
  * @throws `FILE_ERROR`.
  */
 export async function saveFile<Result>(
+  environment: Environment,
+  options: InspectFlags,
   file: string,
   chunks: AsyncGenerator<Uint8Array, Result>,
   session: Pick<NodeSession<CliNode>, "deadline">,
@@ -121,6 +124,7 @@ export async function saveFile<Result>(
   const out = await open(part, "w", 0o600).catch((cause: unknown) => {
     throw unwritable(file, systemCodeOf(cause), cause);
   });
+  using progress = new ByteProgress(environment, options, `saving ${basename(file)}`);
   try {
     let size = 0;
     for (;;) {
@@ -132,6 +136,7 @@ export async function saveFile<Result>(
       }
       await out.appendFile(next.value); // unlike write(), it never writes only a part
       size += next.value.byteLength;
+      progress.add(next.value.byteLength);
     }
   } finally {
     await out.close();

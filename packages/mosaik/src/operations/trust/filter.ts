@@ -1,7 +1,7 @@
 // What remains of the reports of a peer that may not keep data.
 
 import { DisappearedSection } from "@mosaik/discovery/internal";
-import { GroupSnapshotSection, GroupsSection } from "@mosaik/groups/internal";
+import { GroupsSection } from "@mosaik/groups/internal";
 import { isId, sanitizeText, validate } from "@mosaik/primitives/internal";
 import {
   DataLost,
@@ -30,8 +30,8 @@ export const dataNodeSections: readonly string[] = [DataNodeSection.name, Placem
 
 /** Removes from a section what concerns a key space, and the control characters of the rest. */
 export function filterSection(name: string, value: unknown, reporter: Reporter): unknown {
-  // These carry the application's data, which must arrive as it is.
-  if (name === GroupSnapshotSection.name || name === StreamSampleSection.name) return value;
+  // It carries the application's data, which must arrive as it is.
+  if (name === StreamSampleSection.name) return value;
   return printable(withoutSpaces(name, value, reporter));
 }
 
