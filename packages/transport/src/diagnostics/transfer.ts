@@ -3,7 +3,7 @@ import { BufferPool, waitAtMost } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import { itemCost, ReceiveCredit, SendCredit } from "../credit.ts";
 import { frameHeaderBytes, frameKinds, frameLength, writeFrameHeader } from "../framing.ts";
-import { freeRead } from "../libp2p/read-buffers.ts";
+import { freeRead } from "../read-buffers.ts";
 import { type DiagnosticsLink, transferIdBytes } from "./wire.ts";
 
 const { transferWindowBytes, transferPartBytesMax, transferBufferBytes } = diagnosticsLimits;

@@ -9,8 +9,8 @@ import { AbstractStreamMuxer } from "@libp2p/utils";
 import { yamux } from "@libp2p/yamux";
 import { countRead, systemClock } from "@mosaik/primitives/system";
 import type { Uint8ArrayList } from "uint8arraylist";
+import { freeRead } from "../../read-buffers.ts";
 import type { MuxerLimits } from "../node.ts";
-import { freeRead } from "../read-buffers.ts";
 import { tlsSocketOf } from "../tls.ts";
 import {
   BacklogLimit,
