@@ -423,6 +423,38 @@ describe("the backup of a persistent machine", () => {
       }
     }));
 
+  test("is loaded once by each member", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3);
+      const member = leaderOf(members);
+      await write(member, numbered(5));
+      await using inspection = await member.inspect();
+      const instance = await uploadSnapshot(inspection, member.group.id, await backUp(member));
+      await cluster.until(() =>
+        members.every(({ group }) => group.status.value.instance === instance),
+      );
+      await whenSettled(cluster, members);
+      expect(members.map(({ calls }) => calls.restore)).toEqual([5, 5, 5]);
+    }));
+
+  test("is restored into files whose later damage is repaired", () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3);
+      const member = leaderOf(members);
+      await write(member, ["saved"]);
+      await using inspection = await member.inspect();
+      const instance = await uploadSnapshot(inspection, member.group.id, await backUp(member));
+      await cluster.until(() =>
+        members.every(({ group }) => group.status.value.instance === instance),
+      );
+      await whenSettled(cluster, members);
+      member.nextFault = new MosaikError("STORAGE_FAILED", "bad page", { detail: "corrupt" });
+      await write(followerOf(members), ["later"]);
+      await cluster.until(() => member.wasRepaired);
+      await whenSettled(cluster, members);
+      expect(await member.notes()).toEqual(["saved", "later"]);
+    }));
+
   test("is copied with several writes at a time, and is whole whichever of them ends first", () =>
     inCluster(async (cluster) => {
       const member = at(await startNotes(cluster, 1), 0);
@@ -489,7 +521,7 @@ describe("the backup of a persistent machine", () => {
       await expect(uploadSnapshot(inspection, member.group.id, damaged)).rejects.toMatchObject({
         code: "CORRUPT_DATA",
       });
-      expect(member.files("s")).toHaveLength(4);
+      expect(member.files("s")).toHaveLength(3);
       await cluster.sleep(2 * captureIdleMs);
       expect(member.files("s")).toEqual(["state-1"]);
     }));

@@ -75,6 +75,7 @@ class SnapshotImport {
   readonly #stage: SnapshotStage;
   /** A machine outside the group reads the state first: one that fails later would halt the group. */
   readonly #trial: Promise<SnapshotLoader>;
+  #state: "loading" | "discarded" | "restored" = "loading";
   #chain: Uint8Array = emptyChain;
   #next = 0;
 
@@ -89,7 +90,7 @@ class SnapshotImport {
     this.#member = member;
     this.#hash = hash;
     this.#stage = member.operator.stageState(position, term);
-    this.#trial = startTrial(member);
+    this.#trial = startTrial(member, this.#stage);
     this.#trial.catch(() => {}); // `add` throws it
   }
 
@@ -109,27 +110,41 @@ class SnapshotImport {
     if (bytes !== undefined) {
       this.#chain = extendChain(this.#hash, this.#chain, bytes);
       if (detached(() => [...trial.take(bytes)]).includes(false)) throw unreadable();
-      await Promise.all([this.#stage.write(bytes), trial.drain?.()]);
+      // A persistent machine keeps the files that it has loaded, so the log needs no copy of the chunks.
+      await (this.#member.checkpoints ? trial.drain?.() : this.#stage.write(bytes));
       return undefined;
     }
     if (hash !== encodeHex(this.#chain)) throw new RangeError("the chunks do not match their hash");
     if (!(await trial.finish())) throw unreadable();
-    await trial.close?.();
-    await this.#stage.finish();
-    return this.#member.operator.restoreState(this.#stage.meta);
+    if (this.#state === "discarded") throw new RangeError("the upload was abandoned");
+    const restoring = this.#member.operator.restoreState(this.#stage.meta);
+    this.#state = "restored";
+    return restoring;
   }
 
   /** Removes the staged state, unless it was restored. If the storage has failed, its next opening does that. */
   async discard(): Promise<void> {
+    if (this.#state === "restored") return;
+    this.#state = "discarded";
     await Promise.allSettled([this.#stage.discard(), this.#trial.then((trial) => trial.close?.())]);
   }
 }
 
-/** Starts to load a state as the member would: into files if its machine is persistent, or else into memory. */
-async function startTrial({ checkpoints, definition }: AnyMember): Promise<SnapshotLoader> {
-  if (checkpoints !== undefined) return checkpoints.startRestore();
+/**
+ * Starts to load a state as the member would: into files if its machine is persistent, or else into memory. A complete
+ * state finishes the stage.
+ */
+async function startTrial(
+  { checkpoints, definition }: AnyMember,
+  stage: SnapshotStage,
+): Promise<SnapshotLoader> {
+  if (checkpoints !== undefined) return checkpoints.startImport(stage);
   const machine = detached(() => definition.create());
-  return new SnapshotRestore(machine, () => {});
+  const restore = new SnapshotRestore(machine, () => {});
+  return {
+    take: (chunk) => restore.take(chunk),
+    finish: () => restore.finish() && stage.finish().then(() => true),
+  };
 }
 
 function unreadable(): RangeError {

@@ -185,14 +185,23 @@ export class OperatorActions {
    * Replaces the state of the group by a staged one, in a new instance. Resolves with that instance
    * once the state is durable and in use here, or with `undefined` if this member stops before.
    *
-   * @throws RangeError if this member has stopped: nothing was changed.
+   * @throws RangeError synchronously if this member has stopped, or another restore came first: nothing was changed.
    */
-  async restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
-    const { status } = this.#init;
+  restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
+    const { status, driver } = this.#init;
     const { state, reason, instance: previous } = status.value;
     if (hasStopped(status.value))
       throw new RangeError(`the member has stopped: ${reason ?? state}`);
-    const instance = this.continueAlone(snapshot);
+    if (snapshot.index <= driver.status.lastIndex)
+      throw new RangeError("another state was restored during this upload");
+    return this.#whenInUse(this.continueAlone(snapshot), previous);
+  }
+
+  async #whenInUse(
+    instance: InstanceId,
+    previous: GroupStatus["instance"],
+  ): Promise<InstanceId | undefined> {
+    const { status } = this.#init;
     const isInUse = (now: GroupStatus): boolean => now.instance !== previous && now.online;
     try {
       await condition(status, (now) => isInUse(now) || hasStopped(now));

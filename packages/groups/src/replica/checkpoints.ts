@@ -8,7 +8,12 @@ import {
 } from "../config.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { TimeSlicer } from "../snapshots/time-slicer.ts";
-import { type GroupLog, type SnapshotSource, snapshotBufferBytes } from "../storage/port.ts";
+import {
+  type GroupLog,
+  type SnapshotSource,
+  type SnapshotStage,
+  snapshotBufferBytes,
+} from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
 import {
@@ -46,6 +51,13 @@ export interface SnapshotLoader extends Pick<SnapshotSink, "take"> {
   close?(): Promise<void>;
 }
 
+/** A snapshot that is completely in new files. */
+interface LoadedState {
+  readonly files: OpenState;
+  readonly state: ReplicatedState<AnyPersistentMachine>;
+  readonly meta: SnapshotMeta;
+}
+
 const beforeFirstEntry: SnapshotMeta = {
   index: 0,
   term: 0,
@@ -63,6 +75,7 @@ const noRecord = new Uint8Array();
  * records that position and the name of the files. Only the second step lets the log be compacted.
  * 2. The log alone says which files are current. A snapshot is loaded into new files, and replaces the
  * state with the one record that names them. Until then the log keeps the snapshot, and a restart loads it again.
+ * An operator's upload is not kept: its files are synced first, and the record that begins the new instance names them.
  * 3. The machine buffers at most two checkpoints' worth of changes: one that is being written, and the next.
  */
 export class Checkpoints {
@@ -82,6 +95,8 @@ export class Checkpoints {
   #named: OpenState | undefined;
   /** The last snapshot that was asked for. It never rejects. */
   #exporting: Promise<unknown> = Promise.resolve();
+  /** The upload that waits for the log to name its files, and then for its turn to replace the state. */
+  #imported: LoadedState | undefined;
   #isStopped = false;
 
   constructor(init: CheckpointsInit) {
@@ -114,49 +129,61 @@ export class Checkpoints {
 
   /**
    * True if the machine has the state of a snapshot already, so that nothing has to be loaded: it was opened at
-   * that checkpoint, or has loaded a later snapshot that arrived right after this one. It is then told that it is in use.
+   * that checkpoint, has imported it, or has loaded a later snapshot that arrived right after this one.
+   * It is then told that it is in use.
    */
   resumes({ index }: SnapshotMeta): boolean {
-    const { replica } = this.#init;
+    const { replica, stored } = this.#init;
+    const imported = this.#committedImport;
+    if (imported !== undefined) {
+      stored.folder.endTrial(imported.files);
+      this.#imported = undefined;
+      this.#switchTo(imported);
+      return true;
+    }
     if (replica.state.position < index) return false;
     replica.adopt(replica.state);
     return true;
   }
 
-  /**
-   * Starts to load a snapshot into new files. With `meta` they replace the present state when they are
-   * complete. Without it they only prove that the machine can load the snapshot.
-   */
-  async startRestore(meta?: SnapshotMeta): Promise<SnapshotLoader> {
+  /** Starts to load the log's snapshot into new files, which replace the present state when they are complete. */
+  async startRestore(meta: SnapshotMeta): Promise<SnapshotLoader> {
     const { folder } = this.#init.stored;
-    const next = await folder.create(meta === undefined);
-    let state: ReplicatedState<AnyPersistentMachine> | undefined;
-    const restore = new SnapshotRestore(next.machine, (restored) => {
-      state = restored;
-    });
-    let writing: Promise<void> | undefined;
+    const files = await folder.create();
+    let mayBeNamed = false;
     return {
-      take: (chunk) => {
-        if (!next.isOpen) throw stateClosed();
-        return restore.take(chunk);
-      },
-      drain: async () => {
-        if (!next.isOpen || !isFull(next)) return;
-        await writing;
-        writing = next.checkpoint(noRecord);
-        writing.catch(() => {}); // the latch has recorded it, and the next call throws it
-      },
-      finish: async () => {
-        await writing;
-        next.latch.check();
-        if (!restore.finish() || state === undefined) return false;
-        if (meta !== undefined) await this.#install(next, { ...state, position: meta.index }, meta);
-        return true;
-      },
+      ...loadInto(files, meta, async (loaded) => {
+        mayBeNamed = true;
+        // If the log has no use for this checkpoint, it has a newer snapshot, which is loaded next.
+        await files.use(() => this.#write(files, loaded.state, meta));
+        if (!this.#isStopped) this.#switchTo(loaded);
+      }),
       close: async () => {
         // An installation that has failed may have reached the log all the same. The next opening decides.
-        const mayBeNamed = meta !== undefined && state !== undefined;
-        if (!mayBeNamed) await folder.remove(next);
+        if (!mayBeNamed) await folder.remove(files);
+      },
+    };
+  }
+
+  /**
+   * Starts to load an operator's upload into new files, and finishes the stage with them when they are complete and
+   * durable. They replace the present state if the log installs that stage. From the moment at which it may do so, the
+   * loader must not be closed.
+   */
+  async startImport(stage: SnapshotStage): Promise<SnapshotLoader> {
+    const { folder } = this.#init.stored;
+    const files = await folder.create(true);
+    return {
+      ...loadInto(files, stage.meta, async (loaded) => {
+        await files.use(() => this.#sync(files, loaded.state, stage.meta));
+        if (!files.isOpen) throw stateClosed();
+        if (this.#imported !== undefined) throw new RangeError("another state is being restored");
+        this.#imported = loaded;
+        await stage.finish(files.name);
+      }),
+      close: async () => {
+        if (this.#imported?.files === files) this.#imported = undefined;
+        await folder.remove(files);
       },
     };
   }
@@ -217,6 +244,12 @@ export class Checkpoints {
     await stored.folder.close();
   }
 
+  /** The upload whose files the log has named, until they have replaced the state. */
+  get #committedImport(): LoadedState | undefined {
+    const named = this.#init.stored.log.checkpoint?.files;
+    return this.#imported?.files.name === named ? this.#imported : undefined;
+  }
+
   get #position(): SnapshotMeta {
     if (this.#lastEntry === undefined) return this.#meta;
     const { index, term } = this.#lastEntry;
@@ -265,6 +298,16 @@ export class Checkpoints {
     state: ReplicatedState<unknown>,
     meta: SnapshotMeta,
   ): Promise<boolean> {
+    await this.#sync(files, state, meta);
+    return this.#init.stored.log.saveCheckpoint({ meta, files: files.name });
+  }
+
+  /** Takes the first step of a checkpoint, after which the log may name the files. */
+  async #sync(
+    files: OpenState,
+    state: ReplicatedState<unknown>,
+    meta: SnapshotMeta,
+  ): Promise<void> {
     const { stored, storage, hash } = this.#init;
     invariant(state.position === meta.index, "a checkpoint is taken between two entries");
     const record = encodeRecord(
@@ -279,20 +322,12 @@ export class Checkpoints {
       });
       this.#named = files;
     }
-    return stored.log.saveCheckpoint({ meta, files: files.name });
   }
 
-  async #install(
-    next: OpenState,
-    state: ReplicatedState<AnyPersistentMachine>,
-    meta: SnapshotMeta,
-  ): Promise<void> {
+  #switchTo({ files, state, meta }: LoadedState): void {
     const { stored, replica } = this.#init;
-    // If the log has no use for this checkpoint, it has a newer snapshot, which is loaded next.
-    await next.use(() => this.#write(next, state, meta));
-    if (this.#isStopped) return;
     const former = this.#current;
-    this.#current = next;
+    this.#current = files;
     this.#meta = meta;
     this.#lastEntry = undefined;
     this.#startedIndex = meta.index;
@@ -305,6 +340,8 @@ export class Checkpoints {
     const { replica, storage, clock } = this.#init;
     state.latch.check();
     if (this.#isStopped) throw stateClosed();
+    // The members of the new instance must not be sent the state that it has replaced.
+    if (this.#committedImport !== undefined) throw stateClosed();
     const stage = storage.stageSnapshot(this.#position);
     try {
       using view = detached(() => state.machine.snapshot());
@@ -342,6 +379,38 @@ export class Checkpoints {
       throw error;
     }
   }
+}
+
+/** Loads a snapshot into new files. Its `finish` calls `complete`, unless chunks are missing. */
+function loadInto(
+  files: OpenState,
+  meta: SnapshotMeta,
+  complete: (loaded: LoadedState) => Promise<void>,
+): SnapshotLoader {
+  let state: LoadedState["state"] | undefined;
+  const restore = new SnapshotRestore(files.machine, (restored) => {
+    state = { ...restored, position: meta.index };
+  });
+  let writing: Promise<void> | undefined;
+  return {
+    take: (chunk) => {
+      if (!files.isOpen) throw stateClosed();
+      return restore.take(chunk);
+    },
+    drain: async () => {
+      if (!files.isOpen || !isFull(files)) return;
+      await writing;
+      writing = files.checkpoint(noRecord);
+      writing.catch(() => {}); // the latch has recorded it, and the next call throws it
+    },
+    finish: async () => {
+      await writing;
+      files.latch.check();
+      if (!restore.finish() || state === undefined) return false;
+      await complete({ files, state, meta });
+      return true;
+    },
+  };
 }
 
 function isFull({ machine }: OpenState): boolean {

@@ -48,7 +48,8 @@ export class OpenState {
   /** The name of its files. */
   readonly name: string;
   readonly machine: AnyPersistentMachine;
-  readonly latch: FailureLatch;
+  /** Files on trial have a latch of their own, until the member begins to use them. */
+  latch: FailureLatch;
   readonly #tasks = new Set<Promise<unknown>>();
   #closing: Promise<void> | undefined;
 
@@ -149,12 +150,18 @@ export class MachineFolder {
   /**
    * Creates a machine in its initial state, with new files.
    *
-   * @param isTrial - true if the member will never use it. Its failure then does not stop the member. Otherwise an
+   * @param isTrial - true if the member may never use it. Its failure then does not stop the member. Otherwise an
    * upload that the engine takes for damage would have the member set its intact data aside.
    */
   create(isTrial = false): Promise<OpenState> {
     const latch = isTrial ? new FailureLatch(this.#folder.place) : this.latch;
     return this.#track(latch, () => this.#openFiles(`state-${++this.#lastNumber}`, true, latch));
+  }
+
+  /** Ends the trial of a machine: from now on its failure stops the member. Throws if it has failed already. */
+  endTrial(state: OpenState): void {
+    state.latch.check();
+    state.latch = this.latch;
   }
 
   /** Closes a machine and removes its files. Once the folder is closed, that is left to the next opening. */
@@ -183,7 +190,7 @@ export class MachineFolder {
     let state: OpenState | undefined;
     // A late read of a machine that was replaced says nothing about the files that are in use.
     const failed = (cause: unknown): MosaikError =>
-      state?.isOpen === false ? storageFailure(cause) : latch.failed(cause);
+      state?.isOpen === false ? storageFailure(cause) : (state?.latch ?? latch).failed(cause);
     const machine = await detached(() => this.#open({ name, directory, path, isNew, failed }));
     state = new OpenState(name, machine, latch);
     this.#states.add(state);

@@ -206,8 +206,13 @@ export interface SnapshotStage {
    * concurrently; keep them few, to limit memory. `digest` is the SHA-256 of the chunk, if the caller has it.
    */
   write(chunk: Uint8Array, digest?: Uint8Array): Promise<void>;
-  /** Makes the snapshot durable, so that it can be installed. */
-  finish(): Promise<void>;
+  /**
+   * Makes the snapshot durable, so that it can be installed.
+   *
+   * @param files - The name of a machine's synced files in the log's {@link LogFolder}, if they have the state in place
+   * of chunks. The snapshot is then installed as a checkpoint.
+   */
+  finish(files?: string): Promise<void>;
   /**
    * Ends the stage without installing it or making it durable, and opens it for reading. It is removed
    * when the source is closed, or at the next start.

@@ -232,7 +232,7 @@ class WriteAheadLog implements GroupLog {
     // it saved that state and crashed, it would have a state and yet help to bootstrap another
     // instance.
     if ((hard?.instance ?? noInstance) === noInstance) return false;
-    await this.#write({ snapshot: { meta, id: 0, chunks: 0, bytes: 0, files }, entries: [] });
+    await this.#write({ snapshot: checkpointRecord(meta, files), entries: [] });
     return true;
   }
 
@@ -407,6 +407,10 @@ class WriteAheadLog implements GroupLog {
   }
 }
 
+function checkpointRecord(meta: SnapshotMeta, files: string): SnapshotRecord {
+  return { meta, id: 0, chunks: 0, bytes: 0, files };
+}
+
 function closed(): MosaikError {
   return new MosaikError("STORAGE_FAILED", "the storage is closed", { detail: "closed" });
 }
@@ -428,6 +432,7 @@ export class StagedSnapshot implements SnapshotStage {
   #state: "open" | "finished" | "detached" | "discarded" = "open";
   #chunks = 0;
   #bytes = 0;
+  #files: string | undefined;
   #last: Promise<void> = Promise.resolve();
 
   constructor(meta: SnapshotMeta, id: number, acts: SnapshotCalls) {
@@ -443,6 +448,7 @@ export class StagedSnapshot implements SnapshotStage {
 
   /** The reference to it in a record. */
   get record(): SnapshotRecord {
+    if (this.#files !== undefined) return checkpointRecord(this.meta, this.#files);
     return { meta: this.meta, id: this.id, chunks: this.#chunks, bytes: this.#bytes };
   }
 
@@ -459,9 +465,10 @@ export class StagedSnapshot implements SnapshotStage {
     return writing;
   }
 
-  async finish(): Promise<void> {
+  async finish(files?: string): Promise<void> {
     if (this.#state !== "open") throw new RangeError(`the stage is ${this.#state}`);
-    await this.#next(() => this.#acts.finish());
+    this.#files = files;
+    if (files === undefined) await this.#next(() => this.#acts.finish());
     if (this.#state === "open") this.#state = "finished";
   }
 
