@@ -9,6 +9,7 @@ import { reconnect } from "../../../packages/store/test/client/simulation/worklo
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
 import { liveness } from "../../../packages/store/test/data-node/simulation/liveness.ts";
+import { restores } from "../../../packages/store/test/data-node/simulation/restores.ts";
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
@@ -71,8 +72,9 @@ const solitary: readonly Workload[] = [
   // They time their faults and their moves themselves.
   moveRaces,
   movePromises,
-  // It restores the default space itself.
+  // They restore the default space themselves.
   names,
+  restores,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
   // Its data nodes share their spaces, and it decides when machines come and go.

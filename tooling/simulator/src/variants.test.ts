@@ -11,6 +11,7 @@ test.each([
   { scenario: "definitions", variant: "one data node", seed: 3 },
   { scenario: "first-node", variant: "restarts", seed: 4 },
   { scenario: "move-races", variant: "every race", seed: 1 },
+  { scenario: "restores", variant: "crashes and power failures", seed: 1 },
   { scenario: "rollout", variant: "a hung disk", seed: 4 },
   { scenario: "rollout", variant: "a starved data node", seed: 2 },
   { scenario: "rollout", variant: "machines that are replaced and drain themselves", seed: 9 },

@@ -11,6 +11,7 @@ import { createNode, silentLogger } from "../../src/index.ts";
 import { buildUndoLibrary, Disk } from "../soak/power/disk.ts";
 import { entriesOf, lonely, Slots } from "./steps.ts";
 import { syncedWrites } from "./synced-writes.ts";
+import { Pages, pageKeys, startThree } from "./three-nodes.ts";
 
 describe.runIf(process.platform === "linux")("a power failure", () => {
   let folder = "";
@@ -22,7 +23,7 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   /** Runs a program on a new disk until it kills itself, and takes back all that it has not synced. */
-  async function losePowerAfter(program: string, patches: readonly Patch[] = []) {
+  async function losePowerAfter(program: string, argument: readonly Patch[] | string = []) {
     const dir = join(mkdtempSync(join(folder, "run-")), "disk");
     const disk = new Disk(dir, library);
     const child = spawn(
@@ -31,7 +32,7 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
         "--conditions=mosaik-source",
         join(import.meta.dirname, program),
         dir,
-        JSON.stringify(patches),
+        JSON.stringify(argument),
       ],
       { env: { ...withSources(), ...disk.env }, timeout: 170_000 },
     );
@@ -59,6 +60,20 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
     const { dir, stdout } = await losePowerAfter("checkpoint-writer.ts", [patch]);
     // The data node knows that it had data, so it refuses to serve an empty key space.
     await expect(lostKeys(dir, Number(stdout))).rejects.toMatchObject({ code: "NO_QUORUM" });
+  });
+
+  test.each([
+    { moment: "before a restore is synced", pattern: "state-2*", kept: "old" },
+    { moment: "right after a restore", pattern: "", kept: "new" },
+    { moment: "while a restore is copied", pattern: "snapshot-*", kept: "new" },
+  ])("$moment leaves three data nodes with all the $kept data", async ({ pattern, kept }) => {
+    const { dir } = await losePowerAfter("restorer.ts", pattern);
+    await using stack = new AsyncDisposableStack();
+    const nodes = (await startThree(dir)).map((node) => stack.use(node));
+    for (const node of nodes) {
+      const pages = await node.open(Pages);
+      for (const key of pageKeys) expect((await pages.get(key))?.trimEnd(), key).toBe(kept);
+    }
   });
 
   describe("right after the write keeps", () => {

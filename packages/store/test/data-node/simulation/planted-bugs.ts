@@ -58,3 +58,16 @@ export const rolloutBugs: readonly PlantedBug[] = [
     seed: 10,
   },
 ];
+
+/** The bugs that the workload `restores` must find. */
+export const restoreBugs: readonly PlantedBug[] = [
+  {
+    name: "restored-files-are-not-synced",
+    bug: "The log names the files of a restore before they are durable.",
+    patches: [
+      { from: "await files.use(() => this.#sync(files, loaded.state, stage.meta));", to: "" },
+    ],
+    violation: /has found damage/,
+    seed: 1,
+  },
+];
