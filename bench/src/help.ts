@@ -30,7 +30,8 @@ Options:
                     With --case, the other published cases are kept. failover and cliffs run
                     only once. A case of the README's table must run more than once.
   --runs N          Run each case this many times.
-  --rounds N        Let the sides take this many turns in a run (speed and cliffs).
+  --rounds N        Let the sides take this many turns in a run (speed, event-logs,
+                    cliffs and machines).
 
 If the server of another side is not installed, that side is skipped with a note on stderr.
 Figures differ between machines and between runs, so only compare figures from the same run.

@@ -133,6 +133,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: speedSides,
     packages: ["@nats-io/jetstream"],
+    hasRoundsOption: true,
   },
   data: {
     summary: "Maps, locks and transactions, compared with etcd",

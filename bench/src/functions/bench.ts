@@ -1,5 +1,6 @@
 import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
+import { callTimeoutMs } from "../processes/calls.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { medianRatio } from "../statistics.ts";
@@ -47,7 +48,8 @@ async function run(options: BenchOptions, seats: Seats, pending: number): Promis
     }
     const [rounds, ms] = options.quick ? [5, 500] : [7, 2_000];
     const load = (side: SideName) => caller.call("load", { side, pending, ms });
-    for (const side of sides) await caller.call("load", { side, pending, ms: 2_000 }); // a warm-up
+    const warmUp = { pending, ms: callTimeoutMs, countMax: pending === 1 ? 5_000 : 30_000 };
+    for (const side of sides) await caller.call("load", { side, ...warmUp });
     const found = await inTurns(sides, rounds, load);
     return compareSides(sides, found);
   } finally {

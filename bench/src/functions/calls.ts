@@ -12,9 +12,14 @@ export interface Calls {
     readonly ask: { readonly side: SideName; readonly addresses: readonly string[] };
     readonly answer: null;
   };
-  /** Calls for a while, with so many calls pending at any time. */
+  /** Calls for a while or `countMax` times, with so many calls pending at any time. */
   readonly load: {
-    readonly ask: { readonly side: SideName; readonly pending: number; readonly ms: number };
+    readonly ask: {
+      readonly side: SideName;
+      readonly pending: number;
+      readonly ms: number;
+      readonly countMax?: number;
+    };
     readonly answer: Load;
   };
 }

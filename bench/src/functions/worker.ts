@@ -30,24 +30,26 @@ const answers: Answers<Calls> = {
     callers.set(side, await (await sideOf(side)).connect(addresses));
     return null;
   },
-  load: async ({ side, pending, ms }) => {
+  load: async ({ side, pending, ms, countMax }) => {
     const call = callers.get(side);
     if (call === undefined) throw new Error(`${side} is not connected`);
-    return load(call, pending, ms);
+    return load(call, pending, ms, countMax);
   },
 };
 
-/** Calls until the time is over; each answer is checked. */
+/** Calls until the time is over or `countMax` calls have begun; each answer is checked. */
 async function load(
   call: (order: Order) => Promise<Price>,
   pending: number,
   ms: number,
+  countMax: number | undefined,
 ): Promise<Load> {
   const beforeUs = cpuUs();
-  const { seconds, timesUs } = await keepPending(pending, ms, async (count) => {
+  const checkedCall = async (count: number): Promise<void> => {
     const { cents } = await call({ sku: "A1-000000001", count, customer: "customer 0000001" });
     if (cents !== count * 3) throw new Error(`the answer of another call: ${cents}`);
-  });
+  };
+  const { seconds, timesUs } = await keepPending(pending, ms, checkedCall, countMax);
   return {
     callsPerSecond: timesUs.length / seconds,
     p50us: quantile(timesUs, 0.5),

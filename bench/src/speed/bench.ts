@@ -56,8 +56,6 @@ const withEverysec: NamedSide = {
 const withEtcd: NamedSide = { name: "etcd", start: etcd, isInstalled: hasEtcd };
 const withPostgres: NamedSide = { name: "postgres", start: postgres, isInstalled: hasPostgres };
 const log = mosaik(3, { isLog: true });
-// Three data nodes share the cores with their compilers, and make fewer calls, so V8 needs longer to optimise their code.
-const longWarmUp = { fullWarmUpMs: 15_000 };
 const withSyncedJetStream: NamedSide = {
   name: "jetstream",
   start: jetStream("always"),
@@ -70,80 +68,89 @@ const withJetStream: NamedSide[] = [
 const large = { bytes: 200_000 };
 const moderateLoad = jobs(2, { perSecond: 200 });
 
-/** The cases, in the order in which they run. */
+/** The cases, in the order in which they run. The last argument of `inRounds` is the size of the warm-up. */
 export const benchCases: readonly BenchCase[] = [
-  compare("set-1", inRounds(calls("set", 1)), single, withRedis),
-  compare("set-128", inRounds(calls("set", 128)), single, withRedis),
+  compare("set-1", inRounds(calls("set", 1), 5_000), single, withRedis),
+  compare("set-128", inRounds(calls("set", 128), 100_000), single, withRedis),
   compare(
     "set-1-replicated",
-    inRounds(calls("set", 1, 1_000)),
+    inRounds(calls("set", 1, 1_000), 3_000),
     replicated,
     withEtcd,
     withThreeRedis,
   ),
-  compare("set-1-embedded", inRounds(calls("set", 1)), embedded, withRedis),
-  compare("set-large", inRounds(calls("set", 4, 100, large)), single, withRedis),
-  compare("set-beside-reader", inRounds(besideReader(calls("set", 128))), single, {
+  compare("set-1-embedded", inRounds(calls("set", 1), 5_000), embedded, withRedis),
+  compare("set-large", inRounds(calls("set", 4, 100, large), 1_000), single, withRedis),
+  compare("set-beside-reader", inRounds(besideReader(calls("set", 128)), 100_000), single, {
     name: "alone",
     start: single,
     workload: calls("set", 128),
   }),
-  compare("get-1", inRounds(calls("get", 1)), single, withRedis),
-  compare("get-16", inRounds(calls("get", 16)), single, withRedis),
+  compare("get-1", inRounds(calls("get", 1), 10_000), single, withRedis),
+  compare("get-16", inRounds(calls("get", 16), 100_000), single, withRedis),
   compare(
     "get-1-replicated",
-    inRounds(calls("get", 1, 1_000)),
+    inRounds(calls("get", 1, 1_000), 10_000),
     replicated,
     withEtcd,
     withThreeRedis,
   ),
-  compare("get-1-embedded", inRounds(calls("get", 1)), embedded, withRedis),
-  compare("counter", inRounds(counter("increment", 16, 1)), single, withRedis),
-  compare("update-burst", inRounds(counter("update", 1, 2_000, { countMax: 2_000 })), single),
-  compare("job-add-1", inRounds(calls("add", 1, 0)), single, withBullmq),
-  compare("jobs-64", inRounds(jobs(64)), single, withBullmq),
-  compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" })), single, withBullmq),
+  compare("get-1-embedded", inRounds(calls("get", 1), 50_000), embedded, withRedis),
+  compare("counter", inRounds(counter("increment", 16, 1), 30_000), single, withRedis),
+  compare(
+    "update-burst",
+    inRounds(counter("update", 1, 2_000, { countMax: 2_000 }), 50_000),
+    single,
+  ),
+  compare("job-add-1", inRounds(calls("add", 1, 0), 5_000), single, withBullmq),
+  compare("jobs-64", inRounds(jobs(64), 20_000), single, withBullmq),
+  compare("jobs-64-ids", inRounds(jobs(64, { feature: "ids" }), 20_000), single, withBullmq),
   compare(
     "jobs-64-replicated",
-    inRounds(jobs(64), longWarmUp),
+    inRounds(jobs(64), 20_000),
     replicated,
     withThreeBullmq,
     withEverysec,
   ),
-  compare("jobs-1-replicated", inRounds(jobs(1)), replicated, withThreeBullmq),
-  compare("jobs-large", inRounds(jobs(4, large)), single, withBullmq),
-  compare("job-drain", inRounds(drain(100_000)), single, withBullmq),
-  compare("job-latency", inRounds(moderateLoad), single, withBullmq),
-  compare("job-latency-replicated", inRounds(moderateLoad), replicated, withThreeBullmq),
+  compare("jobs-1-replicated", inRounds(jobs(1), 2_000), replicated, withThreeBullmq),
+  compare("jobs-large", inRounds(jobs(4, large), 1_000), single, withBullmq),
+  compare("job-drain", inRounds(drain(100_000), 30_000), single, withBullmq),
+  compare("job-latency", inRounds(moderateLoad, 5_000), single, withBullmq),
+  compare("job-latency-replicated", inRounds(moderateLoad, 2_000), replicated, withThreeBullmq),
   compare(
     "equal-load",
-    inRounds(jobs(64, { perSecond: 2_000, isAlwaysPaced: true }), { fullWarmUpMs: 8_000 }),
+    inRounds(jobs(64, { perSecond: 2_000, isAlwaysPaced: true }), 20_000),
     single,
   ),
-  compare("with-keys", inRounds(jobs(64, { feature: "keys" })), single),
-  compare("with-priorities", inRounds(jobs(64, { feature: "priorities" })), single),
-  compare("with-delays", inRounds(jobs(64, { feature: "delays" })), single),
-  compare("with-steps", inRounds(jobs(64, { feature: "steps" })), single),
-  compare("with-tickets", inRounds(calls("set", 128)), mosaik(1, { hasTickets: true })),
-  compare("transactions", inRounds(calls("swap", 16)), single),
-  compare("busy-transactions", inRounds(counter("invoice", 1, 32)), replicated, withPostgres),
+  compare("with-keys", inRounds(jobs(64, { feature: "keys" }), 20_000), single),
+  compare("with-priorities", inRounds(jobs(64, { feature: "priorities" }), 20_000), single),
+  compare("with-delays", inRounds(jobs(64, { feature: "delays" }), 20_000), single),
+  compare("with-steps", inRounds(jobs(64, { feature: "steps" }), 10_000), single),
+  compare("with-tickets", inRounds(calls("set", 128), 100_000), mosaik(1, { hasTickets: true })),
+  compare("transactions", inRounds(calls("swap", 16), 10_000), single),
+  compare(
+    "busy-transactions",
+    inRounds(counter("invoice", 1, 32), 5_000),
+    replicated,
+    withPostgres,
+  ),
   // Fifty processes would take 5 GB for each side, and measure mostly how they share the processors.
-  compare("counted-orders", inRounds(counter("order", 5, 10)), single),
+  compare("counted-orders", inRounds(counter("order", 5, 10), 10_000), single),
   compare("start-up", startUp, single),
   compare("first-writes", firstWrites, replicated),
   compare("idle", idle, replicated, withEtcd),
   // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.
-  compare("workers-20", inRounds(jobs(64, { workers: 20 }), { fullWarmUpMs: 55_000 }), single, {
+  compare("workers-20", inRounds(jobs(64, { workers: 20 }), 200_000), single, {
     name: "twoWorkers",
     start: single,
     workload: jobs(64, { workers: 2 }),
   }),
-  compare("growth-keys", inRounds(calls("set", 128, 1_000_000)), single, {
+  compare("growth-keys", inRounds(calls("set", 128, 1_000_000), 50_000), single, {
     name: "littleData",
     start: single,
     workload: calls("set", 128, 1_000),
   }),
-  compare("growth-jobs", inRounds(drain(1_000_000)), single, {
+  compare("growth-jobs", inRounds(drain(1_000_000), 30_000), single, {
     name: "littleData",
     start: single,
     workload: drain(30_000),
@@ -152,19 +159,19 @@ export const benchCases: readonly BenchCase[] = [
 
 /** The cases of event logs, which have a report of their own. */
 export const logCases: readonly BenchCase[] = [
-  compare("append-1", inRounds(calls("add", 1, 0), longWarmUp), log, ...withJetStream),
-  compare("append-256", inRounds(calls("add", 256, 0), longWarmUp), log, ...withJetStream),
-  compare("events-256", inRounds(jobs(256), longWarmUp), log, ...withJetStream),
+  compare("append-1", inRounds(calls("add", 1, 0), 5_000), log, ...withJetStream),
+  compare("append-256", inRounds(calls("add", 256, 0), 100_000), log, ...withJetStream),
+  compare("events-256", inRounds(jobs(256), 30_000), log, ...withJetStream),
   compare(
     "events-with-keys",
-    inRounds(jobs(256, { feature: "keys" }), longWarmUp),
+    inRounds(jobs(256, { feature: "keys" }), 30_000),
     log,
     ...withJetStream,
   ),
   // A round has a fixed size, because appending can be many times as fast as handling.
   compare(
     "events-one-key",
-    inRounds(jobs(64, { feature: "oneKey", countMax: 1_000 }), { fullWarmUpMs: 8_000 }),
+    inRounds(jobs(64, { feature: "oneKey", countMax: 1_000 }), 20_000),
     log,
     withSyncedJetStream,
   ),

@@ -3,7 +3,7 @@ import { processCpuMs, residentMegabytes, threadsCpuMs } from "../size/measure.t
 import { quantile, sum } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
 import { connectMany, type Site, type StartSystem } from "./systems.ts";
-import type { Samples, Workload } from "./workloads.ts";
+import { type Samples, unlimited, type Workload } from "./workloads.ts";
 
 /** A side of a case, which has not started yet. */
 export interface Side {
@@ -23,10 +23,13 @@ export type Measure = (
 /** V8 would take a process that waits for its turn for an idle one, and give up speed to save memory. */
 export const turnFlags: readonly string[] = ["--no-memory-reducer"];
 
-/** Warms all sides up at the same time, and then lets them take turns. */
-export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Measure {
+/**
+ * Warms each side up with `warmUpCount` operations, and then lets the sides take turns. V8 optimises a function after a
+ * number of calls, so a warm-up by time would leave the slower side colder.
+ */
+export function inRounds(workload: Workload, warmUpCount: number): Measure {
   return async (sides, quick, rounds = quick ? 3 : 5) => {
-    const [warmUpMs, ms, scale] = quick ? [1_000, 300, 0.1] : [fullWarmUpMs, 1_000, 1];
+    const [ms, scale] = quick ? [300, 0.1] : [1_000, 1];
     await using sites = new AsyncDisposableStack();
     const ready = await Promise.all(
       (await startAll(sides, sites, turnFlags)).map(async ({ side, site, system }) => ({
@@ -36,13 +39,11 @@ export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Mea
       })),
     );
 
-    // The sides share the cores, so more sides need a longer warm-up.
-    const warmAtMs = performance.now() + warmUpMs * sides.length;
     await Promise.all(
       ready.map(async ({ refill, round }) => {
-        while (performance.now() < warmAtMs) {
+        for (let left = warmUpCount * scale; left > 0; ) {
           await refill?.();
-          await round(ms, true);
+          left -= (await round({ ms, countMax: left }, true)).count;
         }
       }),
     );
@@ -51,7 +52,7 @@ export function inRounds(workload: Workload, { fullWarmUpMs = 4_000 } = {}): Mea
       await refill?.();
       const cpuBeforeMs = await total(pids, processCpuMs);
       const beganMs = performance.now();
-      const { count, timesUs } = await round(ms, false);
+      const { count, timesUs } = await round({ ms, countMax: unlimited }, false);
       const perSecond = (count * 1e3) / (performance.now() - beganMs);
       // Work that a side has put off counts as its processor time, and must not disturb the next side.
       await sleep(100);

@@ -11,13 +11,20 @@ export type Samples = Readonly<Record<string, readonly number[]>>;
 interface Prepared {
   /** Runs before each round, and is not timed. */
   refill?(): Promise<void>;
-  round(ms: number, isWarmUp: boolean): Promise<Round>;
+  /** Starts operations until it reaches one of the limits. */
+  round(
+    limits: { readonly ms: number; readonly countMax: number },
+    isWarmUp: boolean,
+  ): Promise<Round>;
   /** Runs after the last round. It checks the state, and returns further figures. */
   finish?(): Promise<Samples>;
 }
 
 /** Prepares a system. The numbers of keys and jobs that it stores are multiplied by `scale`. */
 export type Workload = (system: System, scale: number) => Promise<Prepared>;
+
+/** A count that no round reaches. Messages to a process are JSON, which has no infinity. */
+export const unlimited: number = Number.MAX_SAFE_INTEGER;
 
 const fillTimeoutMs = 600_000;
 
@@ -32,7 +39,9 @@ export function calls(
     const keys = keysCount * scale;
     const client = await system.connect();
     await client.call("fillKeys", { keys }, fillTimeoutMs);
-    return { round: (ms) => client.call("load", { operation, pending, keys, ms, ...size }) };
+    return {
+      round: (limits) => client.call("load", { operation, pending, keys, ...limits, ...size }),
+    };
   };
 }
 
@@ -56,8 +65,9 @@ export function counter(
     const clients = await connectMany(system, processes);
     let total = 0;
     return {
-      async round(ms) {
-        const load = { operation, pending, ms, ...limit };
+      async round({ ms, countMax }) {
+        const share = Math.min(Math.ceil(countMax / processes), limit.countMax ?? unlimited);
+        const load = { operation, pending, ms, countMax: share };
         const round = await together(clients.map((client) => client.call("load", load)));
         total += round.count;
         return round;
@@ -87,11 +97,12 @@ export function jobs(
     const consumers = await connectMany(system, workers);
     for (const consumer of consumers) await consumer.call("work", { feature });
     return {
-      async round(ms, isWarmUp) {
+      async round({ ms, countMax }, isWarmUp) {
         const added = await producer.call("load", {
           operation: "add",
           pending,
           ...load,
+          countMax: Math.min(countMax, load.countMax ?? unlimited),
           // A job with steps takes several times as long to run as to add.
           ms: feature === "steps" ? ms / 3 : ms,
           perSecond: isWarmUp && !isAlwaysPaced ? undefined : perSecond,
@@ -120,7 +131,8 @@ export function drain(backlog: number): Workload {
     await refill();
     return {
       refill,
-      round: (ms) => consumer.call("drain", { ms, jobsMax: Math.min(jobs / 2, 50_000) }),
+      round: ({ ms, countMax }) =>
+        consumer.call("drain", { ms, jobsMax: Math.min(jobs / 2, 50_000, countMax) }),
       async finish() {
         if (system.restart === undefined) return {};
         await refill();

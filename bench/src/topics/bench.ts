@@ -1,5 +1,6 @@
 import { compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
+import { callTimeoutMs } from "../processes/calls.ts";
 import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { median, medianRatio } from "../statistics.ts";
@@ -99,7 +100,8 @@ async function measureRate(
     }),
   );
   const [rounds, ms] = options.quick ? [3, 400] : [7, 2_000];
-  await inTurns(teams, 1, (team) => run(team, { ms: 2 * ms, subjects: rateSubjects })); // a warm-up
+  const warmUp = { ms: callTimeoutMs, countMax: 200_000, subjects: rateSubjects };
+  await inTurns(teams, 1, (team) => run(team, warmUp));
   const found = await inTurns(teams, rounds, (team) => run(team, { ms, subjects: rateSubjects }));
   return compareSides(sides.names, found);
 }

@@ -42,6 +42,8 @@ export interface Share {
 /** One run of the publisher. */
 export interface Load {
   readonly ms: number;
+  /** Ends the run after this many messages, which must divide evenly among the subscribers. */
+  readonly countMax?: number;
   readonly subjects: number;
 }
 

@@ -32,11 +32,14 @@ function received(place: number, number: number): void {
   tally.add();
 }
 
-async function load(to: TopicSide, { ms, subjects }: Load): Promise<Published> {
+async function load(
+  to: TopicSide,
+  { ms, subjects, countMax = Number.POSITIVE_INFINITY }: Load,
+): Promise<Published> {
   const startUs = nowUs();
   const endUs = startUs + ms * 1e3;
   let messages = 0;
-  for (; messages % lookEvery !== 0 || nowUs() < endUs; messages++) {
+  for (; messages < countMax && (messages % lookEvery !== 0 || nowUs() < endUs); messages++) {
     const waits = to.publish(subjectOf(messages % subjects), messages);
     if (waits !== undefined) await waits;
   }
