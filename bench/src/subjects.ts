@@ -168,15 +168,20 @@ export const subjects: Readonly<Record<string, Subject>> = {
     packages: [],
   },
   machines: {
-    summary: "The usual form of a state machine, compared with hand-written snapshots",
+    summary: "State machines, compared with hand-written snapshots and hashicorp/raft",
     ...eachOf(machineCases),
     quick: machineCases.map(({ name }) => name),
     titles: {
       commands: "Small commands, 128 at a time",
       "large-state": "Commands during the snapshots and checks of a large state",
     },
-    sides: { handWritten: "Hand-written", baseline: "Hand-written, baseline" },
+    sides: {
+      handWritten: "Hand-written",
+      hashicorp: "hashicorp/raft",
+      baseline: "Hand-written, baseline",
+    },
     packages: [],
+    hasRoundsOption: true,
   },
   failover: {
     summary: "The gap between writes when the leader fails, compared with etcd (Linux only)",

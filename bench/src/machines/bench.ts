@@ -4,14 +4,17 @@ import { createGroupKey, formatGroupKey } from "@mosaik/groups";
 import { buildPackages, commitOf, root } from "../build.ts";
 import { compareSamples, compareSides } from "../compare-sides.ts";
 import type { BenchOptions } from "../options.ts";
+import { callTimeoutMs } from "../processes/calls.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { turnFlags } from "../speed/measure.ts";
 import { Site } from "../speed/systems.ts";
 import { inTurns } from "../turns.ts";
-import type { Calls, Form } from "./calls.ts";
+import type { Calls, Form, MeasureRate } from "./calls.ts";
+import { buildHashicorp, startHashicorp } from "./hashicorp.ts";
 
 const worker = join(import.meta.dirname, "worker.ts");
+const sideNames = ["ours", "handWritten", "hashicorp", "baseline"];
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
@@ -20,15 +23,24 @@ export const benchCases: readonly BenchCase[] = [
 ];
 
 async function measureCommands(options: BenchOptions, seats: Seats): Promise<Figures> {
-  const [warmUpMs, rounds, ms] = options.quick ? [500, 3, 300] : [5_000, 7, 1_000];
+  const { quick, met, rounds = quick ? 3 : 7 } = options;
+  const [warmUpCount, ms] = quick ? [10_000, 300] : [100_000, 1_000];
   const entries = 1_000;
-  const sides = prepareSides(options);
   await using sites = new AsyncDisposableStack();
-  const groups = await Promise.all(sides.map((side) => startGroup(side, entries, seats, sites)));
-  await inTurns(groups, 1, ({ caller }) => caller.call("rate", { entries, ms: warmUpMs }));
-  const found = await inTurns(groups, rounds, ({ caller }) => caller.call("rate", { entries, ms }));
+  const sides = new Map<string, MeasureRate>();
+  for (const side of prepareSides(options)) {
+    const { caller } = await startGroup(side, entries, seats, sites);
+    sides.set(side.name, (load) => caller.call("rate", load));
+  }
+  if (selectSides(sideNames, options.sides).includes("hashicorp") && buildHashicorp(met)) {
+    const site = sites.use(await Site.create<Calls>("hashicorp", root, seats, worker));
+    sides.set("hashicorp", await startHashicorp(site, entries));
+  }
+  const rates = [...sides.values()];
+  await inTurns(rates, 1, (rate) => rate({ entries, ms: callTimeoutMs, countMax: warmUpCount }));
+  const found = await inTurns(rates, rounds, (rate) => rate({ entries, ms }));
   return compareSamples(
-    sides.map(({ name }) => name),
+    [...sides.keys()],
     found.map((perSecond) => ({ perSecond })),
   );
 }
@@ -37,7 +49,7 @@ async function measureLargeState(options: BenchOptions, seats: Seats): Promise<F
   // The first snapshot is due at position 10,000. A million of these entries are hashed at multiples of 131,072.
   const [entries, position] = options.quick ? [10_000, 12_000] : [1_000_000, 140_000];
   const sides = prepareSides(options);
-  const found = await inTurns(sides, 1, async (side) => {
+  const found = await inTurns(sides, options.rounds ?? 1, async (side) => {
     await using sites = new AsyncDisposableStack();
     const { caller, members, firstTerm } = await startGroup(side, entries, seats, sites);
     const { pauseMs, failedCalls } = await caller.call("runTo", { entries, position });
@@ -59,9 +71,9 @@ interface Side {
   readonly checkout: string;
 }
 
-/** Builds our packages, and returns the chosen sides. */
+/** Builds our packages, and returns the chosen sides that run on mosaik. */
 function prepareSides({ baseline, sides, met }: BenchOptions): Side[] {
-  const wanted: readonly string[] = selectSides(["ours", "handWritten", "baseline"], sides);
+  const wanted = selectSides(sideNames, sides);
   buildPackages();
   const all: Side[] = [
     { name: "ours", form: "usual", checkout: root },

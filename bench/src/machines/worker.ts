@@ -75,8 +75,13 @@ const answers: Answers<Calls> = {
     for (let first = 0; first < entries; first += entriesPerFill)
       await group.execute("increment", { first, count: Math.min(entriesPerFill, entries - first) });
   },
-  async rate({ entries, ms }) {
-    const { seconds, timesUs } = await keepPending(pending, ms, () => incrementAny(entries));
+  async rate({ entries, ms, countMax }) {
+    const { seconds, timesUs } = await keepPending(
+      pending,
+      ms,
+      () => incrementAny(entries),
+      countMax,
+    );
     return timesUs.length / seconds;
   },
   async runTo({ entries, position }) {
