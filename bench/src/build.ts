@@ -8,11 +8,11 @@ export const root: string = join(import.meta.dirname, "../..");
 
 let isBuilt = false;
 
-/** Builds `mosaik`, the adapters and the packages below them, once in a run. */
+/** Builds the command line and the packages below it, which include `mosaik` and the adapters, once in a run. */
 export function buildPackages(): void {
   if (isBuilt) return;
   const turbo = join(root, "node_modules/.bin/turbo");
-  execFileSync(turbo, ["run", "build", "--filter=mosaik", "--filter=@mosaik/adapters"], {
+  execFileSync(turbo, ["run", "build", "--filter=@mosaik/cli"], {
     cwd: root,
     stdio: "pipe",
     encoding: "utf8",

@@ -10,6 +10,13 @@ import type { Samples } from "../speed/workloads.ts";
 import { inTurns } from "../turns.ts";
 import type { Calls } from "./calls.ts";
 import {
+  backup,
+  commandsOnLargeState,
+  machineBackup,
+  restore,
+  writesBesideBackup,
+} from "./large-data.ts";
+import {
   outboxCommits,
   outboxLatency,
   sleepLoop,
@@ -45,10 +52,19 @@ export const benchCases: readonly BenchCase[] = [
   compare("sleep-loop", inNewProcesses(sleepLoop)),
   compare("rich-stream", inSameProcesses(stream("rich"))),
   compare("transaction-misses", inNewProcesses(transactionMisses)),
+  compare("backup", inNewProcesses(backup)),
+  compare("restore", inNewProcesses(restore)),
+  compare("machine-backup", inNewProcesses(machineBackup)),
+  compare("commands-large-state", inNewProcesses(commandsOnLargeState)),
+  compare(
+    "log-readers",
+    inNewProcesses((site) => site.start("client").call("followers", null)),
+  ),
   compare("guard-lone-transactions", inVirtualTime("invoices", { pending: 1 })),
   compare("guard-spread-transactions", inVirtualTime("invoices", { ...busy, counters: 200 })),
   compare("guard-outbox-latency", inSameProcesses(outboxLatency)),
   compare("guard-plain-stream", inSameProcesses(stream("plain"))),
+  compare("guard-writes-beside-backup", inNewProcesses(writesBesideBackup)),
 ];
 
 /** The result does not depend on the machine, so the builds run once, and at the same time. */
@@ -66,11 +82,11 @@ function inVirtualTime<Name extends "invoices" | "acknowledge" | "failingSteps">
 }
 
 /** Starts each round afresh, because the data that it leaves would change the next round. */
-function inNewProcesses(round: (site: Site<Calls>) => Promise<Figures>): Measure {
-  return (builds, rounds) =>
+function inNewProcesses(round: (site: Site<Calls>, scale: number) => Promise<Figures>): Measure {
+  return (builds, rounds, { quick }) =>
     inTurns(builds, rounds, async (createSite) => {
       await using site = await createSite();
-      return await round(site);
+      return await round(site, quick ? 0.1 : 1);
     });
 }
 

@@ -1,11 +1,13 @@
 import type { PoolConfig } from "pg";
 import type { Figures } from "../run-cases.ts";
 
-/** How a node joins its network. With a folder, it is the only data node. */
+/** How a node joins its network. With a folder, it is the only data node unless `data` is false. */
 export interface Place {
   readonly network: string;
   readonly seeds?: readonly string[];
+  readonly secret?: string;
   readonly dir?: string;
+  readonly data?: false;
 }
 
 /** Transactions that each take the next number of a counter, and store an invoice with it. */
@@ -54,4 +56,18 @@ export interface Calls {
   readonly commit: Call<CommitLoad>;
   /** Waits until this many jobs have started, and returns the milliseconds since each was added. */
   readonly started: Call<number, number[]>;
+  readonly followers: Call<null, Figures>;
+  readonly fillNotes: Call<number>;
+  readonly checkNotes: Call<number>;
+  readonly deleteNote: Call<number>;
+  /** Writes until `stopWriting` is called, and returns the milliseconds of each write. */
+  readonly keepWriting: Call<null, number[]>;
+  readonly stopWriting: Call<null>;
+  readonly joinBank: Call<{ readonly key: string; readonly founders: number }>;
+  readonly isLeader: Call<null, boolean>;
+  readonly openAccounts: Call<number>;
+  /** Executes commands, 128 at a time, and returns the longest pause between two results in milliseconds. */
+  readonly execute: Call<{ readonly count: number; readonly accounts: number }, number>;
+  /** How often an account has been opened or changed. */
+  readonly total: Call<null, number>;
 }

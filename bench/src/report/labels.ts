@@ -33,6 +33,10 @@ export const labels: Readonly<Record<string, string>> = {
   passes: "Passes through the loop per iteration, with replays",
   shortLoopCpuUs: "CPU time per iteration in loops of ten (µs)",
   quietMapCpuUs: "CPU time per read if nothing has changed (µs)",
+  commandSeconds: "Time from the start of the command to its end (s)",
+  statusSeconds: "The same for `mosaik data status` (s)",
+  eventBytes: "Traffic per event (bytes)",
+  changeBytes: "Traffic per change of a map with as many watches (bytes)",
 
   // data
   clientCpuUs: "Client CPU time per operation (µs)",

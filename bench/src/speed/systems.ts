@@ -18,6 +18,8 @@ const worker = join(import.meta.dirname, "worker.ts");
 /** The processes and the folder of one side. Disposing of it ends the processes and removes their data. */
 export class Site<Table extends CallTable<Table> = Calls> implements AsyncDisposable {
   readonly folder: string;
+  /** The root of the checkout whose packages it runs. */
+  readonly checkout: string;
   readonly reaper: ProcessReaper;
   readonly clientPids: number[] = [];
   /** Stops the servers that must not simply be killed, once their clients have ended. */
@@ -29,8 +31,9 @@ export class Site<Table extends CallTable<Table> = Calls> implements AsyncDispos
   readonly #program: URL;
   readonly #children: Child<Table>[] = [];
 
-  private constructor(side: string, program: URL, seats: Seats, folder: string) {
+  private constructor(side: string, checkout: string, program: URL, seats: Seats, folder: string) {
     this.folder = folder;
+    this.checkout = checkout;
     this.#side = side;
     this.#seats = seats;
     this.#program = program;
@@ -47,7 +50,7 @@ export class Site<Table extends CallTable<Table> = Calls> implements AsyncDispos
     await mkdir(diskFolder, { recursive: true });
     const folder = await mkdtemp(join(diskFolder, "run-"));
     const program = await compileProgram(source, join(folder, "program"), checkout);
-    return new Site(side, program, seats, folder);
+    return new Site(side, checkout, program, seats, folder);
   }
 
   start(role: "client" | "data-node" | "member"): Child<Table> {
