@@ -15,7 +15,8 @@ import type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 /**
  * Downloads the current state of a group from an inspected node. It yields the bytes of a file for
  * {@link readSnapshot} or {@link uploadSnapshot}. The node sends them as fast as you read, at most
- * 4 MiB ahead. Leaving the loop ends the download.
+ * 4 MiB ahead. Leaving the loop ends the download. It is that node's copy of the state, so a
+ * follower's may lack the newest commands.
  *
  * A persistent machine first copies its state to a file, and an empty part is yielded every second
  * meanwhile. Discard the file after any error.

@@ -46,7 +46,7 @@ async function readCheckpoints(file: OpenFile): Promise<{ last: Uint8Array[]; en
     last = body;
     end += 36 + body.byteLength;
   }
-  return { last: new RecordJoiner().take(last) ?? [], end };
+  return { last: new RecordJoiner().take(last), end };
 }
 
 interface ModelInit<Machine> {

@@ -440,9 +440,7 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   }
 
   *take(chunk: Uint8Array): Generator<boolean> {
-    const records = this.#records.take(chunk);
-    if (records === undefined) yield false;
-    for (const record of records ?? []) yield this.#record(record);
+    for (const record of this.#records.take(chunk)) yield this.#record(record);
   }
 
   finish(): boolean {

@@ -9,7 +9,6 @@ function join(chunks: Iterable<Uint8Array>): Uint8Array[] | undefined {
   const records: Uint8Array[] = [];
   for (const chunk of chunks) {
     const ended = joiner.take(chunk);
-    if (ended === undefined) return undefined;
     records.push(...ended);
   }
   return joiner.isBetweenRecords ? records : undefined;
@@ -50,13 +49,12 @@ describe("records", () => {
     );
   });
 
-  it("may have any size, unless the decoder has a limit", () => {
+  it("may have any size", () => {
     const large = Uint8Array.from({ length: 5 * recordReserveBytes + 1 }, (_, at) => at % 251);
     const [joined = new Uint8Array()] = join(chunksOf([large], 100_000)) ?? [];
     expect(equalBytes(joined, large)).toBe(true);
     const length = Uint8Array.of(255, 255, 255, 255);
     expect(new RecordJoiner().take(length)).toEqual([]);
-    expect(new RecordJoiner(recordReserveBytes).take(length)).toBeUndefined();
   });
 
   it("are decoded only as far as chunks were read", () => {

@@ -123,27 +123,21 @@ export function lengthOf(record: Uint8Array): Uint8Array {
  * one incomplete record at most, and never throws.
  */
 export class RecordJoiner {
-  readonly #recordBytesMax: number;
   /** The length of the record that is being read, or `undefined` while that length is being read. */
   #length: number | undefined;
   #buffer = new Uint8Array(4);
   #filled = 0;
-
-  constructor(recordBytesMax = Number.POSITIVE_INFINITY) {
-    this.#recordBytesMax = recordBytesMax;
-  }
 
   /** True if no record is incomplete. */
   get isBetweenRecords(): boolean {
     return this.#length === undefined && this.#filled === 0;
   }
 
-  /** The records that are complete with this chunk, copied; `undefined` if a record is too long. */
-  take(chunk: Uint8Array): Uint8Array[] | undefined {
+  /** The records that are complete with this chunk, copied. */
+  take(chunk: Uint8Array): Uint8Array[] {
     const records: Uint8Array[] = [];
     for (let at = 0; ; ) {
       const wanted = this.#length ?? 4;
-      if (wanted > this.#recordBytesMax) return undefined;
       const part = chunk.subarray(at, at + wanted - this.#filled);
       this.#append(part, wanted);
       at += part.byteLength;
