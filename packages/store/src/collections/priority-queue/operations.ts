@@ -50,8 +50,6 @@ export const itemPrefix: Key = "i";
 const rankPrefix: Key = "r";
 /** The length of a rank without the key of its item. Every number is encoded with the same length. */
 const rankHeadBytes = 10;
-/** The length of the priority before the value of an item. */
-export const itemHeadBytes = 8;
 const nothing = new Uint8Array();
 
 /** The longest encoded key of an item, in bytes. */
