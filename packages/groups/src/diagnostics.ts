@@ -185,8 +185,8 @@ export const RecoverAction = defineAction("groups.recover", {
 });
 
 /**
- * Sends a node's copy of a group's state as the bytes of a snapshot file. The state of a persistent machine is first
- * copied to a file, and an empty part is sent every second meanwhile.
+ * Sends a node's copy of a group's state as the bytes of a snapshot file. The state of a persistent machine passes
+ * through a file, and an empty part is sent for each second that the next chunk takes to get there.
  */
 export const SnapshotDownload = {
   name: "groups.snapshot",

@@ -18,8 +18,8 @@ import type { SnapshotHead } from "./snapshots/snapshot-file.ts";
  * 4 MiB ahead. Leaving the loop ends the download. It is that node's copy of the state, so a
  * follower's may lack the newest commands.
  *
- * A persistent machine first copies its state to a file, and an empty part is yielded every second
- * meanwhile. Discard the file after any error.
+ * The state of a persistent machine passes through a temporary file, and an empty part is yielded
+ * for each second that the node waits for its disk. Discard the file after any error.
  *
  * @throws `CORRUPT_DATA` if the chunks do not match their hash.
  * @throws `HANDLER_FAILED` if the node does not keep the group's state, two other clients are

@@ -476,6 +476,27 @@ describe("the backup of a persistent machine", () => {
       expect((await member.notes()).join() === notes.join()).toBe(true);
     }));
 
+  test("is sent while it is copied, and fails if the rest of the copy does", () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      await write(
+        member,
+        numbered(10).map((note) => note.padEnd(250_000)),
+      );
+      const rest = Promise.withResolvers<"done">();
+      let writes = 0;
+      member.onCall = ({ kind, file }) =>
+        kind === "write" && file?.startsWith("snapshot-") && ++writes > snapshotDiskChunks
+          ? rest.promise
+          : "done";
+      await using inspection = await member.inspect();
+      const download = async (): Promise<void> => {
+        for await (const part of downloadSnapshot(inspection, member.group.id))
+          if (part.byteLength > 200_000) rest.reject(new Error("the disk has gone"));
+      };
+      await expect(download()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    }));
+
   test("does not count against the limit on requests", () =>
     inCluster(
       async (cluster) => {

@@ -1,12 +1,18 @@
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, condition, WatchSource } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { TransferStream } from "@mosaik/transport/internal";
 import { capturePendingMs, capturesMax } from "../config.ts";
 import { hasStopped } from "../groups.ts";
 import type { AnyMember } from "../member/joined-group.ts";
+import type { Checkpoints } from "../replica/checkpoints.ts";
 import { emptyChain, encodeHead, extendChain, lengthOf } from "../snapshots/snapshot-file.ts";
 import { TimeSlicer } from "../snapshots/time-slicer.ts";
-import { type SnapshotSource, snapshotBufferBytes } from "../storage/port.ts";
+import {
+  type SnapshotChunk,
+  type SnapshotSource,
+  type SnapshotStage,
+  snapshotBufferBytes,
+} from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 
 /** The state of a group at one moment. */
@@ -14,10 +20,7 @@ interface Capture {
   readonly position: number;
   readonly term: number;
   /** Each chunk is valid until the next is requested. */
-  readonly chunks: AsyncIterable<{
-    readonly bytes: Uint8Array;
-    readonly digest?: Uint8Array | undefined;
-  }>;
+  readonly chunks: AsyncIterable<SnapshotChunk>;
 }
 
 /** Sends the states of groups to diagnostics clients, as snapshot files. */
@@ -39,11 +42,11 @@ export class SnapshotExport {
   async send(member: AnyMember, group: string, stream: TransferStream): Promise<void> {
     if (this.#captures >= capturesMax)
       throw new Error(`${capturesMax} snapshots are already being read: try again later`);
-    const copy = member.checkpoints?.exportSnapshot();
+    const copy = member.checkpoints && new GrowingCopy(member.checkpoints);
     this.#captures++;
     try {
       const { position, term, chunks } =
-        copy === undefined ? this.#capture(member) : await this.#awaitCopy(member, copy, stream);
+        copy === undefined ? this.#capture(member) : await this.#follow(member, copy, stream);
       const { name: machine, signature } = member.definition;
       const writeFrame = (bytes: Uint8Array) => stream.write(lengthOf(bytes), bytes);
       await writeFrame(encodeHead({ group, machine, signature, position, term }));
@@ -72,34 +75,61 @@ export class SnapshotExport {
     return { position: replica.position, term: status.value.term, chunks: chunks() };
   }
 
-  async #awaitCopy(
+  async #follow(
     { status }: AnyMember,
-    copy: Promise<SnapshotSource>,
+    copy: GrowingCopy,
     stream: TransferStream,
   ): Promise<Capture> {
     const { term } = status.value;
-    while (!(await waitAtMost(this.#clock, capturePendingMs, copy))) await stream.write();
-    const source = await copy;
+    const withSignsOfLife = async <Value>(waiting: Promise<Value>): Promise<Value> => {
+      while (!(await waitAtMost(this.#clock, capturePendingMs, waiting))) await stream.write();
+      return waiting;
+    };
+    const stage = await withSignsOfLife(copy.stage);
     const buffer = new Uint8Array(snapshotBufferBytes);
     async function* chunks(): Capture["chunks"] {
-      for (let chunk = 0; chunk < source.chunks; chunk++) {
+      for (let chunk = 0; await withSignsOfLife(copy.has(chunk)); chunk++) {
         // The copy is in the storage of the member, and ends with it.
         if (hasStopped(status.value)) throw new Error("the member has stopped");
-        yield { bytes: await source.read(chunk, buffer), digest: source.digestOf?.(chunk) };
+        yield await stage.read(chunk, buffer).catch(async (error: unknown) => {
+          await copy.complete; // a copy that has failed is discarded, and its error says why
+          throw error;
+        });
       }
     }
     // The copy may have had to wait for another one, and is then of a later state.
-    return {
-      position: source.meta.index,
-      term: Math.max(source.meta.term, term),
-      chunks: chunks(),
-    };
+    return { position: stage.meta.index, term: Math.max(stage.meta.term, term), chunks: chunks() };
   }
 
   /** A copy that is still being made keeps counting, so that clients which give up cannot pile up copies. */
-  async #release(copy: Promise<SnapshotSource> | undefined): Promise<void> {
-    const source = await copy?.catch(() => undefined); // it has failed the transfer
+  async #release(copy: GrowingCopy | undefined): Promise<void> {
+    const source = await copy?.complete.catch(() => undefined); // it has failed the transfer
     this.#captures--;
     await source?.close().catch(() => {}); // it is removed at the next start
+  }
+}
+
+/** A copy of a persistent machine's state, which is read while it is written. The writer never waits for the reader. */
+class GrowingCopy {
+  readonly stage: Promise<SnapshotStage>;
+  readonly complete: Promise<SnapshotSource>;
+  readonly #progress = new WatchSource({ chunks: 0, hasEnded: false });
+
+  constructor(checkpoints: Checkpoints) {
+    const begun = Promise.withResolvers<SnapshotStage>();
+    this.stage = begun.promise;
+    this.complete = checkpoints.exportSnapshot((stage, chunks) => {
+      begun.resolve(stage);
+      this.#progress.set({ chunks, hasEnded: false });
+    });
+    void this.complete
+      .catch(begun.reject)
+      .then(() => this.#progress.set({ ...this.#progress.value, hasEnded: true }));
+  }
+
+  /** Waits until a chunk can be read, or the copy is complete without it. Rejects if the copy has failed. */
+  async has(chunk: number): Promise<boolean> {
+    await condition(this.#progress, ({ chunks, hasEnded }) => chunk < chunks || hasEnded);
+    return !this.#progress.value.hasEnded || chunk < (await this.complete).chunks;
   }
 }

@@ -51,6 +51,9 @@ export interface SnapshotLoader extends Pick<SnapshotSink, "take"> {
   close?(): Promise<void>;
 }
 
+/** Is told how many chunks of a copy can be read. It is called at least once for a copy that succeeds. */
+type ExportListener = (stage: SnapshotStage, chunks: number) => void;
+
 /** A snapshot that is completely in new files. */
 interface LoadedState {
   readonly files: OpenState;
@@ -192,11 +195,13 @@ export class Checkpoints {
    * Copies the present state to a snapshot in the log's storage, which is removed when it is closed. The
    * machine's files are thus read at the speed of the disk, however slow the receiver is. One snapshot is
    * made at a time.
+   *
+   * @param onProgress - lets a receiver begin before the copy is complete. The copy may still fail afterwards.
    */
-  exportSnapshot(): Promise<SnapshotSource> {
+  exportSnapshot(onProgress?: ExportListener): Promise<SnapshotSource> {
     const exported = this.#exporting.then(() => {
       const state = this.#current;
-      return state.use(() => this.#export(state));
+      return state.use(() => this.#export(state, onProgress));
     });
     this.#exporting = exported.catch(() => {}); // the caller handles it
     return exported;
@@ -336,7 +341,7 @@ export class Checkpoints {
     stored.folder.remove(former).catch(() => {}); // the latch reports it
   }
 
-  async #export(state: OpenState): Promise<SnapshotSource> {
+  async #export(state: OpenState, onProgress?: ExportListener): Promise<SnapshotSource> {
     const { replica, storage, clock } = this.#init;
     state.latch.check();
     if (this.#isStopped) throw stateClosed();
@@ -349,13 +354,17 @@ export class Checkpoints {
       const chunks: Uint8Array[] = [];
       const unused: Uint8Array[] = [];
       const takeBuffer = () => unused.pop() ?? new Uint8Array(snapshotBufferBytes);
-      const write = () =>
-        Promise.all(
+      let written = 0;
+      const write = async (): Promise<void> => {
+        const batch = await Promise.all(
           chunks.splice(0).map(async (chunk) => {
             await stage.write(chunk);
             unused.push(new Uint8Array(chunk.buffer));
           }),
         );
+        written += batch.length;
+        onProgress?.(stage, written);
+      };
       let writing: Promise<unknown> = Promise.resolve();
       for (const chunk of replica.snapshot(view, takeBuffer)) {
         if (chunk !== undefined) chunks.push(chunk);

@@ -198,6 +198,12 @@ export interface LogFolder {
   saveCheckpoint(checkpoint: SavedCheckpoint): Promise<boolean>;
 }
 
+/** The bytes of a chunk, and their SHA-256 if it is known without hashing them. */
+export interface SnapshotChunk {
+  readonly bytes: Uint8Array;
+  readonly digest?: Uint8Array | undefined;
+}
+
 /** A snapshot that is being written. */
 export interface SnapshotStage {
   readonly meta: SnapshotMeta;
@@ -206,6 +212,11 @@ export interface SnapshotStage {
    * concurrently; keep them few, to limit memory. `digest` is the SHA-256 of the chunk, if the caller has it.
    */
   write(chunk: Uint8Array, digest?: Uint8Array): Promise<void>;
+  /**
+   * Reads a chunk whose write has resolved, like {@link SnapshotSource.read}. That also works after
+   * `detach`, until the source is closed.
+   */
+  read(chunk: number, into?: Uint8Array): Promise<SnapshotChunk>;
   /**
    * Makes the snapshot durable, so that it can be installed.
    *

@@ -15,6 +15,7 @@ import {
   type LogFolder,
   type LogOpening,
   type SavedCheckpoint,
+  type SnapshotChunk,
   type SnapshotSource,
   type SnapshotStage,
   snapshotChunkBytesMax,
@@ -418,6 +419,7 @@ function closed(): MosaikError {
 /** The operations of a stage on its backend. */
 export interface SnapshotCalls {
   readonly write: (chunk: number, bytes: Uint8Array, digest?: Uint8Array) => Promise<void>;
+  readonly read: SnapshotStage["read"];
   readonly finish: () => Promise<void>;
   readonly discard: () => Promise<void>;
   readonly detach: () => SnapshotSource;
@@ -459,10 +461,12 @@ export class StagedSnapshot implements SnapshotStage {
     }
     const number = this.#chunks++;
     this.#bytes += chunk.byteLength;
-    // Each chunk has its own place, so it need not wait for earlier ones. Finishing and discarding wait for all.
-    const writing = this.#acts.write(number, chunk, digest);
-    this.#last = Promise.allSettled([this.#last, writing]).then(() => {});
-    return writing;
+    return this.#beside(this.#acts.write(number, chunk, digest));
+  }
+
+  async read(chunk: number, into?: Uint8Array): Promise<SnapshotChunk> {
+    if (this.#state === "discarded") throw new RangeError("the stage is discarded");
+    return this.#beside(this.#acts.read(chunk, into));
   }
 
   async finish(files?: string): Promise<void> {
@@ -482,6 +486,12 @@ export class StagedSnapshot implements SnapshotStage {
   async discard(): Promise<void> {
     this.#state = "discarded";
     await this.#next(() => this.#acts.discard());
+  }
+
+  /** Each chunk has its own place, so it need not wait for earlier ones. Finishing and discarding wait for all. */
+  #beside<Value>(acting: Promise<Value>): Promise<Value> {
+    this.#last = Promise.allSettled([this.#last, acting]).then(() => {});
+    return acting;
   }
 
   #next(act: () => Promise<void>): Promise<void> {
@@ -543,6 +553,10 @@ export class SnapshotStore {
     const id = this.#nextId++;
     const stage: StagedSnapshot = new StagedSnapshot(meta, id, {
       write: (chunk, bytes, digest) => this.#guard(() => this.#write(id, chunk, bytes, digest)),
+      read: async (chunk, into) => ({
+        bytes: await this.#read(stage.record, chunk, into),
+        digest: this.#digests.get(id)?.get(chunk),
+      }),
       finish: () => this.#guard(() => this.#chunks.syncSnapshot(id)),
       discard: () => this.#discard(stage),
       detach: () => {

@@ -452,6 +452,15 @@ function snapshotTests(declare: StorageTest): void {
     expect(await read(log)).toEqual(two);
   });
 
+  declare("a stage can be read while it grows, until it is discarded", async (fixture) => {
+    const staged = (await fixture.open()).stageSnapshot(metaOf(2));
+    await staged.write(one);
+    const [first] = await Promise.all([staged.read(0), staged.write(two)]);
+    const [second] = await Promise.all([staged.read(1), staged.discard()]);
+    expect([first.bytes, second.bytes]).toEqual([one, two]);
+    await expect(staged.read(0)).rejects.toThrow("the stage is discarded");
+  });
+
   declare("stages are bounded in number, chunks in size", async (fixture) => {
     const log = await fixture.open();
     const stages = Array.from({ length: snapshotStagesMax }, (_, at) =>
