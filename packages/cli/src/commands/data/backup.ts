@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -143,7 +144,8 @@ async function saveSpaces(
   file: string,
 ) {
   if (existsSync(file)) throw unwritable(file, "the file already exists");
-  const partOf = ({ name }: BackupSource): string => `${file}.${name}.${process.pid}.part`;
+  const run = randomBytes(4).toString("hex"); // as in `saveFile`
+  const partOf = ({ name }: BackupSource): string => `${file}.${name}.${run}.part`;
   const saved: { space: string; bytes: number; peer: PeerId; isOnline: boolean }[] = [];
   try {
     for (const source of sources) {

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { basename, resolve } from "node:path";
@@ -119,22 +120,28 @@ export async function saveFile<Result>(
   session: Pick<NodeSession<CliNode>, "deadline">,
   replaces = false,
 ): Promise<{ readonly result: Result; readonly size: number }> {
-  const part = `${file}.part`;
-  if (!replaces && existsSync(file)) throw unwritable(file, "the file already exists");
-  const out = await open(part, "w", 0o600).catch((cause: unknown) => {
+  // Another command may be saving to the same file, and in a container it may even have the same process id.
+  const part = `${file}.${randomBytes(4).toString("hex")}.part`;
+  const checkAbsent = (): void => {
+    if (!replaces && existsSync(file)) throw unwritable(file, "the file already exists");
+  };
+  const fail = (cause: unknown): never => {
     throw unwritable(file, systemCodeOf(cause), cause);
-  });
+  };
+  checkAbsent();
+  const out = await open(part, "wx", 0o600).catch(fail);
   using progress = new ByteProgress(environment, options, `saving ${basename(file)}`);
   try {
     let size = 0;
     for (;;) {
       const next = await abortable(chunks.next(), session.deadline);
       if (next.done) {
-        await out.sync(); // a restore gives up the state that this file holds
-        await rename(part, file);
+        await out.sync().catch(fail); // a restore gives up the state that this file holds
+        checkAbsent();
+        await rename(part, file).catch(fail);
         return { result: next.value, size };
       }
-      await out.appendFile(next.value); // unlike write(), it never writes only a part
+      await out.appendFile(next.value).catch(fail); // unlike write(), it never writes only a part
       size += next.value.byteLength;
       progress.add(next.value.byteLength);
     }
