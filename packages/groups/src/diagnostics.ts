@@ -199,7 +199,7 @@ export const SnapshotDownload = {
 /**
  * Replaces the state of a group by that of a snapshot file. The stream has a part for each chunk, an empty part, and
  * the hash of the chunks. The member then continues the group in a new instance, and the other members follow it by
- * themselves. An upload aborts an earlier one. If it fails, the group is unchanged.
+ * themselves. An upload aborts an earlier upload to the same group. If it fails, the group is unchanged.
  */
 export const SnapshotUpload = {
   name: "groups.restore",

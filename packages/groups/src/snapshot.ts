@@ -1,5 +1,5 @@
 import { type GroupId, MosaikError } from "@mosaik/primitives";
-import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
+import { abortable, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { OpenTransfer } from "@mosaik/transport/internal";
@@ -107,7 +107,8 @@ export async function uploadSnapshot(
     return upload;
   };
   try {
-    const { head, hash } = await readChunks(file, (head, bytes) => open(head).stream.write(bytes));
+    const sending = readChunks(file, (head, bytes) => open(head).stream.write(bytes));
+    const { head, hash } = await abortable(sending, options.signal); // the file's source may stall
     const { stream, result } = open(head);
     await stream.write();
     // Only the hash changes the group. Holding it back keeps the outcome certain for as long as possible.

@@ -40,7 +40,12 @@ type NotesGroup = Group<typeof Notes>;
 
 /** Runs a test with a node that leads its own group, and an operator who is 80 ms and 100 Mbit/s away. */
 async function withGroup(
-  script: (world: World, group: NotesGroup, inspection: DiagnosticsClient) => Promise<void>,
+  script: (
+    world: World,
+    group: NotesGroup,
+    inspection: DiagnosticsClient,
+    joinCounter: () => Promise<Group<typeof Counter>>,
+  ) => Promise<void>,
 ): Promise<void> {
   const world = new World({ seed: 1 });
   const system = { clock: world.clock(), random: world.random("network") };
@@ -60,7 +65,9 @@ async function withGroup(
     const init = { key: testKey(), founders: 1, storage: memoryStorage() };
     const group = await node.groups.join(Notes, init);
     await world.within(20_000, group.when.online());
-    await script(world, group, await operator.diagnostics.inspect(node.peer));
+    await script(world, group, await operator.diagnostics.inspect(node.peer), () =>
+      node.groups.join(Counter, { ...init, storage: memoryStorage() }),
+    );
     await Promise.all([node.close(), operator.close()]);
   };
   await world.settle(run(), { withinMs: 300_000 });
@@ -178,4 +185,39 @@ test("an upload that is cancelled, overtaken or cut off before its end changes n
       message: "another restore has begun on this node",
     });
     expect(await interrupted(() => inspection.close())).toMatchObject({ code: "UNAVAILABLE" });
+  }));
+
+test.each(["its own", "the wrong"])(
+  "an upload outlasts the upload of another machine to %s group",
+  (target) =>
+    withGroup(async (world, group, inspection, joinCounter) => {
+      const counter = await joinCounter();
+      await counter.when.online();
+      const other = await collect(downloadSnapshot(inspection, counter.id));
+      const file = await collect(downloadSnapshot(inspection, group.id));
+      await group.execute("add", "discarded");
+      async function* parts() {
+        yield file;
+        await world.sleep(1_000);
+        if (target === "its own") await uploadSnapshot(inspection, counter.id, [other]);
+        else
+          await expect(uploadSnapshot(inspection, group.id, [other])).rejects.toThrow(
+            "not 'notes'",
+          );
+      }
+      await uploadSnapshot(inspection, group.id, parts());
+      expect((await group.query("all")).value).toEqual([]);
+    }),
+);
+
+test("a signal ends an upload whose source has stalled", () =>
+  withGroup(async (world, { id }, inspection) => {
+    const cancel = new AbortController();
+    async function* parts() {
+      yield await collect(downloadSnapshot(inspection, id));
+      cancel.abort("stop");
+      await new Promise(() => {});
+    }
+    const upload = uploadSnapshot(inspection, id, parts(), { signal: cancel.signal });
+    await expect(world.within(1_000, upload)).rejects.toBe("stop");
   }));

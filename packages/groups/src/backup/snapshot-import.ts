@@ -21,27 +21,38 @@ export interface SnapshotPart {
   readonly hash?: string | undefined;
 }
 
-/** The upload that a node is receiving. There is one at a time, since a restore is an operator's last resort. */
+/** The uploads that a node is receiving, at most one for each of its groups. */
 export class SnapshotUploads {
   readonly #hash: Hash;
-  /** The upload that is still arriving. `ended` settles once its files are gone. */
-  #current: { readonly stream: TransferStream; readonly ended: Promise<void> } | undefined;
+  /** The uploads that are still arriving. `ended` settles once the files of an upload are gone. */
+  readonly #arriving = new Map<
+    AnyMember,
+    { readonly stream: TransferStream; readonly ended: Promise<void> }
+  >();
 
   constructor(hash: Hash) {
     this.#hash = hash;
   }
 
-  /** Aborts an earlier upload, receives a state, and restores it. Resolves as `SnapshotImport.add` does at the end. */
+  /** Aborts the group's earlier upload, receives a state, and restores it. Resolves as `SnapshotImport.add` does at the end. */
   async receive(
     member: AnyMember,
     head: Pick<SnapshotPart, "machine" | "signature" | "position" | "term">,
     stream: TransferStream,
   ): Promise<string | undefined> {
-    const earlier = this.#current;
+    // A file of the wrong machine must not abort the upload of a good file.
+    const { machine, signature } = head;
+    const { name, signature: own } = member.definition;
+    if (machine !== name || signature !== own) {
+      const other =
+        machine === name ? `another version of '${name}'` : `'${machine}', not '${name}'`;
+      throw new RangeError(`the state is of ${other}`);
+    }
+    const earlier = this.#arriving.get(member);
     const { promise: ended, resolve: end } = Promise.withResolvers<void>();
-    this.#current = { stream, ended };
+    this.#arriving.set(member, { stream, ended });
     const leave = (): void => {
-      if (this.#current?.stream === stream) this.#current = undefined;
+      if (this.#arriving.get(member)?.stream === stream) this.#arriving.delete(member);
       end();
     };
     earlier?.stream.abort(new Error("another restore has begun on this node"));
@@ -76,13 +87,7 @@ class SnapshotImport {
   #next = 0;
 
   /** @throws RangeError if the state does not fit the member. */
-  constructor(member: AnyMember, hash: Hash, { machine, signature, position, term }: SnapshotPart) {
-    const { name, signature: own } = member.definition;
-    if (machine !== name || signature !== own) {
-      const other =
-        machine === name ? `another version of '${name}'` : `'${machine}', not '${name}'`;
-      throw new RangeError(`the state is of ${other}`);
-    }
+  constructor(member: AnyMember, hash: Hash, { position, term }: SnapshotPart) {
     this.#member = member;
     this.#hash = hash;
     this.#stage = member.operator.stageState(position, term);
