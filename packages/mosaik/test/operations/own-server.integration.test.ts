@@ -147,6 +147,7 @@ test("a response that has ended still reaches a slow client in full", async () =
   const listeners = server.listenerCount("request");
   const closing = node.close();
   await expect.poll(() => server.listenerCount("request")).toBe(listeners + 1); // the drain has begun
+  await expect(fetch(url)).rejects.toThrow("fetch failed");
   expect((await text(response)).length).toBe(body.length);
   await closing;
 });

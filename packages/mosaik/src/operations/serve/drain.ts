@@ -15,7 +15,6 @@ interface DrainableSocket {
 type RequestListener = (
   request: { readonly socket: DrainableSocket },
   response: {
-    readonly writableEnded: boolean;
     setHeader(name: string, value: string): unknown;
     once(event: "close", listener: () => void): unknown;
   },
@@ -88,13 +87,11 @@ export function drainOnClose(
   checkInteger("delayMs", delayMs, 0);
   const sockets = new Set<DrainableSocket>();
   /** The last response of each socket that has a request under way. */
-  const responses = new Map<DrainableSocket, { readonly writableEnded: boolean }>();
+  const responses = new Map<DrainableSocket, unknown>();
   // Node.js counts a connection as idle once its response has ended, even if much of it is unsent.
   // Both `close()` and `closeIdleConnections()` would cut it.
-  const isFlushing = (): boolean =>
-    [...responses].some(
-      ([socket, response]) => response.writableEnded && socket.writableLength > 0,
-    );
+  const isSending = (): boolean =>
+    [...responses.keys()].some((socket) => socket.writableLength > 0);
   let grace: Timer | undefined;
   const destroySockets = (): void => {
     for (const socket of sockets) socket.destroy();
@@ -108,12 +105,16 @@ export function drainOnClose(
     // `close()` alone would keep serving a client that always has a request under way.
     server.prependListener("request", (_, response) => response.setHeader("connection", "close"));
     if (delayMs > 0) await sleep(systemClock, delayMs, signal).catch(() => {});
-    while (isFlushing() && !signal.aborted)
+    // Until the server can be closed, it must take no requests that the deadline might cut.
+    const refuse = (socket: DrainableSocket): void => void socket.destroy();
+    server.on("connection", refuse);
+    while (isSending() && !signal.aborted)
       await sleep(systemClock, idleSweepMs, signal).catch(() => {});
+    server.off("connection", refuse);
     const closed = new Promise<void>((resolve) => server.close(() => resolve()));
     const sweep = setInterval(() => {
       // Requests that began earlier leave their connections open when they end.
-      if (!isFlushing()) server.closeIdleConnections();
+      if (!isSending()) server.closeIdleConnections();
       // Node.js counts neither an upgraded connection as idle, nor one that a browser has opened in advance.
       if (responses.size === 0) grace ??= systemClock.after(drainGraceMs, destroySockets);
     }, idleSweepMs).unref();
