@@ -890,6 +890,9 @@ importers:
       multicast-dns:
         specifier: ^7.2.5
         version: 7.2.5
+      uint8arraylist:
+        specifier: ^3.0.2
+        version: 3.0.2
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
@@ -915,9 +918,6 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
-      uint8arraylist:
-        specifier: 3.0.2
-        version: 3.0.2
 
   tooling/bundle:
     dependencies:
