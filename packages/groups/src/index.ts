@@ -70,6 +70,7 @@ export type {
   LogOpening,
   LogStorage,
   SavedCheckpoint,
+  SnapshotChunk,
   SnapshotSource,
   SnapshotStage,
 } from "./storage/port.ts";

@@ -48,6 +48,7 @@ export {
   type RaftEntry,
   renewGroupKey,
   type SavedCheckpoint,
+  type SnapshotChunk,
   type SnapshotMeta,
   type SnapshotSource,
   type SnapshotStage,

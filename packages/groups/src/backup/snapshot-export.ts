@@ -92,7 +92,7 @@ export class SnapshotExport {
         // The copy is in the storage of the member, and ends with it.
         if (hasStopped(status.value)) throw new Error("the member has stopped");
         yield await stage.read(chunk, buffer).catch(async (error: unknown) => {
-          await copy.complete; // a copy that has failed is discarded, and its error says why
+          await withSignsOfLife(copy.complete); // a copy that has failed is discarded, and its error says why
           throw error;
         });
       }

@@ -86,7 +86,6 @@ class SnapshotImport {
   #chain: Uint8Array = emptyChain;
   #next = 0;
 
-  /** @throws RangeError if the state does not fit the member. */
   constructor(member: AnyMember, hash: Hash, { position, term }: SnapshotPart) {
     this.#member = member;
     this.#hash = hash;
