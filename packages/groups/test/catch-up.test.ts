@@ -123,8 +123,12 @@ describe("a new member, while the writes take 40 % of the network", () => {
         expect(downloads[0]?.total).toBeGreaterThan(pages * 10 * kibibyte);
         expect(catchingUp.at(-1)?.catchUp?.phase).toBe("log");
 
-        // The held log is released at the next snapshots.
+        // The held log is released at the next snapshot, which on disk comes within 8 MB of log, or 20 seconds.
         await cluster.sleep(5_000);
+        if (isDurable) {
+          const heldBytes = first.logBytesOnDisk();
+          await cluster.until(() => first.logBytesOnDisk() < heldBytes, 20_000);
+        }
         isOver = true;
         await writing;
         await group.when.committed(first.group.status.value.commit);
