@@ -36,11 +36,12 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
   // The source keeps an order until this handler has returned, which is after its commit.
   const worker = node.streams.work(
     zone.stream(Orders),
+    "simulators",
     (order, { signal }) => {
       const fee = Math.ceil(order.amount / 100); // a real simulator would execute the order here
       return zone.call(Submit, { ...order, fee }, { prefer, signal });
     },
-    { group: "simulators", concurrency: 16, peers: (peer) => !peer.tags.has("staging") },
+    { concurrency: 16, peers: (peer) => !peer.tags.has("staging") },
   );
   console.log("ready");
   setInterval(() => {

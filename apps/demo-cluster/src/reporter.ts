@@ -101,14 +101,15 @@ export class Reporter {
   /** Joins a consumer group of a stream, so that this node gets only some of the items, and measures their lag. */
   share<Item extends Stamped>(
     stream: StreamDefinition<Item, never>,
-    options: { readonly group: string; readonly peers: PeerPredicate },
+    { group, peers }: { readonly group: string; readonly peers: PeerPredicate },
   ): void {
     const worker = this.#node.streams.work(
       stream,
+      group,
       (item, { producer }) => {
         this.#late(stream.name + producer, Date.now() - item.at);
       },
-      options,
+      { peers },
     );
     this.#consumers.set(worker, new Audit());
   }

@@ -79,7 +79,7 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
     return (await node.open(defineCell(name, anything))).get();
   },
   async "a write-once value"({ node, name, schema, attempt }) {
-    await attempt((await node.open(defineOnce(name, { schema }))).set(input));
+    await attempt((await node.open(defineOnce(name, { schema }))).setIfAbsent(input));
     return (await node.open(defineOnce(name, anything))).get();
   },
   async "a list"({ node, name, schema, attempt }) {
@@ -87,7 +87,9 @@ const places: Record<string, (trial: Trial) => Promise<unknown>> = {
     return (await node.open(defineList(name, anything))).at(0);
   },
   async "a priority queue"({ node, name, schema, attempt }) {
-    await attempt((await node.open(definePriorityQueue(name, { schema }))).set(1, "a", input));
+    await attempt(
+      (await node.open(definePriorityQueue(name, { schema }))).set("a", input, { priority: 1 }),
+    );
     return (await (await node.open(definePriorityQueue(name, anything))).popMin())?.value;
   },
   async "a job"({ node, name, schema, attempt }) {

@@ -34,7 +34,7 @@ beforeAll(async () => {
 afterAll(() => node.close());
 
 test("logs, their groups and their events are listed, and a group is no queue in a listing", async () => {
-  const billing = (await node.open(Orders)).group("billing");
+  const billing = (await node.open(Orders)).consumerGroup("billing");
   await expect.poll(() => billing.status()).toMatchObject({ lag: 0, deadLetters: 1 });
   await golden(
     "ls",

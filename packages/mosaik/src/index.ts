@@ -222,7 +222,6 @@ export {
 export {
   type Appended,
   type ConsumerGroup,
-  type ConsumerGroupMove,
   type ConsumerGroupStatus,
   type DeadLetter,
   defineEventLog,
@@ -241,6 +240,7 @@ export {
   type LoggedEvent,
   type LogRetention,
   type ReadEventsOptions,
+  type SeekResult,
   type TransactionEventLog,
   type WorkEventsOptions,
 } from "@mosaik/store/event-log";

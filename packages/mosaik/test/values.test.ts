@@ -74,7 +74,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items nor
     const all = bank.streams.consume(Prices);
     const dear = bank.streams.consume(Prices, { filter: { price: { $gte: 600 } } });
     const live: unknown[] = [];
-    bank.streams.work(Prices, (item) => live.push(item), { group: "tills" });
+    bank.streams.work(Prices, "tills", (item) => live.push(item));
     const producer = shop.streams.produce(Prices, {
       recent: {},
       initialState: () => [{ price: "9" }],
@@ -196,7 +196,7 @@ it("values of collections are normalized, and compareAndSet expects what was rea
     await list.push(five);
     await list.compareAndSet(0, read, six);
     const ranking = await shop.open(definePriorityQueue("ranking", init));
-    await ranking.set(1, "a", five);
+    await ranking.set("a", five, { priority: 1 });
     await ranking.compareAndSet("a", read, six);
     const values = [await cell.get(), await list.at(0), (await ranking.popMin())?.value];
     expect(values).toEqual([{ price: 600 }, { price: 600 }, { price: 600 }]);

@@ -33,7 +33,7 @@ async function membersOf(
       items.push(item);
       return itemMs(index) > 0 ? cluster.sleep(itemMs(index)) : undefined;
     };
-    const consumer = node.streams.work(Count, handle, { group: "workers" });
+    const consumer = node.streams.work(Count, "workers", handle);
     return { node, consumer, items };
   });
 }
@@ -142,9 +142,7 @@ describe("the members of a consumer group", () => {
       const nodes = await Promise.all([cluster.node(), cluster.node()]);
       const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
       const producer = hub.streams.produce(Bytes, { egress: { bytesPerSecond: 100_000 } });
-      const members = nodes.map(({ streams }) =>
-        streams.work(Bytes, () => {}, { group: "workers" }),
-      );
+      const members = nodes.map(({ streams }) => streams.work(Bytes, "workers", () => {}));
       await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
       const sending = (async () => {
         for (let count = 0; count < 2_000; count++) await producer.send(new Uint8Array(996));
@@ -168,7 +166,7 @@ describe("the members of a consumer group", () => {
       });
       const producer = hub.streams.produce(Orders);
       const handled: unknown[] = [];
-      node.streams.work(Orders, (order) => handled.push(order), { group: "workers" });
+      node.streams.work(Orders, "workers", (order) => handled.push(order));
       const orders = [{}, { customer: { id: 1 } }];
       for (const order of orders) await cluster.within(5_000, producer.send(order));
       await cluster.within(1_000, producer.flush());
@@ -210,7 +208,7 @@ describe("a handler that throws", () => {
         done.push(item);
       };
       const workers = [await cluster.node(), await cluster.node()].map(({ streams }) =>
-        streams.work(ByDigit, handle, { group }),
+        streams.work(ByDigit, group, handle),
       );
       for (const number of numbers(200)) await producer.send(number);
       await cluster.within(8_000, producer.flush());
@@ -235,7 +233,7 @@ describe("a handler that throws", () => {
       const handle = (lines: number[]) => {
         if (firstLines.push(lines.shift()) === 1) throw new Error("not yet");
       };
-      node.streams.work(Lines, handle, { group });
+      node.streams.work(Lines, group, handle);
       await node.streams.produce(Lines).send([1, 2]);
       await cluster.until(() => firstLines.length === 2);
       expect(firstLines).toEqual([1, 1]);
@@ -250,7 +248,7 @@ describe("a handler that throws", () => {
         if (item % 20 === 19 && attempt === 1) throw new Error("try again");
         done.push(item);
       };
-      node.streams.work(Count, handle, { group });
+      node.streams.work(Count, group, handle);
       for (const number of numbers(1_000)) await producer.send(number);
       await cluster.until(() => done.length === 950, 500);
       await cluster.within(1_100, producer.flush());
@@ -266,7 +264,7 @@ describe("a handler that throws", () => {
         await cluster.sleep(400);
         throw new Error("timed out");
       };
-      const worker = node.streams.work(Count, handle, { group });
+      const worker = node.streams.work(Count, group, handle);
       for (const number of numbers(50)) await producer.send(number);
       await cluster.until(() => worker.stats.done === 40, 5_000);
     }));
@@ -282,7 +280,7 @@ describe("an item that always fails", () => {
     const node = await cluster.nodeWith({ log: atMember.log });
     const producer = hub.streams.produce(ByDigit);
     const handle = (item: number) => (item === 0 ? Promise.reject(error) : undefined);
-    const worker = node.streams.work(ByDigit, handle, { group });
+    const worker = node.streams.work(ByDigit, group, handle);
     for (const item of [0, 10, 1]) await producer.send(item);
     await cluster.until(() => worker.stats.failed === 15, 20_000);
     return { hub, node, producer, worker, atHub, atMember };
@@ -306,7 +304,7 @@ describe("an item that always fails", () => {
       const { hub, node, producer, worker } = await startFailing(cluster);
       await cluster.within(100, (closed === "node" ? node : worker).close());
       const done: number[] = [];
-      await hub.streams.work(ByDigit, (item) => done.push(item), { group }).when.subscribed();
+      await hub.streams.work(ByDigit, group, (item) => done.push(item)).when.subscribed();
       await cluster.within(1_100, producer.flush());
       expect(done).toEqual([0, 10]);
       await cluster.until(() => hub.status.value.problems.length === 0, 6_000);
@@ -320,7 +318,7 @@ describe("an item that always fails", () => {
       const flushing = producer.flush().then(() => events.push("flushed"));
       await worker.close();
       await cluster.sleep(5_000);
-      hub.streams.work(ByDigit, (item) => events.push(item), { group });
+      hub.streams.work(ByDigit, group, (item) => events.push(item));
       await flushing;
       expect(events).toEqual([0, 10, "flushed"]);
     }));
@@ -379,7 +377,7 @@ describe("a worker", () => {
         accounts[account] = [...before, number];
         running--;
       };
-      node.streams.work(Bookings, book, { group, concurrency: 4 });
+      node.streams.work(Bookings, group, book, { concurrency: 4 });
       for (const number of numbers(200)) await producer.send(number);
       await cluster.within(1_000, producer.flush());
       expect(most).toBe(4);
@@ -393,7 +391,7 @@ describe("a worker", () => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = hub.streams.produce(ByDigit);
       const done: number[] = [];
-      node.streams.work(ByDigit, (item) => done.push(item / 10), { group, concurrency: 8 });
+      node.streams.work(ByDigit, group, (item) => done.push(item / 10), { concurrency: 8 });
       for (const number of numbers(5_000)) await producer.send(number * 10);
       await cluster.within(500, producer.flush());
       expect(done).toEqual(numbers(5_000));
@@ -413,10 +411,10 @@ describe("a worker", () => {
         await cluster.sleep(ms);
         events.push(`${name} ends ${item}`);
       };
-      const old = oldNode.streams.work(ByDigit, taking("old", 5_000), { group });
+      const old = oldNode.streams.work(ByDigit, group, taking("old", 5_000));
       for (const item of [0, 10]) await producer.send(item);
       await cluster.until(() => events.length > 0);
-      await newNode.streams.work(ByDigit, taking("new", 10), { group }).when.subscribed();
+      await newNode.streams.work(ByDigit, group, taking("new", 10)).when.subscribed();
       await (closed === "node" ? oldNode : old).close();
       await producer.flush();
       expect(events).toEqual(["old begins 0", "old ends 0", "new begins 10", "new ends 10"]);
@@ -430,16 +428,16 @@ describe("a worker", () => {
       const events: string[] = [];
       const old = node.streams.work(
         Count,
+        group,
         (_, { signal }) =>
           new Promise((_, reject) => {
             events.push("begun");
             signal.onabort = () => reject(events.push("aborted"));
           }),
-        { group },
       );
       await producer.send(0);
       await cluster.until(() => events.length > 0);
-      node.streams.work(Count, () => events.push("done"), { group });
+      node.streams.work(Count, group, () => events.push("done"));
       await cluster.within(30_001, old.close());
       await producer.flush();
       expect(events).toEqual(["begun", "aborted", "done"]);
@@ -461,14 +459,14 @@ describe("a worker", () => {
       ];
       const producer = hub.streams.produce(New);
       const done: number[] = [];
-      const old = oldNode.streams.work(Old, ({ id }) => done.push(id), { group });
+      const old = oldNode.streams.work(Old, group, ({ id }) => done.push(id));
       for (const id of numbers(200)) {
         await producer.send({ id, way: id % 20 < 5 ? "courier" : "post" });
       }
       await cluster.sleep(10_000);
       expect(done.toSorted((a, b) => a - b)).toEqual(numbers(200).filter((id) => id % 10 >= 5));
       expect(hub.status.value.problems).toMatchObject([{ name: "stream.unreadable" }]);
-      newNode.streams.work(New, ({ id }) => done.push(id), { group });
+      newNode.streams.work(New, group, ({ id }) => done.push(id));
       await cluster.within(5_000, producer.flush());
       for (const key of numbers(10)) {
         const isOfKey = (id: number) => id % 10 === key;
@@ -486,10 +484,10 @@ describe("a worker", () => {
       const done: number[] = [];
       const work = (item: number) => done.push(item);
       // It is fast at first, so it has many items when it gets stuck.
-      stuck.streams.work(ByDigit, (item) => (item === 503 ? forever() : work(item)), { group });
+      stuck.streams.work(ByDigit, group, (item) => (item === 503 ? forever() : work(item)));
       for (const number of numbers(1_000)) await producer.send(number);
       await cluster.sleep(500);
-      (await cluster.node()).streams.work(ByDigit, work, { group });
+      (await cluster.node()).streams.work(ByDigit, group, work);
       await cluster.sleep(40_000);
       const expected = numbers(1_000).filter((number) => number < 503 || number % 10 !== 3);
       expect(done.toSorted((a, b) => a - b)).toEqual(expected);
@@ -508,7 +506,7 @@ describe("a worker", () => {
         tenant.enterWith("blue");
       };
       await tenant.run("red", async () => {
-        node.streams.work(Count, handle, { group });
+        node.streams.work(Count, group, handle);
         for (const number of numbers(20)) await producer.send(number);
       });
       await producer.flush();
@@ -543,10 +541,10 @@ describe("the key of an aborted handler", () => {
       await cluster.sleep(lingerMs);
       events.push("returned");
     };
-    const worker = node.streams.work(ByDigit, linger, { group, tuning: { closeTimeoutMs: 100 } });
+    const worker = node.streams.work(ByDigit, group, linger, { tuning: { closeTimeoutMs: 100 } });
     await producer.send(0);
     await cluster.until(() => events.length > 0);
-    await hub.streams.work(ByDigit, (item) => events.push(item), { group }).when.subscribed();
+    await hub.streams.work(ByDigit, group, (item) => events.push(item)).when.subscribed();
     const lost = () => cluster.until(() => producer.consumers.length === 1, 10_000);
     const reports = () => lines.filter(({ message }) => message.includes("after it was aborted"));
     return { node, producer, worker, events, lost, reports };
@@ -607,12 +605,12 @@ describe("the key of an aborted handler", () => {
     inCluster(async (cluster) => {
       const [hub, node] = [await cluster.node(), await cluster.node()];
       const producer = hub.streams.produce(ByDigit);
-      const worker = node.streams.work(ByDigit, forever, { group });
+      const worker = node.streams.work(ByDigit, group, forever);
       await producer.when.subscribed();
       await cluster.sleep(2_000);
       await producer.send(0);
       await worker.close();
-      const next = hub.streams.work(ByDigit, () => {}, { group });
+      const next = hub.streams.work(ByDigit, group, () => {});
       await cluster.within(500, producer.flush());
       expect([worker.stats.items, next.stats.done]).toEqual([0, 1]);
     }));
@@ -626,7 +624,7 @@ describe("a producer", () => {
       const producer = hub.streams.produce(Count);
       const gaps: unknown[] = [];
       const onGap = (gap: unknown) => gaps.push(gap);
-      node.streams.work(Count, (item) => (item < 3 ? undefined : forever()), { group, onGap });
+      node.streams.work(Count, group, (item) => (item < 3 ? undefined : forever()), { onGap });
       for (const number of numbers(10)) await producer.send(number);
       await cluster.within(2_100, producer.close());
       await cluster.sleep(100);
@@ -646,7 +644,7 @@ describe("a producer", () => {
         if (item % 7 === 0 && attempt === 1) throw new Error("try again");
         done.push(item);
       };
-      const worker = node.streams.work(ByDigit, handle, { group, concurrency: 2 });
+      const worker = node.streams.work(ByDigit, group, handle, { concurrency: 2 });
       for (const number of numbers(500)) {
         await producer.send(number);
         await cluster.sleep(1);
@@ -664,8 +662,7 @@ describe("a producer", () => {
     inCluster(async (cluster) => {
       const [hub, node] = [await cluster.node(), await cluster.node()];
       const events: unknown[] = [];
-      node.streams.work(Count, (item) => events.push(item), {
-        group,
+      node.streams.work(Count, group, (item) => events.push(item), {
         onGap: (gap) => events.push(gap),
       });
       for (const item of [0, 1]) {
@@ -696,12 +693,12 @@ describe("a producer", () => {
         await cluster.node(),
       ];
       const producer = hub.streams.produce(Count, { lag: { policy: "drop-oldest", itemsMax: 4 } });
-      first.streams.work(Count, () => {}, { group });
+      first.streams.work(Count, group, () => {});
       await producer.when.subscribed();
       cluster.memory.stall(hub.peer, first.peer);
       for (const number of numbers(10)) await producer.send(number);
       await producer.when.unsubscribed();
-      const worker = second.streams.work(Count, () => {}, { group, onGap: () => {} });
+      const worker = second.streams.work(Count, group, () => {}, { onGap: () => {} });
       await cluster.sleep(2_000);
       expect(worker.stats.done + worker.stats.gaps).toBe(10);
     }));
@@ -711,7 +708,7 @@ describe("a producer", () => {
       const [hub, node, other] = [await cluster.node(), await cluster.node(), await cluster.node()];
       const producer = hub.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
       const visit = async ({ streams }: Node, group: string) => {
-        const worker = streams.work(Count, () => {}, { group });
+        const worker = streams.work(Count, group, () => {});
         await cluster.until(() => worker.producers.length + worker.refusals.size > 0);
         const refusal = worker.refusals.get(hub.peer);
         await worker.close();
@@ -725,7 +722,7 @@ describe("a producer", () => {
       // Joining and leaving a group does not make it one's own.
       for (const number of numbers(32)) await visit(node, `group ${number}`);
       const done: number[] = [];
-      node.streams.work(Count, (item) => done.push(item), { group });
+      node.streams.work(Count, group, (item) => done.push(item));
       await cluster.sleep(1_000);
       expect(done).toEqual([7]);
     }));

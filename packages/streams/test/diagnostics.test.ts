@@ -140,7 +140,7 @@ test("diagnostics count what a consumer group lost while all of its members were
       lag: { itemsMax: 10 },
       onlineWhen: { atLeast: 0 },
     });
-    const member = one.streams.work(Text, () => {}, { group: "workers" });
+    const member = one.streams.work(Text, "workers", () => {});
     await producer.when.subscribed();
     await member.close();
     await producer.when.unsubscribed();
@@ -244,7 +244,7 @@ test("the section stays readable whatever names and filters consumers choose", (
     const Payments = defineStream<{ amount: bigint }>("payments");
     const producer = station.streams.produce(Payments);
     const names = ["constructor", "__proto__", "prototype"];
-    for (const group of names) hub.streams.work(Payments, () => {}, { group });
+    for (const group of names) hub.streams.work(Payments, group, () => {});
     hub.streams.consume(Payments, { filter: { amount: 5n } });
     await producer.when.subscribed({ atLeast: 4 });
     const { produced } = await inspection.read(StreamsSection);

@@ -142,7 +142,7 @@ describe("a consumer that does not read", () => {
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
       n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       const got: Uint8Array[] = [];
-      n2.streams.work(Bytes, (item) => got.push(item), { group: "workers" });
+      n2.streams.work(Bytes, "workers", (item) => got.push(item));
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       for (let number = 0; number < 200; number++) void producer.send(numbered(number));
       await cluster.until(() => got.length === 200, 1_500);
@@ -153,7 +153,7 @@ describe("a consumer that does not read", () => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
-      n2.streams.work(Bytes, () => new Promise(() => {}), { group: "workers" });
+      n2.streams.work(Bytes, "workers", () => new Promise(() => {}));
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
       let sent = await flood(cluster, producer, 1_000);
       await cluster.sleep(2_000);

@@ -185,7 +185,7 @@ describe("closing", () => {
       const node = await cluster.node();
       const onlineWhen = { atLeast: 1 };
       const consumer = node.streams.consume(Text, { onlineWhen });
-      const worker = node.streams.work(Text, () => {}, { group: "workers" });
+      const worker = node.streams.work(Text, "workers", () => {});
       const producer = node.streams.produce(defineStream<string>("other"), { onlineWhen });
       const outcomes = [
         consumer.when.caughtUp(),

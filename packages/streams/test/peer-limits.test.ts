@@ -94,7 +94,7 @@ describe("a consumer group whose member does not work", () => {
       lag: { itemsMax: 50, ...options.lag },
     });
     const tuning = { closeTimeoutMs: 1 };
-    const worker = idle.streams.work(Quotes, forever, { group: "invented", tuning });
+    const worker = idle.streams.work(Quotes, "invented", forever, { tuning });
     let sent = 0;
     const sendFor = async (ms: number, atLeast: number) => {
       await producer.when.subscribed({ atLeast });
@@ -122,7 +122,7 @@ describe("a consumer group whose member does not work", () => {
   it("does not stall another group", () =>
     inCluster(async (cluster) => {
       const { other, sendFor } = await rig(cluster);
-      const worker = other.streams.work(Quotes, () => cluster.sleep(2), { group: "shipping" });
+      const worker = other.streams.work(Quotes, "shipping", () => cluster.sleep(2));
       await sendFor(5_000, 2);
       expect(worker.stats).toMatchObject({ done: 500, gaps: 0 });
     }));

@@ -98,7 +98,7 @@ describe("the first items of a new producer", () => {
     inCluster(async (cluster) => {
       const [source, other] = await Promise.all([cluster.node(), cluster.node()]);
       const waiting = other.streams.consume(News);
-      const members = [1, 2].map(() => other.streams.work(News, () => {}, { group: "workers" }));
+      const members = [1, 2].map(() => other.streams.work(News, "workers", () => {}));
       await cluster.sleep(3_000);
       const producer = source.streams.produce(News, { onlineWhen: { atLeast: 0 } });
       expect([producer.trySend(1), producer.trySend(2)]).toEqual(["sent", "sent"]);
@@ -161,7 +161,7 @@ describe("the items that a node produces itself", () => {
           share.push(item);
           await cluster.sleep(100);
         };
-        streams.work(News, handle, { group: "workers" });
+        streams.work(News, "workers", handle);
         return share;
       });
       await cluster.sleep(3_000);

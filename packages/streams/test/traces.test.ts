@@ -36,7 +36,7 @@ it("members of consumer groups get trace contexts", () =>
     ]);
     const producer = n0.streams.produce(Orders);
     const handled: unknown[] = [];
-    n1.streams.work(Orders, (item) => handled.push([item, tracer.active]), { group: "workers" });
+    n1.streams.work(Orders, "workers", (item) => handled.push([item, tracer.active]));
     await cluster.until(() => producer.consumers.length === 1);
     await producer.send({ id: 1 });
     tracer.within("request", () => producer.trySend({ id: 2 }));
@@ -58,7 +58,7 @@ it("consumers of another version get items without trace contexts", () =>
     const producer = n0.streams.produce(Next);
     const earlier = n1.streams.consume(Orders);
     const handled: unknown[] = [];
-    n1.streams.work(Orders, (item) => handled.push(item), { group: "workers" });
+    n1.streams.work(Orders, "workers", (item) => handled.push(item));
     await cluster.until(() => producer.consumers.length === 2);
     await tracer.within("request", () => producer.send({ number: 7 }));
     await producer.flush();

@@ -100,7 +100,7 @@ export async function start() {
     prices,
     orders: await node.open(Orders),
     orderEvents: (await node.open(Orders)).read(),
-    billing: (await node.open(Orders)).group("billing"),
+    billing: (await node.open(Orders)).consumerGroup("billing"),
     replica: await prices.replica(),
     changes: prices.watch(),
     tags: await node.open(Tags),

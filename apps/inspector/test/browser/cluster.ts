@@ -112,7 +112,7 @@ const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>
     });
     await repairs.add("the fence", { id: "fence" });
     void each(node.streams.consume(Summaries), () => {});
-    node.streams.work(Readings, () => {}, { group: "climate" });
+    node.streams.work(Readings, "climate", () => {});
     await (await open(node, Latest)).replica();
     node.schedule("cleanup", "0 3 * * *", () => {}, { timeZone: "Europe/Berlin" }).catch(() => {});
   },

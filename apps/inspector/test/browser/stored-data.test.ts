@@ -162,7 +162,7 @@ it("an event log shows its events and the lag of a group, which is moved and del
     },
     { retry: { attempts: 1 } },
   );
-  const group = payments.group("billing");
+  const group = payments.consumerGroup("billing");
   await expect.poll(() => group.status()).toMatchObject({ lag: 0, deadLetters: 1 });
   await billing.close();
   await append(3, 37);

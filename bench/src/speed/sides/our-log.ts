@@ -18,7 +18,7 @@ export async function openOurLog(node: Node): Promise<Store> {
       ),
     addMany: (mails) => log.appendMany(mails.map((value) => ({ value }))),
     work: (onStart) => log.work("group", onStart),
-    unfinishedJobs: async () => (await log.group("group").status())?.lag ?? 1,
+    unfinishedJobs: async () => (await log.consumerGroup("group").status())?.lag ?? 1,
   };
 }
 

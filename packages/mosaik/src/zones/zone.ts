@@ -129,7 +129,7 @@ export class Zone {
 
   /**
    * Returns a stream's definition with the zone's rules and prefix. Pass it to other
-   * services, as in `streams.work(zone.stream(Orders), handler, { group })`.
+   * services, as in `streams.work(zone.stream(Orders), group, handler)`.
    *
    * @throws `RangeError` if the definition is in a zone already.
    */

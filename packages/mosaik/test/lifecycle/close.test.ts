@@ -24,8 +24,7 @@ async function handleAll(
 ): Promise<void> {
   node.functions.serve(Work, (id, { signal }) => handle("call", id, signal));
   (await node.open(Jobs)).work((id, { signal }) => handle("job", id, signal), { concurrency: 4 });
-  node.streams.work(Items, (id, { signal }) => handle("item", id, signal), {
-    group: "workers",
+  node.streams.work(Items, "workers", (id, { signal }) => handle("item", id, signal), {
     concurrency: 4,
   });
   void node.schedule("tick", "* * * * * *", ({ at, signal }) =>

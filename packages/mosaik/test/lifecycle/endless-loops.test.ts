@@ -139,11 +139,11 @@ const sources: Record<
   },
   "a write-once cell": async (node) => {
     const once = await node.open(defineOnce("once", { schema }));
-    return watching(once, () => once.set(1));
+    return watching(once, () => once.setIfAbsent(1));
   },
   "a priority queue": async (node) => {
     const queue = await node.open(definePriorityQueue("ranks", { schema }));
-    return watching(queue, () => queue.set(1, "a", 1));
+    return watching(queue, () => queue.set("a", 1, { priority: 1 }));
   },
   "a replica": async (node) => {
     const map = await node.open(Prices);
@@ -290,7 +290,7 @@ const workers: Record<
   ],
   "work() of a stream": async (node, handler, options) => {
     const producer = node.streams.produce(Stream);
-    const worker = node.streams.work(Stream, handler, { group: "all", ...options });
+    const worker = node.streams.work(Stream, "all", handler, options);
     return [worker, (value) => producer.send(value)];
   },
   "work() of a queue": async (node, handler, options) => {

@@ -58,7 +58,7 @@ const application = (edition: number): string => `
   mails.work(() => note("job"), { concurrency: 5 });
   const orders = node.streams.produce(Orders, { initialState: () => [${edition}] });
   node.views.fold(defineView("none", { from: defineStream("none", {}), acceptPartial: true, initial: () => 0, reduce: () => 0 }));
-  const worker = node.streams.work(Orders, () => note("item"), { group: "shipping" });
+  const worker = node.streams.work(Orders, "shipping", () => note("item"));
   node.schedule("tick", "@yearly", () => {});
   const elected = Promise.withResolvers();
   node.elect("leader", ({ signal }) => new Promise((resolve) => {

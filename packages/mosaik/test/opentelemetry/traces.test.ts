@@ -553,11 +553,12 @@ describe("an item", () => {
       const producer = api.streams.produce(Orders);
       worker.streams.work(
         Orders,
+        "shipping",
         async (order, { attempt }) => {
           await span(`ship ${order}`);
           if (order === "a" && attempt === 1) throw new Error("no courier");
         },
-        { group: "shipping", concurrency: 2 },
+        { concurrency: 2 },
       );
       await Promise.all(["a", "b"].map((order) => span(order, () => producer.send(order))));
       await producer.flush();
@@ -617,7 +618,7 @@ it(
       const producer = worker.streams.produce(Orders);
       worker.functions.serve(Quote, async (sku) => (await mails.add(sku)).id);
       mails.work((sku) => worker.transaction(() => producer.send(sku)));
-      api.streams.work(Orders, note, { group: "shipping" });
+      api.streams.work(Orders, "shipping", note);
       await span("request", () => {
         note();
         return api.functions.call(Quote, "A1");

@@ -86,7 +86,7 @@ test("a group without a worker is reported, then warned of the retention by age,
   expect(await problemsOf(tool)).toMatchObject([
     { title: title("has dead letters"), evidence: loss },
   ]);
-  await orders.group("billing").discard([0]);
+  await orders.consumerGroup("billing").discard([0]);
   await node.advance(1_000);
   expect(await problemsOf(tool)).toEqual([]);
 });
@@ -107,7 +107,7 @@ test("a slow group is warned of the retention by bytes before it misses an event
   expect(await problemsOf(tool)).toMatchObject([
     { title: title("will soon miss events"), remedy: expect.stringContaining("add workers") },
   ]);
-  expect(await orders.group("billing").status()).toMatchObject({ missed: 0 });
+  expect(await orders.consumerGroup("billing").status()).toMatchObject({ missed: 0 });
 });
 
 test("a group whose failing events have used up its reserve in a full key space is reported", {
@@ -128,7 +128,7 @@ test("a group whose failing events have used up its reserve in a full key space 
 
   isDown = false;
   await node.advance(20 * minute);
-  expect(await orders.group("billing").status()).toMatchObject({ lag: 0 });
+  expect(await orders.consumerGroup("billing").status()).toMatchObject({ lag: 0 });
   expect(await problemsOf(tool)).not.toContainEqual(stopped);
 });
 
@@ -160,7 +160,7 @@ test("a group whose postponed keys hold up all others is reported", async () => 
   await orders.appendMany(keys.map((key) => ({ value: "lamp", key })));
   await node.advance(11 * minute);
   expect(await problemsOf(tool)).toMatchObject([{ title: title("is held up by waiting events") }]);
-  await orders.group("billing").discard([0, 1]);
+  await orders.consumerGroup("billing").discard([0, 1]);
   await node.advance(minute);
   expect(await problemsOf(tool)).toEqual([]);
 });

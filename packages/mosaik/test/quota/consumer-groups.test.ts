@@ -44,12 +44,12 @@ test("a worker whose dead letters have used up its ticket quota does not hold up
       throw new PermanentError("refused");
     });
     await scene.world.sleep(30_000);
-    const stopped = await log.group("g").status();
+    const stopped = await log.consumerGroup("g").status();
     expect(stopped?.lag).toBeGreaterThan(0);
 
     log.work("g", () => {});
     await scene.world.sleep(30_000);
-    expect(await log.group("g").status()).toMatchObject({
+    expect(await log.consumerGroup("g").status()).toMatchObject({
       lag: 0,
       deadLetters: stopped?.deadLetters,
     });

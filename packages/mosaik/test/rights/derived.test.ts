@@ -14,7 +14,7 @@ it("a producer waits for the consumer groups that an `allow.work` rule has chose
     const [shop, other] = [await scene.start(), await scene.start()];
     const producer = shop.streams.produce(Orders, { lag: { itemsMax: 10 } });
     collect(other.streams.consume(Orders));
-    const worker = other.streams.work(Orders, () => scene.world.sleep(20), { group: "shipping" });
+    const worker = other.streams.work(Orders, "shipping", () => scene.world.sleep(20));
     await producer.when.subscribed({ atLeast: 2 });
     for (let number = 0; number < 100; number++) await producer.send(number);
     await producer.flush();

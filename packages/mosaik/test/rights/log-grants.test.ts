@@ -45,7 +45,7 @@ function withGrants(
 async function allowedCalls(node: SceneNode): Promise<string[]> {
   const { client } = node.data;
   const orders = Orders.createHandle(client);
-  const group = orders.group("billing");
+  const group = orders.consumerGroup("billing");
   await node.data.list().catch(() => {}); // the node has joined by then
   const [id, value] = [jobIdOf(0), new Uint8Array(1)];
   const calls: Record<string, () => PromiseLike<unknown>> = {
@@ -76,7 +76,7 @@ async function allowedCalls(node: SceneNode): Promise<string[]> {
     "manage: pause": () => client.run(call(billing, setQueueMode, "paused")),
     "manage: retry": () => group.retry([0]),
     "manage: discard": () => group.discard([0]),
-    "manage: move": () => group.move("latest"),
+    "manage: move": () => group.seek("latest"),
     "manage: delete": () => group.delete(),
     "manage: drop a group": () => client.run(call(billing, dropCollection, null)),
     "manage: drop": () => client.run(call(Orders, dropCollection, null)),

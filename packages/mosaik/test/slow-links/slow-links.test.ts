@@ -124,10 +124,10 @@ test("an item that fails at one member after the other is no progress for a clos
   const [server, client] = [await cluster.addNode(), await cluster.addNode()];
   const producer = server.streams.produce(Rows);
   const fail = () => Promise.reject(new Error("failed"));
-  const first = client.streams.work(Rows, fail, { group: "readers" });
+  const first = client.streams.work(Rows, "readers", fail);
   await producer.send(row);
   await cluster.advance(1_100);
-  client.streams.work(Rows, fail, { group: "readers" });
+  client.streams.work(Rows, "readers", fail);
   await cluster.advance(100);
   const startedAt = cluster.now();
   const closing = producer.close();

@@ -18,7 +18,7 @@ test("retries, dead letters and the retention of a log happen in virtual time", 
   expect(await all(payments.read({ follow: false }))).toMatchObject([{ value: 5 }]);
   await node.advance(2 * dayMs);
   expect(await all(payments.read({ follow: false }))).toEqual([]);
-  const deadLetters = await all(payments.group("bank").deadLetters());
+  const deadLetters = await all(payments.consumerGroup("bank").deadLetters());
   expect(deadLetters).toMatchObject([{ value: 5, attempts: 3 }]);
 });
 
@@ -31,7 +31,7 @@ test("the calls of a group and a reader advance time through an election", async
   expect((await reader.next()).value).toMatchObject({ value: 5 });
   await cluster.advance(1_000);
   cluster.crash(await cluster.leader());
-  expect(await payments.group("bank").status()).toMatchObject({ lag: 0 });
+  expect(await payments.consumerGroup("bank").status()).toMatchObject({ lag: 0 });
   await payments.append(6);
   expect((await reader.next()).value).toMatchObject({ value: 6 });
 });

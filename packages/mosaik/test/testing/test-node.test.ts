@@ -190,7 +190,7 @@ describe("time", () => {
     const handler = (): void => {
       if (times.push(node.now()) < 2) throw new Error("not yet");
     };
-    node.streams.work(Numbers, handler, { group: "workers" });
+    node.streams.work(Numbers, "workers", handler);
     await node.streams.produce(Numbers).send(1);
     await node.advance(day);
     expect(times).toHaveLength(2);

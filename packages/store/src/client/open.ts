@@ -18,7 +18,7 @@ export interface Open extends Service {
    * data and needs no closing, so you can open it once at startup. The same calls work on a data
    * node and on a client.
    *
-   * Opening never deletes. The retention, duplicate window, limit and capacity of a definition apply
+   * Opening never deletes. The retention, duplicate window, limit and `keepHighest` of a definition apply
    * if it creates the collection. After that, an omitted option changes nothing, and a stated option
    * can only keep more. Any other difference is logged as a warning, and takes `configure` on the handle.
    *

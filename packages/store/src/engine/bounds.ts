@@ -1,6 +1,6 @@
 /**
- * The settings by which a collection discards or refuses data: its retention, its duplicate window, its limit and its
- * capacity. Each is a number that keeps more the higher it is, and `Infinity` means that there is no bound.
+ * The settings by which a collection discards or refuses data: its retention, its duplicate window, its limit and
+ * `keepHighest`. Each is a number that keeps more the higher it is, and `Infinity` means that there is no bound.
  *
  * They are stored in the inventory, and change in only three ways:
  *
@@ -24,7 +24,7 @@ const boundNames = [
   "limit.entries",
   "limit.bytes",
   "limit.whenFull",
-  "capacity",
+  "keepHighest",
 ] as const;
 
 /** The name of a bound. */
@@ -77,7 +77,7 @@ const rulesByKind = new Map<string, BoundRules>([
   ["map", cacheRules],
   ["set", cacheRules],
   ["list", limitRules],
-  ["priority-queue", { capacity: amount(1) }],
+  ["priority-queue", { keepHighest: amount(1) }],
   ["event-log", { "retain.forMs": duration(1), "retain.bytes": amount(1), duplicateWindowMs }],
   [
     "queue",

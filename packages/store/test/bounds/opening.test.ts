@@ -64,7 +64,7 @@ describe("a later definition", () => {
       await node.open(defineQueue("jobs", { schema, retainFailed: { jobs: 9 } }));
       await node.open(defineMap("cache", { schema, limit: { entries: 9, whenFull: "evict" } }));
       await node.open(defineSet("seen", { schema, limit: { bytes: 9, whenFull: "evict" } }));
-      await node.open(definePriorityQueue("top", { schema, capacity: 9 }));
+      await node.open(definePriorityQueue("top", { schema, keepHighest: 9 }));
       await node.open(defineList("refusing", { schema, limit: { entries: 9 } }));
       const chosen = await node.open(defineEventLog("chosen", { schema }));
       await chosen.configure({ retain: { bytes: 9 } });
@@ -84,7 +84,7 @@ describe("a later definition", () => {
         expect.stringContaining("jobs retainFailed.jobs=100000"),
         expect.stringContaining("cache limit.entries=Infinity"),
         expect.stringContaining("seen limit.bytes=Infinity"),
-        expect.stringContaining("top capacity=Infinity"),
+        expect.stringContaining("top keepHighest=Infinity"),
       ]);
     }));
 
@@ -148,13 +148,13 @@ describe("a later definition", () => {
 
   it("is compared with the collection even if only a transaction uses it", () =>
     withNode(async ({ node, warnings, settingsOf }) => {
-      const define = (capacity: number) => definePriorityQueue("top", { schema, capacity });
+      const define = (keepHighest: number) => definePriorityQueue("top", { schema, keepHighest });
       const top = await node.open(define(2));
-      await top.set(1, "a", 0);
-      await node.transaction((tx) => tx.open(define(1)).set(2, "b", 0));
+      await top.set("a", 0, { priority: 1 });
+      await node.transaction((tx) => tx.open(define(1)).set("b", 0, { priority: 2 }));
       expect([await top.size(), warnings.length]).toEqual([2, 1]);
-      await node.transaction((tx) => tx.open(define(3)).set(3, "c", 0));
-      expect([await top.size(), await settingsOf("top")]).toEqual([3, { capacity: "3" }]);
+      await node.transaction((tx) => tx.open(define(3)).set("c", 0, { priority: 3 }));
+      expect([await top.size(), await settingsOf("top")]).toEqual([3, { keepHighest: "3" }]);
     }));
 
   it("is compared with the queue even if only a parent uses it, to start a child", () =>
@@ -235,14 +235,14 @@ describe("configure", () => {
       expect(await settingsOf("seen")).toMatchObject({ "limit.entries": "2" });
     }));
 
-  it("makes a transaction run again that has evicted by the former capacity", () =>
+  it("makes a transaction run again that has evicted by the former keepHighest", () =>
     withNode(async ({ node }) => {
-      const Top = definePriorityQueue("top", { schema, capacity: 1 });
+      const Top = definePriorityQueue("top", { schema, keepHighest: 1 });
       const top = await node.open(Top);
-      await top.set(1, "a", 0);
+      await top.set("a", 0, { priority: 1 });
       await node.transaction(async (tx) => {
-        await tx.open(Top).set(2, "b", 0);
-        await top.configure({ capacity: 2 });
+        await tx.open(Top).set("b", 0, { priority: 2 });
+        await top.configure({ keepHighest: 2 });
       });
       expect(await top.size()).toBe(2);
     }));

@@ -57,7 +57,7 @@ type Case = readonly [write: Call, read: Call, expected: unknown];
 const setA: Call = ({ stock }) => stock.set("a", 5);
 const many = Array.from({ length: 1_001 }, (_, value) => ({ value }));
 const setMany: Call = ({ stock }) => stock.setMany(many.map(({ value }) => [`${value}`, value]));
-const rankA: Call = ({ ranks }) => ranks.set(1, "a", 5);
+const rankA: Call = ({ ranks }) => ranks.set("a", 5, { priority: 1 });
 const addA: Call = ({ jobs }) => jobs.add(5, { id: "a" });
 const readTwice =
   (first: string, second: string): Call =>
@@ -86,7 +86,7 @@ describe("a read sees a write that its node has not awaited", () => {
     "the last part of setMany": [setMany, ({ stock }) => stock.get("1000"), 1_000],
     "a set": [({ set }) => set.add(5), ({ set }) => set.has(5), true],
     "a cell": [({ cell }) => cell.set(5), ({ cell }) => cell.get(), 5],
-    "a write-once value": [({ once }) => once.set(5), ({ once }) => once.get(), 5],
+    "a write-once value": [({ once }) => once.setIfAbsent(5), ({ once }) => once.get(), 5],
     "a list": [({ list }) => list.push(5), ({ list }) => list.at(0), 5],
     "a ranked item": [rankA, ({ ranks }) => ranks.has("a"), true],
     "the lowest rank": [rankA, async ({ ranks }) => (await ranks.min())?.value, 5],
@@ -140,7 +140,7 @@ describe("a write does not overtake a call that takes several requests", () => {
   const getLast: Call = ({ stock }) => stock.get("1000");
   const lastItem: Call = ({ list }) => list.at(-1);
   const hasMember: Call = ({ set }) => set.has(1_000);
-  const rankLast: Call = ({ ranks }) => ranks.set(1_000, "1000", 7);
+  const rankLast: Call = ({ ranks }) => ranks.set("1000", 7, { priority: 1_000 });
   const lastRank: Call = async ({ ranks }) => (await ranks.get("1000"))?.value;
   // The writes are made in one turn, and then the read gives the expected result.
   const cases: Record<string, readonly [writes: Call[], read: Call, expected: unknown]> = {

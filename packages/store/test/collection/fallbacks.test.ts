@@ -157,7 +157,11 @@ test("cells, lists and priority queues refuse such a write too", () =>
     const cell = await node.open(defineCell("cell", raw));
     const list = await node.open(defineList("list", raw));
     const ranks = await node.open(definePriorityQueue("ranks", raw));
-    await Promise.all([cell.set(stored), list.push(stored), ranks.set(1, "a", stored)]);
+    await Promise.all([
+      cell.set(stored),
+      list.push(stored),
+      ranks.set("a", stored, { priority: 1 }),
+    ]);
     const writes = [
       async () => (await node.open(defineCell("cell", old))).update(() => noted),
       async () => (await node.open(defineList("list", old))).compareAndSet(0, read, noted),

@@ -235,7 +235,9 @@ check(
       async () => expect(await cell.delete()).toBe(model.entries.delete("cell")),
       async () => {
         const ttlMs = 2.5 * roundMs;
-        expect(await once.set(model.round, { ttlMs })).toBe(model.add("once", model.round, ttlMs));
+        expect(await once.setIfAbsent(model.round, { ttlMs })).toBe(
+          model.add("once", model.round, ttlMs),
+        );
       },
     ];
     await model.run(cluster, steps, async () => {

@@ -127,7 +127,7 @@ describe("an old release keeps the fields that it does not know", () => {
     withReleases(async ({ node }) => {
       await node.transaction(async (tx) => {
         const order = (await tx.open(OldOrders).get("7")) as Old;
-        await tx.open(defineOnce("first", { schema: Old })).set(order);
+        await tx.open(defineOnce("first", { schema: Old })).setIfAbsent(order);
         await tx.open(OldOrders).delete("7");
       });
       expect(await (await node.open(defineOnce("first", { schema: New }))).get()).toEqual(stored);
@@ -416,15 +416,17 @@ describe("an object that is removed and added again", () => {
 
   test("keeps them in a priority queue, whose evictions are never refused", () =>
     withClients(async (node) => {
-      const OldQueue = definePriorityQueue("orders", { schema: Old, capacity: 1 });
+      const OldQueue = definePriorityQueue("orders", { schema: Old, keepHighest: 1 });
       const old = await node.open(OldQueue);
       const current = await node.open(definePriorityQueue("orders", { schema: New }));
-      await current.set(1, "a", stored);
+      await current.set("a", stored, { priority: 1 });
       await node.transaction(async (tx) => {
-        await tx.open(OldQueue).set(2, "b", (await tx.open(OldQueue).popMin())?.value as Old);
+        await tx
+          .open(OldQueue)
+          .set("b", (await tx.open(OldQueue).popMin())?.value as Old, { priority: 2 });
       });
       expect(await all(current)).toEqual([{ priority: 2, key: "b", value: stored }]);
-      await node.transaction((tx) => tx.open(OldQueue).set(3, "c", paid));
+      await node.transaction((tx) => tx.open(OldQueue).set("c", paid, { priority: 3 }));
       expect(await all(old)).toEqual([{ priority: 3, key: "c", value: paid }]);
     }));
 });
@@ -460,13 +462,17 @@ describe("the same holds for", () => {
       const OldQueue = definePriorityQueue("orders", { schema: Old });
       const current = await node.open(definePriorityQueue("orders", { schema: New }));
       const old = await node.open(OldQueue);
-      await current.set(1, "a", stored);
-      await current.set(2, "b", stored);
+      await current.set("a", stored, { priority: 1 });
+      await current.set("b", stored, { priority: 2 });
       expect(await old.compareAndSet("a", read, paid)).toBe(true);
       await node.transaction(async (tx) => {
         await tx
           .open(OldQueue)
-          .set(0, "b", { state: "paid", lines: pay((await tx.open(OldQueue).max())?.value).lines });
+          .set(
+            "b",
+            { state: "paid", lines: pay((await tx.open(OldQueue).max())?.value).lines },
+            { priority: 0 },
+          );
       });
       expect(await all(current)).toEqual([
         { priority: 0, key: "b", value: kept },

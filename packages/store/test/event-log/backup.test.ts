@@ -29,7 +29,7 @@ test("a restore brings back the events, ids, positions and dead letters, and tel
     const backup = await all(downloadSnapshot(tool, server.dataNode.group.id));
 
     await log.append(13, { id: "id-13" });
-    await log.group("g").discard([1]);
+    await log.consumerGroup("g").discard([1]);
     const ahead = all(log.read()).catch((error: unknown) => error);
     await untilDone(log, cluster);
     await cluster.sleep(100);
@@ -37,7 +37,9 @@ test("a restore brings back the events, ids, positions and dead letters, and tel
 
     expect(await ahead).toMatchObject({ code: "DATA_LOST" });
     expect(await all(log.read({ follow: false }))).toEqual(saved);
-    expect(await all(log.group("g").deadLetters())).toMatchObject([{ offset: 1, value: 11 }]);
+    expect(await all(log.consumerGroup("g").deadLetters())).toMatchObject([
+      { offset: 1, value: 11 },
+    ]);
     expect(await log.append(12, { id: "id-12" })).toEqual({ offset: 2, isNew: false });
     expect(await log.append(23, { id: "id-13" })).toEqual({ offset: 3, isNew: true });
     await append(log, [24]);

@@ -71,7 +71,11 @@ describe("a consumer group", () => {
       await log.append(500);
       await cluster.sleep(20_000);
       expect(done).toEqual(range(1, 501));
-      expect(await log.group("g").status()).toMatchObject({ lag: 1, pending: 1, nextOffset: 501 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({
+        lag: 1,
+        pending: 1,
+        nextOffset: 501,
+      });
     }));
 
   it(
@@ -82,7 +86,7 @@ describe("a consumer group", () => {
         await append(log, range(0, 400));
         const done = new Set<number>();
         let crashes = 0;
-        while ((await log.group("g").status())?.lag !== 0) {
+        while ((await log.consumerGroup("g").status())?.lag !== 0) {
           const node = await cluster.client();
           const before = crashes;
           (await node.open(numbers())).work("g", (value) => {
@@ -95,7 +99,7 @@ describe("a consumer group", () => {
           await cluster.sleep(20_000);
         }
         expect([crashes, done.size]).toEqual([5, 399]);
-        expect(await collect(log.group("g").deadLetters())).toMatchObject([
+        expect(await collect(log.consumerGroup("g").deadLetters())).toMatchObject([
           { offset: 300, value: 300, attempts: 5 },
         ]);
       }),
@@ -114,7 +118,7 @@ describe("a consumer group", () => {
       await append(log, [0, 1], () => "k");
       await cluster.sleep(10_000); // the log no longer has them
       await log.append(2, { key: "k" });
-      const group = log.group("g");
+      const group = log.consumerGroup("g");
       expect([await group.retry([0]), await group.discard([1, 99])]).toEqual([1, [1]]);
       await untilDone(log, cluster);
       expect(trace).toEqual(["start 2", "end 2", "start 0", "end 0"]);
@@ -182,7 +186,7 @@ describe("acknowledging in a transaction", () => {
       }
       await untilDone(log, cluster);
       expect(await (await node.open(Sums)).get("all")).toBe(111);
-      expect((await log.group("g").status())?.deadLetters).toBe(0);
+      expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
     }));
 
   it("is waited for if the handler does not await it, and fails the attempt if it fails", () =>
@@ -240,13 +244,13 @@ describe("a group that the retention overtakes", () => {
       await append(log, [2, 3, 4]);
       await cluster.sleep(10_000);
       await log.append(5);
-      expect(await log.group("g").status()).toMatchObject({ missed: 3, lag: 2 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ missed: 3, lag: 2 });
       const seen: (number | EventGap)[] = [];
       log.work("g", (value) => seen.push(value), { onGap: (gap) => seen.push(gap) });
       log.work("careless", () => {});
       await cluster.sleep(1_000);
       expect(seen).toEqual([{ from: 2, to: 5 }, 5]);
-      expect(await collect(log.group("careless").deadLetters())).toMatchObject([
+      expect(await collect(log.consumerGroup("careless").deadLetters())).toMatchObject([
         { offset: 2, gap: { from: 2, to: 5 }, error: expect.stringContaining("offset 2 to 4") },
       ]);
     }));
@@ -309,9 +313,11 @@ describe("managing a group", () => {
       });
       await append(log, range(0, 4));
       await untilDone(log, cluster);
-      const group = log.group("g");
-      await expect(log.group("typo").move("first")).rejects.toMatchObject({ code: "NOT_FOUND" });
-      expect(await group.move({ offset: 2 })).toEqual({ from: 4, to: 2, discarded: 0 });
+      const group = log.consumerGroup("g");
+      await expect(log.consumerGroup("typo").seek("first")).rejects.toMatchObject({
+        code: "NOT_FOUND",
+      });
+      expect(await group.seek({ offset: 2 })).toEqual({ from: 4, to: 2, discarded: 0 });
       await untilDone(log, cluster);
       expect(seen).toEqual([1, 2, 3, 2, 3]);
       expect((await log.status()).groups).toMatchObject([
@@ -332,9 +338,9 @@ describe("managing a group", () => {
         });
         // More events wait for the key of the failing event than one write can remove.
         await append(log, range(0, 700), (value) => `${value % 2}`);
-        const group = log.group("g");
+        const group = log.consumerGroup("g");
         while ((await group.status())?.lag !== 349) await cluster.sleep(100);
-        expect(await group.move({ offset: 15 })).toEqual({ from: 700, to: 15, discarded: 0 });
+        expect(await group.seek({ offset: 15 })).toEqual({ from: 700, to: 15, discarded: 0 });
         isDown = false;
         await untilDone(log, cluster);
         expect(seen).toEqual(range(0, 350).map((half) => 2 * half + 1));
@@ -356,10 +362,10 @@ describe("managing a group", () => {
       await log.append(2);
       await cluster.sleep(100);
       isDown = false;
-      await log.group("g").move({ offset: 0 });
+      await log.consumerGroup("g").seek({ offset: 0 });
       await untilDone(log, cluster);
       expect(seen).toEqual([{ from: 1, to: 2 }, 2, 0]);
-      expect((await log.group("g").status())?.deadLetters).toBe(0);
+      expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
     }));
 
   it("keeps the pending events and dead letters of a move back, if the retention comes before the group", () =>
@@ -372,7 +378,11 @@ describe("managing a group", () => {
       await append(log, range(0, 300), () => "k");
       await cluster.sleep(30_000);
       await worker.close();
-      expect(await log.group("g").move("first")).toEqual({ from: 300, to: 0, discarded: 0 });
+      expect(await log.consumerGroup("g").seek("first")).toEqual({
+        from: 300,
+        to: 0,
+        discarded: 0,
+      });
       await cluster.sleep(60_000);
       expect((await log.status()).firstOffset).toBe(300);
       const [seen, gaps]: [number[], EventGap[]] = [[], []];
@@ -393,7 +403,7 @@ describe("managing a group", () => {
       await append(log, [0, 1, 2]);
       await cluster.sleep(500);
       await worker.close();
-      await log.group("g").move("first");
+      await log.consumerGroup("g").seek("first");
       await log.configure({ retain: { forMs: 1 } });
       await cluster.sleep(5_000);
       expect((await log.status()).firstOffset).toBe(3);
@@ -407,9 +417,9 @@ describe("managing a group", () => {
     withLog({}, async (log, cluster, node) => {
       const failing = log.work("g", () => Promise.reject(new PermanentError("refused")));
       await append(log, range(0, 40));
-      while ((await log.group("g").status())?.deadLetters !== 40) await cluster.sleep(50);
+      while ((await log.consumerGroup("g").status())?.deadLetters !== 40) await cluster.sleep(50);
       await failing.close();
-      await log.group("g").move("first");
+      await log.consumerGroup("g").seek("first");
       log.work("g", () => {});
       await untilDone(log, cluster);
       const group = (await node.data.list()).find(({ name }) => name === "events#g");
@@ -425,8 +435,8 @@ describe("managing a group", () => {
       await cluster.sleep(500);
       await worker.close();
       await append(log, [3, 4, 5]);
-      const group = log.group("g");
-      expect(await group.move({ offset: 5 })).toEqual({ from: 3, to: 5, discarded: 4 });
+      const group = log.consumerGroup("g");
+      expect(await group.seek({ offset: 5 })).toEqual({ from: 3, to: 5, discarded: 4 });
       expect(await group.delete()).toMatchObject({ lag: 1, pending: 0, deadLetters: 1 });
     }));
 
@@ -444,7 +454,7 @@ describe("managing a group", () => {
       log.work("g", handler, { concurrency: 4 });
       await append(log, [0, 1, 2], () => "order");
       await cluster.until(() => slowWrite !== undefined);
-      await log.group("g").move("first");
+      await log.consumerGroup("g").seek("first");
       await untilDone(log, cluster);
       expect(writes).toEqual([0, 1, 0, 1, 2]);
     }));
@@ -455,10 +465,10 @@ describe("managing a group", () => {
       log.work("g", (_, { signal }) => signals.push(signal) && hang(), { concurrency: 2 });
       await log.append(0);
       await cluster.until(() => signals.length > 0);
-      expect(await log.group("g").discard([0])).toEqual([0]);
+      expect(await log.consumerGroup("g").discard([0])).toEqual([0]);
       await cluster.until(() => signals[0]?.aborted === true);
       await node.data.client.run(call(groupRef(numbers(), "g"), setQueueMode, "paused"));
-      await log.group("g").move("first");
+      await log.consumerGroup("g").seek("first");
       await cluster.sleep(5_000);
       expect(signals).toHaveLength(1);
     }));
@@ -467,13 +477,13 @@ describe("managing a group", () => {
     withLog({}, async (log, cluster, node) => {
       const workers = ["g", "other"].map((name) => log.work(name, () => {}));
       await cluster.sleep(500);
-      await expect(log.group("g").delete()).rejects.toThrow("close them first");
+      await expect(log.consumerGroup("g").delete()).rejects.toThrow("close them first");
       await expect(node.data.drop("events")).rejects.toThrow("close them first");
       for (const worker of workers) await worker.close();
-      expect([await log.group("g").delete(), await log.group("g").delete()]).toMatchObject([
-        { name: "g", lag: 0 },
-        undefined,
-      ]);
+      expect([
+        await log.consumerGroup("g").delete(),
+        await log.consumerGroup("g").delete(),
+      ]).toMatchObject([{ name: "g", lag: 0 }, undefined]);
       expect((await log.status()).groups.map(({ name }) => name)).toEqual(["other"]);
       await node.data.drop("events");
       expect(await node.data.list()).toEqual([]);

@@ -81,7 +81,7 @@ describe("the events of one key", () => {
       });
       await cluster.until(() => seen.length > 300);
       await cluster.sleep(100);
-      expect(await log.group("g").status()).toMatchObject({ running: 0, pending: 300 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ running: 0, pending: 300 });
       expect(await bytesOfGroup(node)).toBeLessThan(4_000);
       await untilDone(log, cluster);
       expect(seen).toEqual(
@@ -114,7 +114,7 @@ describe("the events of one key", () => {
           ...Array(5).fill(300),
           ...range(301, 400),
         ]);
-        expect(await collect(log.group("g").deadLetters())).toMatchObject([
+        expect(await collect(log.consumerGroup("g").deadLetters())).toMatchObject([
           { offset: 300, attempts: 6 },
         ]);
       }),
@@ -165,7 +165,7 @@ describe("the events of one key", () => {
       await append(log, range(0, 600), oneKey);
       log.work("g", (value) => value === 300 && hang(), { concurrency: 2 });
       await cluster.sleep(2_000);
-      expect(await log.group("g").status()).toMatchObject({ running: 1, pending: 299 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ running: 1, pending: 299 });
     }));
 });
 
@@ -178,7 +178,10 @@ describe("a blocked key", () => {
       await append(log, range(0, 2_000), (value) => (value % 100 === 99 ? `${value}` : "k"));
       await cluster.sleep(2_000);
       expect(seen).toEqual(range(0, 20).map((at) => 100 * at + 99));
-      expect(await log.group("g").status()).toMatchObject({ lag: 1_980, nextOffset: 2_000 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({
+        lag: 1_980,
+        nextOffset: 2_000,
+      });
       expect(await bytesOfGroup(node)).toBeLessThan(2_500);
       fix();
       await untilDone(log, cluster);
@@ -210,7 +213,7 @@ describe("a blocked key", () => {
       log.work("g", () => isDown && Promise.reject(new Error("down")), steadily);
       await append(log, range(0, 40), (value) => `${value % 5}`);
       await cluster.sleep(2_000);
-      expect(await log.group("g").status()).toMatchObject({ lag: 40, nextOffset });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ lag: 40, nextOffset });
       isDown = false;
       await untilDone(log, cluster);
     });
@@ -223,16 +226,16 @@ describe("a blocked key", () => {
       const fix = failAtFirst(log, seen);
       await append(log, range(0, 40), oneKey);
       await cluster.sleep(1_000);
-      const group = log.group("g");
+      const group = log.consumerGroup("g");
       expect(await group.discard([2, 10, 10, 30, 39, 40])).toEqual([2, 10, 30, 39]);
-      expect(await group.move({ offset: 20 })).toEqual({ from: 40, to: 20, discarded: 0 });
+      expect(await group.seek({ offset: 20 })).toEqual({ from: 40, to: 20, discarded: 0 });
       await cluster.sleep(1_000);
       expect(await group.status()).toMatchObject({ lag: 38, nextOffset: 40 });
       fix();
       await untilDone(log, cluster);
       expect(seen.splice(0)).toEqual(range(0, 40).filter((value) => value !== 2 && value !== 10));
 
-      await group.move("first");
+      await group.seek("first");
       await untilDone(log, cluster);
       expect(seen).toEqual(range(0, 40));
     });
@@ -244,7 +247,7 @@ describe("a blocked key", () => {
       failAtFirst(log, seen);
       await append(log, range(0, 700), oneKey);
       await cluster.sleep(1_000);
-      expect(await log.group("g").move("latest")).toMatchObject({ discarded: 700 });
+      expect(await log.consumerGroup("g").seek("latest")).toMatchObject({ discarded: 700 });
       await log.append(700, { key: "k" });
       await untilDone(log, cluster);
       expect(seen).toEqual([700]);
@@ -275,7 +278,7 @@ describe("a blocked key that the retention overtakes", () => {
       const fix = failAtFirst(log, seen);
       await append(log, range(0, 10), oneKey);
       await cluster.sleep(1_000);
-      await log.group("g").discard(range(1, 10));
+      await log.consumerGroup("g").discard(range(1, 10));
       await cluster.sleep(10_000);
       fix();
       await log.append(10, { key: "k" });
@@ -294,7 +297,7 @@ describe("a blocked key that the retention overtakes", () => {
         await log.append("x".repeat(50_000), { key: "k" });
         await cluster.sleep(2_000);
       }
-      expect((await log.group("g").status())?.missed).toBeGreaterThan(20);
+      expect((await log.consumerGroup("g").status())?.missed).toBeGreaterThan(20);
     }));
 
   it("gets one exact gap for those beyond the limit, while the other keys go on", () => {
@@ -308,7 +311,7 @@ describe("a blocked key that the retention overtakes", () => {
       }
       expect(seen.splice(0)).toEqual(range(0, 15).map((half) => 2 * half + 1));
       await log.append(30, { key: "k" });
-      expect(await log.group("g").status()).toMatchObject({ missed: 11, lag: 6 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ missed: 11, lag: 6 });
       fix();
       await untilDone(log, cluster);
       expect(seen).toEqual([0, 2, 4, 6, { from: 8, to: 29, key: "k" }, 30]);
@@ -325,7 +328,7 @@ describe("a blocked key that the retention overtakes", () => {
       );
       await append(log, [0, 1, 2], oneKey);
       await untilDone(log, cluster);
-      expect((await collect(log.group("g").deadLetters())).at(-1)).toMatchObject({
+      expect((await collect(log.consumerGroup("g").deadLetters())).at(-1)).toMatchObject({
         gap: { from: 1, to: 3, key: "k" },
         error: expect.stringContaining('the events with the key "k" from offset 1 to 2'),
       });

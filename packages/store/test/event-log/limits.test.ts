@@ -106,7 +106,7 @@ describe("the limits of a group", () => {
       await log.appendMany(texts(30, 50_000));
       log.work("g", hang, { concurrency: 30 });
       await cluster.sleep(5_000);
-      expect(await log.group("g").status()).toMatchObject({ lag: 30, nextOffset: 19 });
+      expect(await log.consumerGroup("g").status()).toMatchObject({ lag: 30, nextOffset: 19 });
     });
   });
 
@@ -148,7 +148,7 @@ describe("the limits of a group", () => {
       log.work("g", hang, { concurrency: 2 });
       await cluster.sleep(2_000);
       using apply = vi.spyOn(KeyspaceMachine.prototype, "apply");
-      expect(await log.group("g").discard(range(1, 49))).toEqual(range(1, 49));
+      expect(await log.consumerGroup("g").discard(range(1, 49))).toEqual(range(1, 49));
       const costs = apply.mock.results.map(({ value }) => value.cost);
       expect(Math.max(...costs)).toBeLessThan(budgets.request);
     }),
@@ -173,6 +173,6 @@ describe("the limits of a group", () => {
         .leases.grant({ leaseMs: 5_000, collection, key: "", isExclusive: false }, (lease) =>
           call(collection, registerWorker, { lease, state, rules: {}, isNew: true }),
         );
-      expect((await log.group("g").status())?.deadLetters).toBe(3);
+      expect((await log.consumerGroup("g").status())?.deadLetters).toBe(3);
     }));
 });

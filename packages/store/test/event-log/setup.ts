@@ -38,5 +38,5 @@ export function append(log: EventLog<number>, values: number[], key?: (value: nu
 
 /** Waits until a group has handled all events. */
 export async function untilDone(log: EventLog<unknown, never>, cluster: Cluster, group = "g") {
-  while ((await log.group(group).status())?.lag !== 0) await cluster.sleep(50);
+  while ((await log.consumerGroup(group).status())?.lag !== 0) await cluster.sleep(50);
 }

@@ -83,7 +83,10 @@ function step(
     }
     default: {
       const to = hasTtl ? undefined : other;
-      return [all(list.values(index, to)), items.slice(index, to).map((one) => one.value)];
+      return [
+        all(list.values({ start: index, end: to })),
+        items.slice(index, to).map((one) => one.value),
+      ];
     }
   }
 }
@@ -104,7 +107,7 @@ async function follow(list: SharedList<number>) {
   return async (items: readonly Pick<Item, "value">[]) => {
     const values = items.map(({ value }) => value);
     expect(await all(list)).toEqual(values);
-    expect([[...replica], replica.size, [...replica.values(-3)]]).toEqual([
+    expect([[...replica], replica.size, [...replica.values({ start: -3 })]]).toEqual([
       values,
       values.length,
       values.slice(-3),
@@ -167,7 +170,7 @@ describe("a list", () => {
           handle.at(2_400),
           handle.at(-2_400),
           handle.at(2_500),
-          all(handle.values(5, -5)),
+          all(handle.values({ start: 5, end: -5 })),
         ]);
       const expected = [1_100, 2_400, 100, undefined, stored.slice(5, -5)];
       expect(await read(list)).toEqual(expected);

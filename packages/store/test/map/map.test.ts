@@ -259,15 +259,15 @@ test("a handle is refused in the place of its definition", () =>
     await expect(node.transaction((tx) => tx.open(handle))).rejects.toThrow(message);
   }));
 
-test("settled waits for the first value, or says why it stopped waiting", () =>
+test("waitFor waits for the first value, or says why it stopped waiting", () =>
   withClients(async (a, b, cluster) => {
     const Currency = defineOnce("currency", { schema: z.string() });
     const [writer, reader] = [await a.open(Currency), await b.open(Currency)];
     const giveUp = new AbortController();
-    const [patient, impatient] = [reader.settled(), reader.settled({ signal: giveUp.signal })];
+    const [patient, impatient] = [reader.waitFor(), reader.waitFor({ signal: giveUp.signal })];
     await cluster.sleep(100);
     giveUp.abort(new Error("enough"));
     await expect(impatient).rejects.toThrow("enough");
-    await writer.set("EUR");
-    expect([await patient, await writer.settled()]).toEqual(["EUR", "EUR"]);
+    await writer.setIfAbsent("EUR");
+    expect([await patient, await writer.waitFor()]).toEqual(["EUR", "EUR"]);
   }));

@@ -10,8 +10,8 @@ import {
 import { all, withClients } from "../clients.ts";
 import { checkModel, modelTtlMs } from "../collection/ordered-model.ts";
 
-const defineScores = (capacity?: number) =>
-  definePriorityQueue("scores", { schema: z.number(), capacity });
+const defineScores = (keepHighest?: number) =>
+  definePriorityQueue("scores", { schema: z.number(), keepHighest });
 const Scores = defineScores();
 const numbered = (length: number) =>
   Array.from({ length }, (_, at) => ({ priority: at, key: `k${at}`, value: at }));
@@ -24,7 +24,7 @@ const entryOf = (item: Item | undefined) =>
 const byRank = (a: Entry, b: Entry) => a.priority - b.priority || (a.key < b.key ? -1 : 1);
 
 function step(
-  capacity: number,
+  keepHighest: number,
   queue: PriorityQueueHandle<string, number>,
   items: Item[],
   below: (limit: number) => number,
@@ -52,18 +52,21 @@ function step(
     remove((one) => one.key === item.key);
     items.push(item);
     items.sort(byRank);
-    return items.length <= capacity || items.shift() !== item;
+    return items.length <= keepHighest || items.shift() !== item;
   };
   const change = (changed: Partial<Item>) => found !== undefined && put({ ...found, ...changed });
   const item = { priority, key, value, hasTtl };
   switch (below(18)) {
     case 0:
       return [
-        queue.set(priority, key, value, { keepTtl: true }),
+        queue.set(key, value, { priority, keepTtl: true }),
         put({ ...item, hasTtl: found?.hasTtl ?? false }),
       ];
     case 1:
-      return [queue.setIfAbsent(priority, key, value, options), found === undefined && put(item)];
+      return [
+        queue.setIfAbsent(key, value, { ...options, priority }),
+        found === undefined && put(item),
+      ];
     case 2: {
       const many = [
         item,
@@ -120,7 +123,7 @@ function step(
       return [all(queue.entries({ ...range, reverse: hasTtl, limit })), expected];
     }
     default:
-      return [queue.set(priority, key, value, options), put(item)];
+      return [queue.set(key, value, { ...options, priority }), put(item)];
   }
 }
 
@@ -159,12 +162,12 @@ describe("a priority queue", () => {
     [2, 12],
     [3, 4],
   ])(
-    "behaves like a sorted array, also in transactions, replicas and watchers (seed %i, capacity %s)",
+    "behaves like a sorted array, also in transactions, replicas and watchers (seed %i, keepHighest %s)",
     { tags: "slow" },
-    (seed, capacity) =>
+    (seed, keepHighest) =>
       checkModel(seed, {
-        definition: defineScores(capacity),
-        step: step.bind(null, capacity ?? Number.POSITIVE_INFINITY),
+        definition: defineScores(keepHighest),
+        step: step.bind(null, keepHighest ?? Number.POSITIVE_INFINITY),
         follow,
       }),
   );
@@ -199,27 +202,27 @@ describe("a priority queue", () => {
       expect(await all(queue)).toEqual(stored.slice(-1));
     }));
 
-  test("keeps its entries when the capacity is lowered, until the next write", () =>
+  test("keeps its entries when `keepHighest` is lowered, until the next write", () =>
     withClients(async (node) => {
       await (await node.open(Scores)).setMany(numbered(5));
       const smaller = await node.open(Scores);
-      await smaller.configure({ capacity: 2 });
+      await smaller.configure({ keepHighest: 2 });
       expect(await smaller.size()).toBe(5);
-      expect(await smaller.set(1, "late", 1)).toBe(false);
+      expect(await smaller.set("late", 1, { priority: 1 })).toBe(false);
       expect(await all(smaller)).toEqual(numbered(5).slice(-2));
     }));
 
   test("refuses bad input with the name of the priority queue, and changes nothing", () =>
     withClients(async (node) => {
       const queue = await node.open(Scores);
-      await queue.set(1, "ann", 1);
+      await queue.set("ann", 1, { priority: 1 });
       expect(() => defineScores(0)).toThrow(
-        'capacity of "scores" must be an integer of at least 1',
+        'keepHighest of "scores" must be an integer of at least 1',
       );
-      await expect(queue.set(Number.NaN, "bob", 1)).rejects.toThrow(
+      await expect(queue.set("bob", 1, { priority: Number.NaN })).rejects.toThrow(
         'a priority of "scores" must be a finite number',
       );
-      await expect(queue.set(1, "k".repeat(1_530), 1)).rejects.toMatchObject({
+      await expect(queue.set("k".repeat(1_530), 1, { priority: 1 })).rejects.toMatchObject({
         code: "TOO_LARGE",
         data: { collection: "scores", field: "key" },
       });

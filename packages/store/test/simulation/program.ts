@@ -416,7 +416,7 @@ export class Program {
       const [priority, key, value] = [this.#upTo(3), `key-${this.#upTo(4)}`, this.#tag()];
       const set: Choice = [
         { method: "set", priority, key, value },
-        () => queue.set(priority, key, value),
+        () => queue.set(key, value, { priority }),
       ];
       // There are more sets than pops, so that the queue often reaches its capacity.
       return [

@@ -6,11 +6,11 @@ import { z } from "zod";
 import type { Step, StructureCall, StructureOperation, StructureResult } from "./events.ts";
 import type { Journal } from "./journal.ts";
 
-const capacity = 3;
+const keepHighest = 3;
 
 export const Line = defineList("list", { schema: z.string() });
 export const Members = defineSet("set", { schema: z.string() });
-export const Ranking = definePriorityQueue("priority-queue", { schema: z.string(), capacity });
+export const Ranking = definePriorityQueue("priority-queue", { schema: z.string(), keepHighest });
 
 /** An entry of the priority queue as a text. Priorities have one digit, so these texts sort as the entries do. */
 export function showRanked(entry: { priority: number; key: unknown; value: unknown }): string {
@@ -46,7 +46,7 @@ function model(items: Items, call: StructureCall): readonly [Items, StructureRes
       return [items.filter((item) => item !== call.value), items.includes(call.value)];
     case "set": {
       const others = items.filter((item) => item.split(" ")[1] !== call.key);
-      const kept = [...others, showRanked(call)].sort().slice(-capacity);
+      const kept = [...others, showRanked(call)].sort().slice(-keepHighest);
       return [kept, kept.includes(showRanked(call))];
     }
   }

@@ -83,7 +83,7 @@ export class StreamWorker {
    *
    * @example
    * ```ts
-   * const worker = node.streams.work(Orders, (order) => ship(order), { group: "shipping" });
+   * const worker = node.streams.work(Orders, "shipping", (order) => ship(order));
    *
    * // Stop shipping on this node. The other members take over.
    * await worker.close();

@@ -71,8 +71,7 @@ class Worker {
         throw new Error("no luck");
       ledger.acknowledge(order);
     };
-    const worker = node.streams.work(stream, handle, {
-      group: "workers",
+    const worker = node.streams.work(stream, "workers", handle, {
       concurrency: 1 + Math.floor(random.next() * 6),
     });
     this.#close = () => worker.close();

@@ -276,8 +276,7 @@ class Story implements WorkloadRun {
       this.#sim.count("handled");
     };
     const startWorker = () =>
-      node.streams.work(Orders, handle, {
-        group: "shipping",
+      node.streams.work(Orders, "shipping", handle, {
         concurrency,
         onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
         tuning: { closeTimeoutMs: 200 },

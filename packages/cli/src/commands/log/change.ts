@@ -57,7 +57,7 @@ export async function moveConsumerGroup(
       : "It handles all events from there on again";
     await confirm(environment, options, `move '${group}' to ${to}? ${effect}`);
     const start = typeof to === "number" ? { offset: to } : to;
-    const move = await opened.group(group).move(start, { signal: session.deadline });
+    const move = await opened.consumerGroup(group).seek(start, { signal: session.deadline });
     const text = `moved '${group}' from ${move.from} to ${move.to}, and discarded ${countOf(move.discarded, "unhandled event")}`;
     printer.one({ log, group, ...move }, () => [[{ text }]]);
   });
@@ -81,7 +81,7 @@ export async function deleteConsumerGroup(
     const question = `delete '${group}' with ${workOf(status)}? This cannot be undone`;
     await confirm(environment, options, question);
     const opened = await openLog(session, log);
-    const last = await opened.group(group).delete({ signal: session.deadline });
+    const last = await opened.consumerGroup(group).delete({ signal: session.deadline });
     // Somebody else may have deleted it while the question was open.
     const { lag = 0, deadLetters = 0 } = last ?? {};
     const text = `deleted '${group}' with ${workOf({ lag, deadLetters })}`;

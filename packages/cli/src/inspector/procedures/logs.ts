@@ -81,14 +81,14 @@ export const logProcedures = {
     async ({ log, group, to }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
       const start = typeof to === "number" ? { offset: to } : to;
-      return handle.group(group).move(start, { signal });
+      return handle.consumerGroup(group).seek(start, { signal });
     },
   ),
   "log.deleteGroup": defineMutation(
     v.object({ log, group }),
     async ({ log, group }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
-      await handle.group(group).delete({ signal });
+      await handle.consumerGroup(group).delete({ signal });
     },
   ),
 };

@@ -184,7 +184,7 @@ export const rows: readonly Row[] = [
     };
   }),
   row("manages a consumer group", ["manage:log:orders"], (visitor) => async () => {
-    return (await ordersOf(visitor).group("billing").retry([0])) === 0;
+    return (await ordersOf(visitor).consumerGroup("billing").retry([0])) === 0;
   }),
   {
     ...row("replicates the key space", ["keep:data"], async (visitor, db, scene) => {

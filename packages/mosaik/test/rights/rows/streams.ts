@@ -12,7 +12,7 @@ function joinsGroup(way: string, allow: StreamPolicy): Row {
       const producer = (await scene.start()).streams.produce(guarded(allow), alwaysOnline);
       return async ({ streams, peer }) => {
         const handled: number[] = [];
-        const worker = streams.work(Unguarded, (item) => handled.push(item), { group: peer });
+        const worker = streams.work(Unguarded, peer, (item) => handled.push(item));
         await scene.comesTrue(() => worker.producers.length + worker.refusals.size > 0);
         return freshNumber(scene, producer, (number) => handled.includes(number));
       };

@@ -144,7 +144,7 @@ class SlowLinksRun implements WorkloadRun {
       const consumer = to.streams.consume(Stream, isLate ? { start: "initial-state" } : {});
       for await (const item of consumer) receive(item);
     };
-    if (reader === "member") to.streams.work(Stream, receive, { group: "readers" });
+    if (reader === "member") to.streams.work(Stream, "readers", receive);
     else void consume();
 
     await producer.when.subscribed();

@@ -105,7 +105,7 @@ export class EventLogModel implements Model {
     const cluster = this.#cluster;
     const log = await cluster.insist(() => this.#node.open(Events));
     await cluster.expect("the consumer group has no lag", async () => {
-      const status = await cluster.insist(() => log.group(group).status());
+      const status = await cluster.insist(() => log.consumerGroup(group).status());
       return status?.lag === 0;
     });
     const events = await cluster.collect(() => log.read({ start: "first", follow: false }));
@@ -121,7 +121,7 @@ export class EventLogModel implements Model {
 
     const map = await cluster.insist(() => this.#node.open(Handled));
     const handled = new Map(await cluster.collect(() => map.entries()));
-    const letters = await cluster.collect(() => log.group(group).deadLetters());
+    const letters = await cluster.collect(() => log.consumerGroup(group).deadLetters());
     cluster.counts.set("events", events.length);
     cluster.counts.set("handled events", events.length - letters.length);
     return [...checkGroup(events.length, handled, new Set(letters.map(({ offset }) => offset)))];

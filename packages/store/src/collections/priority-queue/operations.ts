@@ -157,7 +157,7 @@ export interface RankedInsertion {
 }
 
 /**
- * Stores items, and evicts the lowest items beyond the capacity. Returns how many were stored and
+ * Stores items, and evicts the lowest items beyond `keepHighest`. Returns how many were stored and
  * not evicted at once.
  */
 export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWrite({
@@ -171,9 +171,9 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
   }),
   output: layout.uint(),
   run: (table, { items, lifetime, ifAbsent }, { now }) => {
-    const capacity = table.bound("capacity");
+    const keepHighest = table.bound("keepHighest");
     let stored = 0;
-    // After the capacity was lowered, the queue shrinks over several writes, so that none of them stalls the log.
+    // After `keepHighest` was lowered, the queue shrinks over several writes, so that none of them stalls the log.
     let evictionsLeft = items.length + pageEntriesMax;
     let surplus: number | undefined;
     for (const [priority, key, value] of items) {
@@ -181,8 +181,8 @@ export const putRankedItems: WriteOperation<RankedInsertion, number> = defineWri
       if (ifAbsent && before !== undefined) continue;
       store(table, key, priority, value, expiryOf(lifetime, before, now));
       // Counting steps over expired entries, so it is done only once.
-      if (capacity === Number.POSITIVE_INFINITY) surplus = 0;
-      else if (surplus === undefined) surplus = countItems(table.count()) - capacity;
+      if (keepHighest === Number.POSITIVE_INFINITY) surplus = 0;
+      else if (surplus === undefined) surplus = countItems(table.count()) - keepHighest;
       else if (before === undefined) surplus++;
       const evicted = take(table, allRanks, Math.min(surplus, Math.max(1, evictionsLeft)));
       for (const [rank] of evicted) removeByRank(table, rank);

@@ -50,7 +50,7 @@ export interface ReadSet {
   readonly ranges: readonly ReadRange[];
   /** The number of entries of the whole collection, if the transaction has asked for it. */
   readonly count?: number | undefined;
-  /** The bounds that its writes have applied, such as the capacity of a priority queue. */
+  /** The bounds that its writes have applied, such as `keepHighest` of a priority queue. */
   readonly bounds?: Bounds | undefined;
   /** A number by which later commits in the same frame can refer to this one. */
   readonly mark?: number | undefined;

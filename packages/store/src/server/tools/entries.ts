@@ -170,7 +170,7 @@ function prepareWrite(
     case "cell":
       return always(() => collection.handle.set(value, options));
     case "once":
-      return () => collection.handle.set(value, options);
+      return () => collection.handle.setIfAbsent(value, options);
     case "list": {
       if (edit.key === undefined) return always(() => collection.handle.push(value, options));
       const index = indexOf(edit.key);
@@ -181,7 +181,7 @@ function prepareWrite(
       if (priority === undefined)
         throw new RangeError(`an entry of "${opened.name}" needs a priority`);
       const key = keyOf(opened, edit.key);
-      return always(() => collection.handle.set(priority, key, value, options));
+      return always(() => collection.handle.set(key, value, { ...options, priority }));
     }
   }
 }

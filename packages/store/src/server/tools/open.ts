@@ -130,7 +130,7 @@ export async function openByName(
       const handle = definition.createHandle(client);
       const names = parseGroupName(name);
       if (names === undefined) return { ...stored, kind, handle };
-      const group = logOf(names.log).group(names.group);
+      const group = logOf(names.log).consumerGroup(names.group);
       return { ...stored, kind: "consumer-group", handle, group };
     }
     default:

@@ -15,12 +15,7 @@ import { decodeJobId } from "../jobs/queue/job-format.ts";
 import { type ListingPlace, readJobPage } from "../jobs/queue/operations/listing.ts";
 import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
 import type { StoredJob } from "../jobs/queue/operations/reading.ts";
-import type {
-  ConsumerGroupMove,
-  ConsumerGroupStatus,
-  DeadLetter,
-  EventStart,
-} from "./event-api.ts";
+import type { ConsumerGroupStatus, DeadLetter, EventStart, SeekResult } from "./event-api.ts";
 import { decodeName, type EventFormat, gapOf, readStart } from "./event-format.ts";
 import { groupRef } from "./group-names.ts";
 import { jobIdOf } from "./operations/feed.ts";
@@ -44,12 +39,12 @@ export function groupOf(log: CollectionRef, name: string): CollectionRef {
 }
 
 /**
- * A durable consumer group, as returned by {@link EventLog.group}.
+ * A durable consumer group, as returned by {@link EventLog.consumerGroup}.
  *
  * @example
  * ```ts
  * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
- * const audit = logins.group("audit");
+ * const audit = logins.consumerGroup("audit");
  * for await (const { offset, error } of audit.deadLetters()) {
  *   if (error.includes("ECONNREFUSED")) await audit.retry([offset]);
  * }
@@ -62,7 +57,7 @@ export class ConsumerGroup<Value> {
   readonly #queue: CollectionRef;
   readonly #format: EventFormat<Value>;
 
-  /** Use {@link EventLog.group} instead. */
+  /** Use {@link EventLog.consumerGroup} instead. */
   constructor(
     client: KeyspaceClient,
     log: CollectionRef,
@@ -108,7 +103,7 @@ export class ConsumerGroup<Value> {
    * Gives dead letters all their attempts again, and resolves with their number. Other offsets are
    * ignored. Later events with the same key may have been handled meanwhile.
    *
-   * @throws `REJECTED` in the moment after a {@link move} of a group with many unfinished events.
+   * @throws `REJECTED` in the moment after a {@link seek} of a group with many unfinished events.
    */
   async retry(offsets: Iterable<number>, options?: WaitOptions): Promise<number> {
     const counts = await this.#change("retry()", retryJobs, offsets, options);
@@ -149,13 +144,13 @@ export class ConsumerGroup<Value> {
    * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
    *
    * async function skipBacklog() {
-   *   const { discarded } = await logins.group("audit").move("latest");
+   *   const { discarded } = await logins.consumerGroup("audit").seek("latest");
    *   console.warn(`${discarded} logins will not be audited`);
    * }
    * ```
    */
-  async move(start: EventStart, options?: WaitOptions): Promise<ConsumerGroupMove> {
-    checkOptions("move()", options, waitOptions);
+  async seek(start: EventStart, options?: WaitOptions): Promise<SeekResult> {
+    checkOptions("seek()", options, waitOptions);
     return this.#client.run(call(this.#queue, moveGroup, readStart(start)), options);
   }
 

@@ -206,8 +206,8 @@ export interface ConsumerGroupStatus {
   readonly workers: number;
 }
 
-/** What {@link ConsumerGroup.move} has done. */
-export interface ConsumerGroupMove {
+/** What {@link ConsumerGroup.seek} has done. */
+export interface SeekResult {
   /** The offset of the next event that the group takes from the log, before and after the move. */
   readonly from: number;
   readonly to: number;

@@ -167,10 +167,10 @@ export class EventLog<Value, Input = Value> {
    * @example
    * ```ts
    * const logins = await node.open(defineEventLog("logins", { schema: z.string() }));
-   * console.log((await logins.group("audit").status())?.lag);
+   * console.log((await logins.consumerGroup("audit").status())?.lag);
    * ```
    */
-  group(name: string): ConsumerGroup<Value> {
+  consumerGroup(name: string): ConsumerGroup<Value> {
     return new ConsumerGroup(this.#client, this.#log, name, this.#format);
   }
 

@@ -15,7 +15,6 @@ export {
   type TransactionEventLog,
 } from "./define-event-log.ts";
 export type {
-  ConsumerGroupMove,
   ConsumerGroupStatus,
   DeadLetter,
   EventGap,
@@ -30,6 +29,7 @@ export type {
   LoggedEvent,
   LogRetention,
   ReadEventsOptions,
+  SeekResult,
   WorkEventsOptions,
 } from "./event-api.ts";
 export type { EventLog } from "./event-log.ts";

@@ -100,23 +100,23 @@ const cache: Subject = {
 
 const ranking: Subject = {
   name: "definitions.ranking",
-  define(capacity) {
+  define(keepHighest) {
     const Ranking = definePriorityQueue(this.name, {
       key: z.number(),
       schema: z.number(),
-      capacity,
+      keepHighest,
     });
     return {
       open: async (node) => {
         const opened = await node.open(Ranking);
         return {
-          add: (serial) => opened.set(serial, serial, 0),
+          add: (serial) => opened.set(serial, 0, { priority: serial }),
           read: async () => (await collect(opened.entries())).map(({ key }) => key),
-          configure: (count) => opened.configure({ capacity: count }),
+          configure: (count) => opened.configure({ keepHighest: count }),
         };
       },
       addInTransaction: (node, serial) =>
-        node.transaction((tx) => tx.open(Ranking).set(serial, serial, 0)),
+        node.transaction((tx) => tx.open(Ranking).set(serial, 0, { priority: serial })),
     };
   },
 };

@@ -2,13 +2,13 @@ import type { Period, Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
 import {
-  type ConsumerGroupMove,
   type ConsumerGroupStatus,
   defineEventLog,
   type EventGap,
   type EventInfo,
   type EventPosition,
   type EventStart,
+  type SeekResult,
 } from "../../../src/work/event-log/index.ts";
 import type { Behaviour, GroupName, Plan, Release } from "./plan.ts";
 
@@ -103,7 +103,7 @@ export class GroupFacts {
     | (Period & {
         readonly offset: number;
         calls: number;
-        result?: ConsumerGroupMove;
+        result?: SeekResult;
         /** Where the log began just after the move. */
         firstOffset: number;
       })

@@ -249,7 +249,7 @@ class Story implements WorkloadRun {
     await insist(sim, async () => {
       sim.trace(`move replay to ${offset}`);
       move.calls++;
-      const result = await log.group("replay").move({ offset });
+      const result = await log.consumerGroup("replay").seek({ offset });
       sim.trace(`the move has done ${JSON.stringify(result)}`);
       // An earlier call whose answer was lost may have discarded more.
       if (move.calls === 1) move.result = result;
@@ -275,7 +275,7 @@ class Story implements WorkloadRun {
       if (offsets.length === 0) continue;
       sim.trace(`retry ${offsets} in ${name}`);
       for (const offset of offsets) journal.groups[name].retried.add(offset);
-      await insist(sim, () => log.group(name).retry(offsets)).catch((error: unknown) => {
+      await insist(sim, () => log.consumerGroup(name).retry(offsets)).catch((error: unknown) => {
         if (!isMosaikError(error) || error.data["reason"] !== "moving") throw error;
       });
     }
@@ -298,7 +298,7 @@ class Story implements WorkloadRun {
     let calls = 0;
     const reported = await insist(sim, () => {
       calls++;
-      return log.group(name).discard(offsets);
+      return log.consumerGroup(name).discard(offsets);
     });
     for (const offset of calls === 1 ? reported : offsets) discarded.add(offset);
   }
@@ -306,7 +306,7 @@ class Story implements WorkloadRun {
   /** Notes the dead letters of a group in the journal, and returns their offsets. */
   async #deadLetters(log: EventLog<Value>, name: GroupName): Promise<number[]> {
     const { sim, journal } = this.#stage;
-    const letters = await insist(sim, () => collect(log.group(name).deadLetters()));
+    const letters = await insist(sim, () => collect(log.consumerGroup(name).deadLetters()));
     const { errors } = journal.groups[name];
     for (const letter of letters) {
       const { offset, value, gap, error } = letter;

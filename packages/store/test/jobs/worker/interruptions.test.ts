@@ -230,7 +230,7 @@ it("a consumer group fails only the event that was being handled", () =>
     log.work("g", handler);
     await untilDone(log, cluster);
     expect(seen).toEqual(range(0, 60));
-    expect(await collect(log.group("g").deadLetters())).toMatchObject([{ value: 49 }]);
+    expect(await collect(log.consumerGroup("g").deadLetters())).toMatchObject([{ value: 49 }]);
   }));
 
 it.each([{}, { rate: { jobs: 1, perMs: 1_000 } }])(
@@ -301,11 +301,11 @@ it("a worker that took events in advance confirms only those that it can start",
     await append(log, range(0, 100));
     await cluster.until(() => seen.length === 100);
     const newer = log.work("g", hang, once);
-    while ((await log.group("g").status())?.workers !== 2) await cluster.sleep(20);
+    while ((await log.consumerGroup("g").status())?.workers !== 2) await cluster.sleep(20);
     await newer.close();
     await append(log, range(100, 150));
     await cluster.until(() => seen.length > 100);
     log.work("g", () => {});
     await untilDone(log, cluster);
-    expect(await collect(log.group("g").deadLetters())).toHaveLength(1);
+    expect(await collect(log.consumerGroup("g").deadLetters())).toHaveLength(1);
   }));

@@ -22,7 +22,7 @@ import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
 import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operations/stalls.ts";
 import { heldJob } from "../../jobs/queue/operations/workers.ts";
-import type { ConsumerGroupMove, ConsumerGroupStatus } from "../event-api.ts";
+import type { ConsumerGroupStatus, SeekResult } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { attachGroup, hasEventsToTake, holdsUpCursor, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
@@ -119,7 +119,7 @@ export const createGroup: WriteOperation<Start, void> = defineWrite({
 });
 
 /** Moves a group to another place in its log. @throws `NOT_FOUND` if there is no such group or offset. */
-export const moveGroup: WriteOperation<Start, ConsumerGroupMove> = defineWrite({
+export const moveGroup: WriteOperation<Start, SeekResult> = defineWrite({
   name: "group.move",
   needs: "manage",
   allowance: "always",

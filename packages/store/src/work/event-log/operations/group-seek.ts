@@ -1,5 +1,5 @@
 /**
- * How a consumer group seeks to another position in its log. This implements `ConsumerGroup.move()`.
+ * How a consumer group seeks to another position in its log. This implements `ConsumerGroup.seek()`.
  *
  * 1. The jobs from the new position on are removed, whatever their state, and the group takes their events from the log
  *    again. If they stayed, they would run before the earlier events of their keys.
@@ -24,7 +24,7 @@ import { hasEnded } from "../../jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
-import type { ConsumerGroupMove } from "../event-api.ts";
+import type { SeekResult } from "../event-api.ts";
 import { rewindMarkers, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { endOf, type KeyCursors } from "./key-cursors.ts";
@@ -32,7 +32,7 @@ import { logLimits } from "./limits.ts";
 import { offsetOf, readLogHead } from "./log-layout.ts";
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
-export function beginSeek(table: Table, context: WriteContext, start: Start): ConsumerGroupMove {
+export function beginSeek(table: Table, context: WriteContext, start: Start): SeekResult {
   // The seek finds jobs by their stored records, so the in-flight events have to be materialized first.
   updateGroup(table, context, (queue) => feedOf(queue)?.materializeJobs(() => true));
   return change(table, context, (queue) => {
