@@ -49,7 +49,7 @@ export type {
   ValueOptions,
 } from "./collections/collection/options.ts";
 export { defineList, type ListHandle, type SharedList } from "./collections/list/list.ts";
-export type { ListChange, ListReplica, ListView } from "./collections/list/replica.ts";
+export type { ListChange, ListRange, ListReplica, ListView } from "./collections/list/replica.ts";
 export {
   type CellHandle,
   defineCell,
@@ -72,6 +72,7 @@ export type { UpdateOptions } from "./collections/map/update.ts";
 export type { PriorityRange } from "./collections/priority-queue/operations.ts";
 export {
   definePriorityQueue,
+  type PriorityOptions,
   type PriorityQueueHandle,
   type PriorityQueueOptions,
   type SharedPriorityQueue,

@@ -245,7 +245,7 @@ export const settledMax = 512;
 /** Largest `concurrency` of a member of a consumer group. */
 export const concurrencyMax = 65_536;
 
-/** The default of `tuning.closeTimeoutMs` of `work()`. */
+/** The default of `timeoutMs` of a worker's `close()`. */
 export const workCloseTimeoutMsDefault = 30_000;
 
 /**

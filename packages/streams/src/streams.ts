@@ -224,7 +224,7 @@ export class Streams implements Service {
     checkDefinition(definition, "defineStream");
     if (typeof options === "object" && options !== null && "group" in options) {
       throw new TypeError(
-        'consume() has no option "group": a consumer group needs a handler, as in work(stream, handler, { group })',
+        'consume() has no option "group": a consumer group needs a handler, as in work(stream, group, handler)',
       );
     }
     checkOptions("consume()", options, consumeOptions);
@@ -263,40 +263,39 @@ export class Streams implements Service {
    * producer stops are lost.** For a group that outlives its producers, use a consumer group of an
    * event log.
    *
+   * @param group - The name of the consumer group, 1 to 128 characters.
    * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @throws `TypeError` or `RangeError` if an argument is invalid.
    * @example
    * ```ts
-   * const worker = node.streams.work(Orders, (order) => ship(order), {
-   *   group: "shipping",
-   *   concurrency: 8,
-   * });
+   * const worker = node.streams.work(Orders, "shipping", (order) => ship(order), { concurrency: 8 });
    * ```
    */
   work<Item>(
     definition: StreamDefinition<Item, never>,
+    group: string,
     handler: ItemHandler<NoInfer<Item>>,
-    options: StreamWorkOptions,
+    options: StreamWorkOptions = {},
   ): StreamWorker {
     checkDefinition(definition, "defineStream");
-    const settings = workSettings(handler, options);
+    const settings = workSettings(group, handler, options);
     const { context } = this.#environment;
     const listener = new HandlerPool({ context, definition, handler, options, settings });
     const { peers, own = true, tuning: { windowBytes } = {} } = options;
-    const group = { name: options.group, concurrency: settings.concurrency };
+    const membership = { group: { name: group, concurrency: settings.concurrency }, listener };
     const choices = {
       own,
       ...(peers !== undefined && { peers }),
       ...(windowBytes !== undefined && { tuning: { windowBytes } }),
     };
-    const raw = this.#addConsumer(definition, choices, listener, { group, listener });
+    const raw = this.#addConsumer(definition, choices, listener, membership);
     const closed = (): void => {
       aborting[Symbol.dispose]();
       this.#workers.delete(worker);
     };
     const worker: StreamWorker = new StreamWorker(listener, raw, closed, {
       lifecycle: context.lifecycle,
-      name: `stream ${definition.id} ${options.group}`,
+      name: `stream ${definition.id} ${group}`,
     });
     this.#workers.add(worker);
     const aborting = closeOnAbort(options.signal, worker, context.log);

@@ -513,13 +513,30 @@ describe("a worker", () => {
       expect(seen).toEqual(numbers(20).map(() => undefined));
     }));
 
+  it.each([
+    [0, 0],
+    [1_000, 0],
+    [Number.POSITIVE_INFINITY, 1],
+  ])("lets a handler run for the %d ms that close() allows", (timeoutMs, done) =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const worker = streams.work(Count, group, () => cluster.sleep(40_000));
+      await expect(worker.close({ timeoutMs: -1 })).rejects.toThrow(RangeError);
+      await streams.produce(Count).send(0);
+      await cluster.sleep(100);
+      await cluster.within(Math.min(timeoutMs + 1, 40_000), worker.close({ timeoutMs }));
+      expect(worker.stats).toMatchObject({ items: 1, done });
+    }),
+  );
+
   it("refuses options that would lose items", () =>
     inCluster(async (cluster) => {
       const { streams } = await cluster.node();
-      const work = (options: object) => () => streams.work(Count, () => {}, options as never);
-      expect(work({})).toThrow("needs the name of a consumer group");
-      expect(work({ group, filter: {} })).toThrow('no option "filter"');
-      expect(work({ group, concurrency: 0 })).toThrow(RangeError);
+      const work = (options: object) => () => streams.work(Count, group, () => {}, options);
+      // @ts-expect-error the group is the second argument
+      expect(() => streams.work(Count, () => {}, { group })).toThrow("as its second argument");
+      expect(work({ filter: {} })).toThrow('no option "filter"');
+      expect(work({ concurrency: 0 })).toThrow(RangeError);
       expect(() => streams.consume(Count, { group } as never)).toThrow("needs a handler");
     }));
 });
@@ -541,7 +558,7 @@ describe("the key of an aborted handler", () => {
       await cluster.sleep(lingerMs);
       events.push("returned");
     };
-    const worker = node.streams.work(ByDigit, group, linger, { tuning: { closeTimeoutMs: 100 } });
+    const worker = node.streams.work(ByDigit, group, linger);
     await producer.send(0);
     await cluster.until(() => events.length > 0);
     await hub.streams.work(ByDigit, group, (item) => events.push(item)).when.subscribed();
@@ -556,7 +573,7 @@ describe("the key of an aborted handler", () => {
         cluster,
         3_900,
       );
-      if (how === "closes") await worker.close();
+      if (how === "closes") await worker.close({ timeoutMs: 100 });
       else cluster.memory.partition([node.peer]);
       await lost();
       for (const item of [10, 1]) await producer.send(item);
@@ -572,7 +589,7 @@ describe("the key of an aborted handler", () => {
     inCluster(async (cluster) => {
       const lag = { policy: "drop-oldest", itemsMax: 1 } as const;
       const { producer, worker, events, lost } = await startLingering(cluster, 3_900, { lag });
-      await worker.close();
+      await worker.close({ timeoutMs: 100 });
       await lost();
       for (const item of [1, 10]) {
         await producer.send(item);
@@ -585,7 +602,7 @@ describe("the key of an aborted handler", () => {
   it("passes on at once if its producer closes, so that no item is lost", () =>
     inCluster(async (cluster) => {
       const { producer, worker, events, lost } = await startLingering(cluster, 3_900);
-      await worker.close();
+      await worker.close({ timeoutMs: 100 });
       await lost();
       await producer.send(10);
       await cluster.within(500, producer.close());

@@ -93,8 +93,7 @@ describe("a consumer group whose member does not work", () => {
       ...options,
       lag: { itemsMax: 50, ...options.lag },
     });
-    const tuning = { closeTimeoutMs: 1 };
-    const worker = idle.streams.work(Quotes, "invented", forever, { tuning });
+    const worker = idle.streams.work(Quotes, "invented", forever);
     let sent = 0;
     const sendFor = async (ms: number, atLeast: number) => {
       await producer.when.subscribed({ atLeast });

@@ -231,6 +231,13 @@ describe("a list", () => {
   test("refuses bad input with the name of the list, and changes nothing", () =>
     withClients(async (node) => {
       const list = await node.open(Numbers);
+      for (const handle of [list, await list.replica()]) {
+        expect(() => handle.values({ end: 0.5 })).toThrow("must be an integer");
+        // @ts-expect-error the indexes are options
+        expect(() => handle.values(-10)).toThrow("write values({ start, end })");
+        // @ts-expect-error the indexes are options
+        expect(() => handle.values(undefined, 10)).toThrow("write values({ start, end })");
+      }
       await expect(list.at(0.5)).rejects.toThrow(
         'an index of "numbers" must be an integer, got 0.5',
       );

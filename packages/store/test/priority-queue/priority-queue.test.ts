@@ -216,6 +216,11 @@ describe("a priority queue", () => {
     withClients(async (node) => {
       const queue = await node.open(Scores);
       await queue.set("ann", 1, { priority: 1 });
+      for (const method of ["set", "setIfAbsent"] as const) {
+        // @ts-expect-error the priority is an option
+        const writing = queue[method](2, "bob", 1);
+        await expect(writing).rejects.toThrow(`write ${method}(key, value, { priority })`);
+      }
       expect(() => defineScores(0)).toThrow(
         'keepHighest of "scores" must be an integer of at least 1',
       );

@@ -91,7 +91,7 @@ export class HandlerPool<Item> implements MemberListener {
     this.#settings = init.settings;
     this.#span = messagingSpan("process", {
       destination: init.definition.name,
-      group: init.options.group,
+      group: init.settings.group,
     });
   }
 
@@ -99,7 +99,7 @@ export class HandlerPool<Item> implements MemberListener {
    * Gives back the items that have not been started, and waits up to `withinMs` for the running
    * handlers.
    */
-  async leave(withinMs = this.#settings.closeTimeoutMs): Promise<void> {
+  async leave(withinMs: number): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
     this.#giveBackWaiting();
@@ -108,7 +108,7 @@ export class HandlerPool<Item> implements MemberListener {
     }
     if (this.#running.size > 0) {
       const text =
-        "a worker closed while handlers were still running, so they are aborted and their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or tuning.closeTimeoutMs of the worker";
+        "a worker closed while handlers were still running, so they are aborted and their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or worker.close()";
       this.#warn(text, { handlers: this.#running.size });
     }
     this.#hasLeft = true;
@@ -328,7 +328,7 @@ export class HandlerPool<Item> implements MemberListener {
     const now = this.#context.clock.monotonic();
     if (now < (this.#warnedAtMs.get(text) ?? -Infinity) + workWarningIntervalMs) return;
     this.#warnedAtMs.set(text, now);
-    this.#log.warn(text, { group: this.#options.group, ...facts });
+    this.#log.warn(text, { group: this.#settings.group, ...facts });
   }
 }
 

@@ -5,7 +5,7 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { concurrencyMax, workCloseTimeoutMsDefault } from "../config.ts";
+import { concurrencyMax } from "../config.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
 
 /** One attempt to handle an item of a consumer group. */
@@ -42,11 +42,6 @@ export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
 /** Options of {@link Streams.work}. */
 export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own"> {
   /**
-   * The name of the consumer group, 1 to 128 characters. Workers with the same name share the
-   * items.
-   */
-  readonly group: string;
-  /**
    * How many items this member handles at a time, up to 65,536. Items with the same key are still
    * handled one at a time. Default: 1.
    */
@@ -67,19 +62,16 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
      * Default: 4 MiB.
      */
     readonly windowBytes?: number;
-    /** How long `close()` waits for running handlers, in milliseconds. Default: 30 seconds. */
-    readonly closeTimeoutMs?: number;
   };
 }
 
-/** The options of a member with their defaults. */
+/** The checked arguments of `work()`, with their defaults. */
 export interface WorkSettings {
+  readonly group: string;
   readonly concurrency: number;
-  readonly closeTimeoutMs: number;
 }
 
 const workOptions: OptionNames<StreamWorkOptions> = {
-  group: true,
   concurrency: true,
   onGap: true,
   peers: true,
@@ -88,32 +80,29 @@ const workOptions: OptionNames<StreamWorkOptions> = {
   tuning: true,
 };
 
-/** The longest delay that a timer takes, in milliseconds. */
-const delayMsMax = 2 ** 31 - 1;
-
 /**
  * Checks the arguments of `work()`, and fills in the defaults.
  *
  * @throws `TypeError` if an option is unknown or has the wrong type, `RangeError` if it is out of range.
  */
 export function workSettings<Item>(
+  group: string,
   handler: ItemHandler<Item>,
   options: StreamWorkOptions,
 ): WorkSettings {
+  if (typeof group !== "string") {
+    throw new TypeError(
+      'work() needs the name of a consumer group as its second argument, as in work(stream, "shipping", handler)',
+    );
+  }
+  checkInteger("the length of the group's name", group.length, 1, 128);
   checkFunction("the handler of work()", handler);
   checkOptions("work()", options, workOptions);
-  if (typeof options?.group !== "string") {
-    throw new TypeError('work() needs the name of a consumer group, such as { group: "shipping" }');
-  }
-  const { group, tuning = {}, onGap } = options;
-  checkInteger("the length of the group's name", group.length, 1, 128);
-  checkOptions("tuning", tuning, { windowBytes: true, closeTimeoutMs: true });
+  const { concurrency = 1, tuning, onGap } = options;
+  checkOptions("tuning", tuning, { windowBytes: true });
   if (onGap !== undefined) checkFunction("onGap", onGap);
-  const { concurrency = 1 } = options;
-  const { closeTimeoutMs = workCloseTimeoutMsDefault } = tuning;
   checkInteger("concurrency", concurrency, 1, concurrencyMax);
-  checkInteger("tuning.closeTimeoutMs", closeTimeoutMs, 0, delayMsMax);
-  return { concurrency, closeTimeoutMs };
+  return { group, concurrency };
 }
 
 function checkFunction(name: string, value: unknown): void {

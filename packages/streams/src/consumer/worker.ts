@@ -1,5 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
+import { checkInteger, checkOptions } from "@mosaik/primitives/internal";
 import type { Lifecycle } from "@mosaik/transport";
+import { workCloseTimeoutMsDefault } from "../config.ts";
 import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamIdentity } from "../define-stream.ts";
 import type { RefusalReason } from "../wire.ts";
@@ -75,23 +77,31 @@ export class StreamWorker {
 
   /**
    * Leaves the group gracefully. The worker starts no more items, waits for its running handlers,
-   * and acknowledges their items. After 30 seconds (`tuning.closeTimeoutMs`), it aborts the signals
+   * and acknowledges their items. After `timeoutMs`, it aborts the signals
    * of the remaining handlers, and other members get their items: at once, or after 11 seconds if
    * the stream has `partitionBy`.
    *
-   * `node.close()` does the same within its own deadline. It is safe to call more than once.
+   * `node.close()` does the same within its own deadline. It is safe to call more than once, and
+   * the time limit of the first call applies.
    *
+   * @throws `TypeError` or `RangeError` if an option is invalid. The worker then keeps running.
    * @example
    * ```ts
    * const worker = node.streams.work(Orders, "shipping", (order) => ship(order));
    *
    * // Stop shipping on this node. The other members take over.
-   * await worker.close();
+   * await worker.close({ timeoutMs: 5_000 });
    * ```
    */
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+  async close(options?: {
+    /** How long running handlers may take to finish, in milliseconds. It may be 0 or `Infinity`. Default: 30,000. */
+    readonly timeoutMs?: number | undefined;
+  }): Promise<void> {
+    checkOptions("close()", options, { timeoutMs: true });
+    const { timeoutMs = workCloseTimeoutMsDefault } = options ?? {};
+    if (timeoutMs !== Number.POSITIVE_INFINITY) checkInteger("timeoutMs", timeoutMs, 0);
+    this.#closing ??= this.#close(timeoutMs);
+    await this.#closing;
   }
 
   /** Calls {@link close} at the end of an `await using` block. */
@@ -99,7 +109,7 @@ export class StreamWorker {
     return this.close();
   }
 
-  async #close(withinMs?: number): Promise<void> {
+  async #close(withinMs: number): Promise<void> {
     await this.#pool.leave(withinMs);
     this.#work[Symbol.dispose]();
     this.#raw.close();

@@ -279,7 +279,6 @@ class Story implements WorkloadRun {
       node.streams.work(Orders, "shipping", handle, {
         concurrency,
         onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
-        tuning: { closeTimeoutMs: 200 },
       });
     let worker: StreamWorker | undefined = startWorker();
     /** Closes the worker under a slow handler, which aborts that handler in a process that lives on. */
@@ -287,7 +286,7 @@ class Story implements WorkloadRun {
       const closing = worker;
       if (closing === undefined) return;
       worker = undefined;
-      await closing.close();
+      await closing.close({ timeoutMs: 200 });
       if (process.isAlive && !life.isClosing) worker = startWorker();
     };
   }

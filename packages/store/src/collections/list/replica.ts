@@ -1,4 +1,4 @@
-import { checkType } from "@mosaik/primitives/internal";
+import { checkOptions, checkType } from "@mosaik/primitives/internal";
 import type { Entry, Key } from "../../engine/table.ts";
 import type { Change } from "../../engine/wire.ts";
 import type { FrozenValues } from "../collection/local/frozen-values.ts";
@@ -16,6 +16,14 @@ export type ListChange<Value> =
   | { readonly kind: "set"; readonly position: string; readonly value: Value }
   | { readonly kind: "deleted" | "expired"; readonly position: string }
   | { readonly kind: "cleared" };
+
+/** A part of a list. A negative index counts from the end, as in `Array.slice`. */
+export interface ListRange {
+  /** The index of the first value. Default: 0. */
+  readonly start?: number | undefined;
+  /** The index after the last value. Default: the size of the list. */
+  readonly end?: number | undefined;
+}
 
 /** The values of a list at one version. */
 export type ListView<Value> = Omit<ListReplica<Value>, keyof CollectionReplica>;
@@ -58,17 +66,18 @@ export class ListReplica<Value> extends CollectionReplica {
   }
 
   /**
-   * Iterates over the values that `Array.slice(from, to)` would select. Later changes do not affect
+   * Iterates over the values that `Array.slice(start, end)` would select. Later changes do not affect
    * the iteration.
    */
-  values(from = 0, to?: number): IterableIterator<Value> {
-    checkIndex(this.#name, from);
-    if (to !== undefined) checkIndex(this.#name, to);
-    if (from === 0 && (to === undefined || to >= 0)) {
-      const limit = to ?? Number.POSITIVE_INFINITY;
+  values(range?: ListRange): IterableIterator<Value>;
+  values(range?: ListRange, ...surplus: unknown[]): IterableIterator<Value> {
+    checkRange(this.#name, range, surplus);
+    const { start = 0, end } = range ?? {};
+    if (start === 0 && (end === undefined || end >= 0)) {
+      const limit = end ?? Number.POSITIVE_INFINITY;
       return firstItems(this.table.scan({}), limit, (_key, entry) => this.#values.read(entry));
     }
-    return this.#read(this.#entries().slice(from, to));
+    return this.#read(this.#entries().slice(start, end));
   }
 
   /** Iterates over `[position, value]` pairs, with the positions that `watch()` reports. */
@@ -132,6 +141,22 @@ export function checkIndex(list: string, index: number): void {
   checkType(name, "a number", index, typeof index === "number");
   if (!Number.isSafeInteger(index))
     throw new RangeError(`${name} must be an integer, got ${index}`);
+}
+
+/** Checks the arguments of `values()`. @throws `TypeError` or `RangeError`. */
+export function checkRange(
+  list: string,
+  range: ListRange | undefined,
+  surplus: readonly unknown[],
+  otherNames: object = {},
+): void {
+  // A call in the manner of `slice(undefined, 10)` would otherwise yield the whole list.
+  if (typeof range === "number" || surplus.length > 0) {
+    throw new TypeError("values() takes its indexes in an object: write values({ start, end })");
+  }
+  checkOptions("values()", range, { start: true, end: true, ...otherNames });
+  if (range?.start !== undefined) checkIndex(list, range.start);
+  if (range?.end !== undefined) checkIndex(list, range.end);
 }
 
 function positionOf(key: Key): string {
