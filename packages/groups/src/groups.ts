@@ -165,6 +165,8 @@ export interface JoinOptions {
   readonly readiness?: boolean;
   /** Limits for experts, such as how often snapshots are taken. The defaults suit most groups. */
   readonly tuning?: GroupTuning;
+  /** Begins the `close()` of this handle when it aborts. Other handles of the same group stay open. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** What the key space adds to the options of its groups. */

@@ -312,7 +312,7 @@ class GroupsService implements Groups {
   async #handle(
     code: MemberCode,
     membership: JoinedGroup,
-    { machine }: { readonly machine: RawDefinition },
+    { machine, signal }: JoinOptions & { readonly machine: RawDefinition },
     identity: GroupIdentity,
     limits: RaftLimits,
   ): Promise<UntypedGroup> {
@@ -326,6 +326,7 @@ class GroupsService implements Groups {
         context: this.#context,
         group: membership,
         release,
+        signal,
       });
     } catch (error) {
       await release();
@@ -359,6 +360,7 @@ const joinNames: OptionNames<JoinOptions> = {
   grant: true,
   acceptChangedResults: true,
   readiness: "boolean",
+  signal: true,
   tuning: true,
 };
 /** The lowest value of each limit that a member can work with. */

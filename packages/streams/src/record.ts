@@ -17,6 +17,8 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
    * log did not accept them. A gap can be reported more than once. Default: a warning is logged.
    */
   readonly onGap?: ((gap: RecordingGap) => unknown) | undefined;
+  /** Begins the graceful `close()` of the recorder when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Records a stream into an event log. Created by {@link Streams.record}. */
@@ -29,7 +31,7 @@ export interface Recorder extends AsyncDisposable {
 }
 
 /** What an event log needs to record a stream. */
-export interface Recording<Item> extends Pick<RecordOptions, "onGap"> {
+export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "signal"> {
   readonly consumer: Consumer<Item>;
   /** Returns the position of this node's own producer of the stream, if it has one. */
   ownPosition(): ProducerPosition | undefined;

@@ -330,13 +330,13 @@ export class Streams implements Service {
   ): Recorder {
     const isLog = typeof log?.["~record"] === "function";
     checkType("the log of record()", "an event log that node.open() has returned", log, isLog);
-    checkOptions("record()", options, { peers: true, onGap: true });
-    const { onGap, ...choice } = options;
+    checkOptions("record()", options, { peers: true, onGap: true, signal: true });
+    const { onGap, signal, ...choice } = options;
     checkType("onGap", "a function", onGap, onGap === undefined || typeof onGap === "function");
     const consumer = this.consume(definition, { ...choice, start: "first" });
     const ownPosition = () => this.#producers.get(definition.id)?.fanOut.position;
     try {
-      return log["~record"]({ consumer, onGap, ownPosition });
+      return log["~record"]({ consumer, onGap, signal, ownPosition });
     } catch (error) {
       void consumer.close();
       throw error;

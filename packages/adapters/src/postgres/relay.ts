@@ -3,6 +3,7 @@ import {
   backoffMs,
   checkInteger,
   checkOptions,
+  closeOnAbort,
   detached,
   every,
   type OptionNames,
@@ -48,12 +49,15 @@ export interface RelayOptions {
    * A logical copy of a database needs `bind` even with this option.
    */
   readonly takeOver?: boolean | undefined;
+  /** Closes the relay when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 const relayOptions: OptionNames<RelayOptions> = {
   pollMs: true,
   listen: "boolean",
   takeOver: "boolean",
+  signal: true,
 };
 
 /** This process's candidate for the relay of an outbox, as returned by `outbox.relay`. */
@@ -99,9 +103,14 @@ export class ElectedRelay implements OutboxRelay {
     this.#pollMs = pollMs;
     this.#listen = listen;
     this.#takeOver = takeOver ? { formerOwners: new Set() } : undefined;
-    this.#report = new RelayReport(outbox.node.data.client.context, outbox.table.text);
+    const { context } = outbox.node.data.client;
+    this.#report = new RelayReport(context, outbox.table.text);
     const announcement = outbox.monitor.announce();
-    this.#done = detached(() => this.#run()).finally(() => announcement[Symbol.dispose]());
+    this.#done = detached(() => this.#run()).finally(() => {
+      announcement[Symbol.dispose]();
+      aborting[Symbol.dispose]();
+    });
+    const aborting = closeOnAbort(options?.signal, this, context.log);
   }
 
   close(): Promise<void> {

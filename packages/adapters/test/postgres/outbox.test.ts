@@ -1,5 +1,6 @@
 /** @module-tag slow */
 
+import { getEventListeners } from "node:events";
 import { setImmediate } from "node:timers/promises";
 import { createLogger, silentLogger } from "@mosaik/primitives";
 import { drizzle } from "drizzle-orm/pglite";
@@ -516,6 +517,26 @@ describe("the relay", () => {
     expect(await problemsAfterAdding()).toEqual(["outbox.unattended"]);
     createOutbox(writer).relay(db);
     expect(await problemsAfterAdding()).toEqual([]);
+  });
+
+  it("moves no rows once its signal has aborted", async () => {
+    await using node = await createTestNode(quiet);
+    const outbox = createOutbox(node);
+    const stop = new AbortController();
+    const { signal } = stop;
+    await outbox.relay(db, { signal }).close();
+    expect(getEventListeners(signal, "abort")).toEqual([]);
+    async function rowsAfterAdding(): Promise<number> {
+      await db.transaction((tx) => outbox.add(tx, Mails, "ann"));
+      await node.advance(3_000);
+      return (await rowsLeft()).length;
+    }
+    outbox.relay(db, { signal });
+    expect(await rowsAfterAdding()).toBe(0);
+    stop.abort();
+    expect(await rowsAfterAdding()).toBe(1);
+    outbox.relay(db, { signal });
+    expect(await rowsAfterAdding()).toBe(2);
   });
 
   it("warns that data nodes in memory can lose what it has moved", async () => {

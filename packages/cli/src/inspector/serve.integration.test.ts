@@ -124,3 +124,10 @@ test("a port that is in use is reported", async () => {
   const serving = serveInspector(node, { folder: () => folder, port: Number(link.port) });
   await expect(serving).rejects.toMatchObject({ code: "LISTEN_FAILED" });
 });
+
+test("the server stops listening when its signal aborts", async () => {
+  const stop = new AbortController();
+  const { url } = await serveInspector(node, { folder: () => folder, signal: stop.signal });
+  stop.abort();
+  await expect(fetch(url)).rejects.toMatchObject({ cause: { code: "ECONNREFUSED" } });
+});

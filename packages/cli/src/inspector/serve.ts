@@ -23,9 +23,16 @@ export interface ServeInspectorOptions {
    * user's programs share on this machine.
    */
   readonly key?: string | undefined;
+  /** Closes the server when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const optionNames: OptionNames<ServeInspectorOptions> = { folder: true, port: true, key: true };
+const optionNames: OptionNames<ServeInspectorOptions> = {
+  folder: true,
+  port: true,
+  key: true,
+  signal: true,
+};
 
 /** The running server of the inspector. */
 export interface InspectorServer extends AsyncDisposable {
@@ -96,7 +103,8 @@ export async function serveInspector(
       server.closeAllConnections();
       inspector.close();
     });
-  const closing = onAbort(node.closing, () => void close());
+  const ended = AbortSignal.any([node.closing, ...(options.signal ? [options.signal] : [])]);
+  const closing = onAbort(ended, () => void close());
   return {
     url: `${origin}/${token}/`,
     oneTimeUrl() {

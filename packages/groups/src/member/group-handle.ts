@@ -12,6 +12,7 @@ import {
   abortable,
   checkOptions,
   checkType,
+  closeOnAbort,
   type OptionNames,
   onAbort,
   waitOptions,
@@ -74,6 +75,8 @@ export interface GroupHandleInit {
   readonly group: JoinedGroup;
   /** Releases the member when the handle closes. */
   readonly release: () => Promise<void>;
+  /** Closes the handle when it aborts. */
+  readonly signal: AbortSignal | undefined;
 }
 
 export class GroupHandle implements UntypedGroup {
@@ -84,6 +87,7 @@ export class GroupHandle implements UntypedGroup {
   readonly #overview: WatchSource<GroupStatus>;
   readonly #session: ClientSession<unknown>;
   readonly #replacing: Disposable;
+  readonly #aborting: Disposable | undefined;
   #following: Disposable[] = [];
   #member: Member;
   /**
@@ -113,6 +117,7 @@ export class GroupHandle implements UntypedGroup {
     this.#follow(member);
     this.#upgrade(); // a member that has replayed its log may be online already
     this.#replacing = init.group.onReplaced((next) => this.#follow(next));
+    this.#aborting = closeOnAbort(init.signal, this, init.context.log);
   }
 
   get me(): MemberId {
@@ -304,6 +309,7 @@ export class GroupHandle implements UntypedGroup {
   }
 
   async #end(): Promise<void> {
+    this.#aborting?.[Symbol.dispose]();
     this.#member.commands.end(this.#session, closed());
     await this.#init.release();
     this.#replacing[Symbol.dispose]();
@@ -318,6 +324,8 @@ export class GroupHandle implements UntypedGroup {
   }
 
   #closeStatus(): void {
+    // A closing node ends its members without closing their handles.
+    if (this.#init.group.isEnding) this.#aborting?.[Symbol.dispose]();
     this.#status.close();
     this.#overview.close();
   }

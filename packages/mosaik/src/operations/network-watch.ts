@@ -33,9 +33,11 @@ export interface WatchNetworkOptions {
   readonly key?: string | undefined;
   /** The time between two reports of a node, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
+  /** Closes the watch when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true };
+const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, signal: true };
 
 /**
  * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
@@ -116,6 +118,7 @@ export class NetworkWatch implements Disposable {
       onAbort(node.closing, () => this.close()),
     );
     this.#follow();
+    this.#following.push(onAbort(options.signal, () => this.close()));
   }
 
   /** The newest report of each node, starting with this node. A node that has not answered has only its `peer`. */

@@ -1,14 +1,16 @@
-import { getEventListeners } from "node:events";
+import { getEventListeners, once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { SimulatedNetwork } from "../../../discovery/test/simulated-network.ts";
 import {
   dataNode,
+  diagnostics,
   discovery,
   functions,
   groups,
   keyspaceClient,
   presence,
+  schedules,
   streams,
   topics,
   views,
@@ -29,7 +31,9 @@ import {
   defineStream,
   defineTopic,
   defineView,
+  isMosaikError,
 } from "../../src/index.ts";
+import { watchNetwork } from "../../src/operations/index.ts";
 
 const schema = z.number();
 const Stream = defineStream("stream", { schema });
@@ -49,6 +53,7 @@ const Counter = defineMachine("counter", {
 const start = (network: SimulatedNetwork) =>
   network.start({
     discovery: discovery(),
+    diagnostics: diagnostics(),
     streams: streams(),
     topics: topics(),
     presence: presence(),
@@ -56,6 +61,7 @@ const start = (network: SimulatedNetwork) =>
     groups: groups({ storage: "memory" }),
     dataNode: dataNode({ founders: "this-node" }),
     ...keyspaceClient(),
+    schedule: schedules(),
     views: views(),
   });
 type TestNode = Awaited<ReturnType<typeof start>>;
@@ -333,6 +339,118 @@ describe.each(Object.entries(workers))("the signal of %s", (_name, begin) => {
     const [resource] = await begin(node, async () => {}, { signal });
     await resource.close();
   });
+});
+
+interface Running {
+  /** Absent if only a signal or the node can end it. */
+  readonly handle?: { close(): unknown };
+  isRunning(): boolean | Promise<boolean>;
+}
+
+/** A handle that runs until a use of it throws `CLOSED`. */
+const untilClosed = <Handle extends { close(): unknown }>(
+  handle: Handle,
+  use: (handle: Handle) => unknown,
+): Running => ({
+  handle,
+  async isRunning() {
+    try {
+      await use(handle);
+      return true;
+    } catch (error) {
+      if (isMosaikError(error, "CLOSED")) return false;
+      throw error;
+    }
+  },
+});
+
+/** A call that runs until its promise settles. */
+function untilSettled(call: Promise<unknown>): Running {
+  let isRunning = true;
+  void Promise.allSettled([call]).then(() => (isRunning = false));
+  return { isRunning: () => isRunning };
+}
+
+const leading = ({ signal }: Options) => once(signal, "abort");
+const LiveSum = defineView("live-sum", {
+  from: Stream,
+  acceptPartial: true,
+  initial: () => 0,
+  reduce: (sum, n) => sum + n,
+});
+
+const starters: Record<string, (scene: Scene) => Running | Promise<Running>> = {
+  "join()": async ({ node, signal }) =>
+    untilClosed(await node.groups.join(Counter, { key: createGroupKey(), signal }), (group) =>
+      group.execute("add", 1),
+    ),
+  "lead()": async ({ node, signal }) => {
+    const group = await node.groups.join(Counter, { key: createGroupKey() });
+    return untilSettled(group.lead(leading, { signal }));
+  },
+  "elect()": ({ node, signal }) => untilSettled(node.elect("leader", leading, { signal })),
+  "schedule()": ({ node, signal }) =>
+    untilSettled(node.schedule("report", "* * * * *", () => {}, { signal })),
+  "fold() of a log": ({ node, signal }) =>
+    untilClosed(node.views.fold(Sum, { signal }), (view) => view.when.ready()),
+  "fold() of a stream": ({ node, signal }) => {
+    node.streams.produce(Stream);
+    return untilClosed(node.views.fold(LiveSum, { signal }), (view) => view.when.ready());
+  },
+  "replica()": async ({ node, signal }) => {
+    const loading = (await node.open(Prices)).replica({ signal });
+    if (!signal.aborted) return untilClosed(await loading, (replica) => replica.size);
+    await expect(loading).rejects.toBe(signal.reason);
+    return untilSettled(loading);
+  },
+  "record()": async ({ node, signal }) => {
+    const producer = node.streams.produce(Stream);
+    const handle = node.streams.record(Stream, await node.open(Log), { signal });
+    return { handle, isRunning: () => producer.consumers.length > 0 };
+  },
+  "watchNetwork()": ({ node, signal }) =>
+    untilClosed(watchNetwork(node, { signal }), (watch) => watch.assess()),
+};
+
+describe.each(Object.entries(starters))("the signal of %s", (_name, begin) => {
+  async function keepsRunning({ network }: Scene, running: Running): Promise<boolean> {
+    await network.sleep(3_000);
+    return running.isRunning();
+  }
+
+  test("ends what the call has started", async (scene) => {
+    const running = await begin(scene);
+    expect(await keepsRunning(scene, running)).toBe(true);
+    scene.abort();
+    expect(await keepsRunning(scene, running)).toBe(false);
+  });
+
+  test("leaves nothing running if it has already aborted", async (scene) => {
+    scene.abort();
+    expect(await keepsRunning(scene, await begin(scene))).toBe(false);
+  });
+
+  test("is released by close()", async (scene) => {
+    const { handle = scene.node } = await begin(scene);
+    await handle.close();
+  });
+
+  test("is released by node.close()", async (scene) => {
+    await begin(scene);
+    await scene.node.close();
+  });
+});
+
+test("a member stops when the signals of all its handles have aborted", async (scene) => {
+  const { network, node, signal } = scene;
+  const key = createGroupKey();
+  const later = new AbortController();
+  await node.groups.join(Counter, { key, signal });
+  const second = await node.groups.join(Counter, { key, signal: later.signal });
+  scene.abort();
+  expect(await second.execute("add", 1)).toBe(1);
+  later.abort();
+  await network.until(() => !node.groups.joined.includes(second.id), 10_000);
 });
 
 test("an aborted producer still sends what is queued, and frees its name", async ({

@@ -1,3 +1,4 @@
+import { getEventListeners } from "node:events";
 import { request } from "node:http";
 import { connect } from "node:net";
 import { text } from "node:stream/consumers";
@@ -129,6 +130,18 @@ test("a metrics server that is closed, or cannot start, leaves no diagnostics cl
     await (await serveMetrics(node, { listen })).close();
     await expect(serveMetrics(node, { listen: `:${taken.port}` })).rejects.toThrow("in use");
   }
+});
+
+test.each(servers)("%s stops listening when its signal aborts", async (_name, serve) => {
+  await using node = await startNode();
+  const stop = new AbortController();
+  const options = { listen, signal: stop.signal };
+  await (await serve(node, options)).close();
+  expect(getEventListeners(stop.signal, "abort")).toEqual([]);
+  const server = await serve(node, options);
+  stop.abort();
+  await expect(ask(server, "/")).rejects.toThrow("ECONNREFUSED");
+  await expect(ask(await serve(node, options), "/")).rejects.toThrow("ECONNREFUSED");
 });
 
 test("only this machine can connect unless the address names another host", async () => {

@@ -1,3 +1,4 @@
+import { onAbort } from "@mosaik/primitives/internal";
 import { type HttpRequest, type HttpResponse, type HttpServer, serveHttp } from "./http.ts";
 
 /** The answers of a server, by path. */
@@ -6,21 +7,26 @@ export type Endpoints = Readonly<Record<string, () => HttpResponse | Promise<Htt
 /**
  * Serves read-only endpoints to probes and scrapers, but not to web pages.
  *
+ * @param signal - Closes the server when it aborts.
  * @param release - Frees what the endpoints use. It is called when the server closes.
  */
 export async function serveEndpoints(
   listen: string,
   endpoints: Endpoints,
+  signal: AbortSignal | undefined,
   release: () => void = () => {},
 ): Promise<HttpServer> {
   const server = await serveHttp(listen, (request) => {
     if (isFromWebPage(request, listen)) return textResponse(403, "not available to web pages");
     return answerOf(endpoints, request.method, request.path);
   });
+  let aborting: Disposable | undefined;
   const close = (): Promise<void> => {
+    aborting?.[Symbol.dispose]();
     release();
     return server.close();
   };
+  aborting = onAbort(signal, () => void close());
   return { ...server, close, [Symbol.asyncDispose]: close };
 }
 

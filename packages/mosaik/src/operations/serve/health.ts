@@ -25,9 +25,11 @@ export interface ServeHealthOptions {
    * this machine can reach. In a container, use `0.0.0.0:8080`, because probes come from outside.
    */
   readonly listen?: string | undefined;
+  /** Closes the server when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const optionNames: OptionNames<ServeHealthOptions> = { listen: true };
+const optionNames: OptionNames<ServeHealthOptions> = { listen: true, signal: true };
 
 /**
  * Serves liveness and readiness probes over HTTP, for Kubernetes, a load balancer or a deployment
@@ -61,7 +63,11 @@ export async function serveHealth(
 ): Promise<HttpServer> {
   checkNode("serveHealth()", node, ["discovery"]);
   checkOptions("serveHealth()", options, optionNames);
-  return serveEndpoints(options?.listen ?? defaultAddresses.health, probesOf(node));
+  return serveEndpoints(
+    options?.listen ?? defaultAddresses.health,
+    probesOf(node),
+    options?.signal,
+  );
 }
 
 /**

@@ -23,9 +23,11 @@ export interface ServeMetricsOptions {
    * this machine can reach.
    */
   readonly listen?: string | undefined;
+  /** Closes the server when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true };
+const metricsOptionNames: OptionNames<ServeMetricsOptions> = { listen: true, signal: true };
 
 /**
  * Serves one node's metrics at `GET /metrics`, in the Prometheus text format. Once the node is
@@ -51,7 +53,8 @@ export async function serveMetrics(
   checkNode("serveMetrics()", node, ["diagnostics"]);
   checkOptions("serveMetrics()", options, metricsOptionNames);
   const { read, close } = await openMetrics(node);
-  return serveScrapes(node, options?.listen ?? defaultAddresses.metrics, read, close);
+  const listen = options?.listen ?? defaultAddresses.metrics;
+  return serveScrapes(node, listen, read, options?.signal, close);
 }
 
 /**
@@ -138,9 +141,15 @@ export interface ServeVerdictOptions {
   readonly listen?: string | undefined;
   /** The read key of the other nodes. Default: the key in this node's invite, or else its own. */
   readonly key?: string | undefined;
+  /** Closes the server when it aborts. */
+  readonly signal?: AbortSignal | undefined;
 }
 
-const verdictOptionNames: OptionNames<ServeVerdictOptions> = { listen: true, key: true };
+const verdictOptionNames: OptionNames<ServeVerdictOptions> = {
+  listen: true,
+  key: true,
+  signal: true,
+};
 
 /**
  * Watches the whole network and serves its problems at `GET /metrics`, for Prometheus alerts. One
@@ -174,7 +183,8 @@ export async function serveVerdict(
     await settled;
     return formatProblems(watch.assess());
   };
-  return serveScrapes(node, options?.listen ?? defaultAddresses.verdict, read, () => watch.close());
+  const listen = options?.listen ?? defaultAddresses.verdict;
+  return serveScrapes(node, listen, read, options?.signal, () => watch.close());
 }
 
 /** Serves `/metrics`, and calls `release` when the server closes or fails to start. */
@@ -182,10 +192,11 @@ async function serveScrapes(
   node: Pick<NodeHandle, "closing">,
   listen: string,
   read: () => Promise<string>,
+  signal: AbortSignal | undefined,
   release: () => void,
 ): Promise<HttpServer> {
   try {
-    return await serveEndpoints(listen, scrapesOf(node, read), release);
+    return await serveEndpoints(listen, scrapesOf(node, read), signal, release);
   } catch (error) {
     release();
     throw error;

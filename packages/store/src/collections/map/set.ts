@@ -319,6 +319,7 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
    * Loads the whole set into a local copy with synchronous reads, and keeps the copy up to date
    * until you close it.
    *
+   * @param options - `signal` cancels the loading, and closes the copy if it aborts later.
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the copy cannot be loaded.
    * @example
    * ```ts

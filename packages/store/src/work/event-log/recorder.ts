@@ -1,6 +1,7 @@
 import { condition, digest, type PeerId, WatchSource } from "@mosaik/primitives";
 import {
   backoffMs,
+  closeOnAbort,
   detached,
   inBatches,
   invariant,
@@ -50,6 +51,7 @@ export class StreamRecorder<Item> implements Recorder {
   readonly #waitingBytes = new WatchSource(0);
   readonly #givenUp = new AbortController();
   readonly #work: Disposable;
+  readonly #aborting: Disposable;
   readonly #reading: Promise<void>;
   #writing: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
@@ -68,6 +70,7 @@ export class StreamRecorder<Item> implements Recorder {
     const name = `record ${recording.consumer.definition.id} ${log.name}`;
     this.#work = client.context.lifecycle.addWork((withinMs) => this.#close(withinMs), name);
     this.#reading = this.#read();
+    this.#aborting = closeOnAbort(recording.signal, this, client.context.log);
   }
 
   close(): Promise<void> {
@@ -104,6 +107,7 @@ export class StreamRecorder<Item> implements Recorder {
       log.warn("a recorder closes although it has not appended all items", this.#names);
     this.#givenUp.abort();
     this.#work[Symbol.dispose]();
+    this.#aborting[Symbol.dispose]();
   }
 
   get #names(): { readonly stream: string; readonly log: string } {

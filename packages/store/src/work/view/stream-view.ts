@@ -5,8 +5,11 @@ import type { StreamViewDefinition } from "./define-view.ts";
 import { Entries } from "./entries.ts";
 import { View } from "./view.ts";
 
-/** Options of {@link Views.fold} for a view of a live stream. */
-export type FoldOptions = Pick<ConsumeOptions, "peers">;
+/** Options of {@link Views.fold}. Only a view of a live stream takes `peers`. */
+export interface FoldOptions extends Pick<ConsumeOptions, "peers"> {
+  /** Closes the view when it aborts. */
+  readonly signal?: AbortSignal | undefined;
+}
 
 /** What one consumer has folded. */
 interface Pass<Value> {
@@ -38,7 +41,7 @@ export class StreamView<Value> extends View<Value> {
     context: ServiceContext,
     streams: Streams,
     definition: StreamViewDefinition<unknown, Value>,
-    options: FoldOptions,
+    options: Pick<FoldOptions, "peers">,
     onClose: () => void,
   ) {
     super(context, definition, onClose);

@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { checkDefinition, checkOptions } from "@mosaik/primitives/internal";
+import { checkDefinition, checkOptions, closeOnAbort } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
 import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
@@ -80,7 +80,10 @@ export class Views implements Service {
    * }
    * ```
    */
-  fold<Event, Value>(definition: LogViewDefinition<Event, Value>): LogView<Value>;
+  fold<Event, Value>(
+    definition: LogViewDefinition<Event, Value>,
+    options?: Pick<FoldOptions, "signal">,
+  ): LogView<Value>;
   /**
    * Computes a view of a live stream. It begins with the initial state and the recent items of each
    * producer, and needs no data node.
@@ -95,7 +98,8 @@ export class Views implements Service {
   ): View<unknown> {
     if (this.#isClosed) throw new MosaikError("CLOSED", "the views service is closed");
     checkDefinition(definition, "defineView");
-    checkOptions("fold()", options, isOfLog(definition) ? {} : { peers: true });
+    checkOptions("fold()", options, { signal: true, ...(!isOfLog(definition) && { peers: true }) });
+    const { signal, ...choice } = options;
     const { name, version, from } = definition;
     const id = `${version} ${name}`;
     // A reloaded module may have changed the view's functions.
@@ -104,14 +108,17 @@ export class Views implements Service {
       const message = `this node already folds the view "${name}"; use that one or close it first`;
       throw new MosaikError("ALREADY_EXISTS", message);
     }
+    let aborting: Disposable | undefined;
     const onClose = (): void => {
+      aborting?.[Symbol.dispose]();
       if (this.#folded.get(id)?.view === view) this.#folded.delete(id);
     };
     const view: View<unknown> = isOfLog(definition)
       ? new LogView(this.#client, this.#adapt(definition), onClose)
-      : new StreamView(this.#context, this.#streams, this.#adapt(definition), options, onClose);
+      : new StreamView(this.#context, this.#streams, this.#adapt(definition), choice, onClose);
     const identity = { name, ...(version !== undefined && { version }), from: from.name };
     this.#folded.set(id, { view, identity });
+    aborting = closeOnAbort(signal, view, this.#context.log);
     return view;
   }
 

@@ -23,6 +23,8 @@ export interface Follower {
   committed?(commit: Commit): void;
   /** Changes were missed, or the key space was restored. */
   missed?(): void;
+  /** The feed has ended for good, for example because its node has closed. */
+  failed?(): void;
 }
 
 /** A copy that is being loaded while changes arrive. */
@@ -265,6 +267,7 @@ export class Feed {
 
   #fail(error: unknown): void {
     this.failure ??= { error };
+    for (const follower of this.#followers) follower.failed?.();
     this.#stop();
     for (const test of this.#waiters) test();
   }

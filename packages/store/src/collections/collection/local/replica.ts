@@ -140,6 +140,7 @@ export async function followCollection(
   const source = new FeedSource(client, collection);
   try {
     await source.catchUp(options?.signal);
+    source.closeOnAbort(options?.signal);
     return source;
   } catch (error) {
     source.close();
@@ -150,10 +151,14 @@ export async function followCollection(
 class FeedSource implements ReplicaSource {
   readonly collection: CollectionRef;
   readonly #client: KeyspaceClient;
-  readonly #follower: Follower = { needsCopy: true };
+  readonly #follower: Follower = {
+    needsCopy: true,
+    failed: () => this.#aborting?.[Symbol.dispose](),
+  };
   readonly #feed: Feed;
   /** A controller for each running iteration of `changes`. */
   readonly #iterations = new Set<AbortController>();
+  #aborting: Disposable | undefined;
   #isClosed = false;
 
   constructor(client: KeyspaceClient, collection: CollectionRef) {
@@ -211,8 +216,13 @@ class FeedSource implements ReplicaSource {
     }, signal);
   }
 
+  closeOnAbort(signal: AbortSignal | undefined): void {
+    this.#aborting = onAbort(signal, () => this.close());
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#aborting?.[Symbol.dispose]();
     for (const iteration of this.#iterations) iteration.abort();
     this.#feed.leave(this.#follower);
   }
