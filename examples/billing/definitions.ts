@@ -6,7 +6,7 @@ export const Name = z.string().regex(/^[\w-]{1,64}$/);
 export const Invoice = z.object({ customer: Name, cents: z.int32().positive() });
 
 /** Each invoice has one workflow, with the id of its row. */
-export const Invoices = defineQueue("invoices", { schema: Invoice, deadlineMs: 10 * dayMs });
+export const Invoices = defineQueue("invoices", { schema: Invoice, totalTimeoutMs: 10 * dayMs });
 export const Paid = defineSignal("paid", { schema: z.object({ payment: Name }) });
 export const Failures = defineQueue("failed-invoices", { schema: failureNoticeSchema });
 

@@ -84,7 +84,7 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
    * children are cancelled, and its compensations run without a deadline. `retry` gives the job the
    * same time again. Default: no deadline.
    */
-  readonly deadlineMs?: number | undefined;
+  readonly totalTimeoutMs?: number | undefined;
   /**
    * The rate limit of the queue, across all workers. `null` removes it. Default: the stored limit,
    * and none for a new queue.
@@ -129,7 +129,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
   retry: true,
   interrupted: true,
   timeoutMs: true,
-  deadlineMs: true,
+  totalTimeoutMs: true,
   rate: true,
   globalConcurrency: true,
   perKey: true,
@@ -146,7 +146,7 @@ const queueOptions: OptionNames<QueueOptions<never, never>> = {
  *
  * A queue is identified by its name alone, so releases of your application may differ in every
  * option except `codec`. `retry` and `timeoutMs` come from the worker that runs the job. `capacity` and
- * `deadlineMs` come from the node that adds the job. The {@link QueueSettings} are stored with the
+ * `totalTimeoutMs` come from the node that adds the job. The {@link QueueSettings} are stored with the
  * queue, and so are `rate`, `globalConcurrency` and `perKey`. A worker that starts replaces those of
  * these three limits that its definition states, and logs a warning if that changes them.
  *
@@ -181,7 +181,7 @@ export function queueDefinition<Value, Result, Input, Returned>(
   options: QueueOptions<Value, Result, Input, Returned>,
 ): QueueDefinition<Value, Result, Input, Returned> {
   const owner = `defineQueue("${name}")`;
-  const { schema, result, codec, capacity, deadlineMs } = options;
+  const { schema, result, codec, capacity, totalTimeoutMs } = options;
   checkType(`schema of ${owner}`, "a schema", schema, schema !== undefined);
   checkSchemas(owner, options, ["schema", "result"]);
   const rules = readRules(options);
@@ -193,7 +193,7 @@ export function queueDefinition<Value, Result, Input, Returned>(
     codec,
     capacity,
     interrupted: options.interrupted,
-    deadlineMs: deadlineMs === Number.POSITIVE_INFINITY ? null : readDeadlineMs(deadlineMs),
+    deadlineMs: totalTimeoutMs === Number.POSITIVE_INFINITY ? null : readDeadlineMs(totalTimeoutMs),
   });
   const queue = { name, kind: "queue", codec: format.codecId, ...spaceIn(options), ...bounds };
   const definition: QueueDefinition<Value, Result, Input, Returned> = {

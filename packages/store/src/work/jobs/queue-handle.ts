@@ -150,7 +150,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    *
    * @param target - A queue in the same space, defined with {@link failureNoticeSchema} and the
    * default codec. Several queues may share it. `null` stops the notices. If it states a
-   * `deadlineMs`, that is stored for all further notices, and `Infinity` removes the deadline.
+   * `totalTimeoutMs`, that is stored for all further notices, and `Infinity` removes the deadline.
    * @throws `TypeError` for any other target. `REJECTED` if the target is in another space, if this
    * queue already has another target, or if a queue would both send and receive notices.
    * @example

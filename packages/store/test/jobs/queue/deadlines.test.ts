@@ -5,29 +5,31 @@ import { defineQueue, type JobRun } from "../../../src/work/jobs/index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 it("a job fails at its deadline without a worker, counted from when it is due", () =>
-  withQueue({ deadlineMs: 5_000 }, async (queue) => {
+  withQueue({ totalTimeoutMs: 5_000 }, async (queue) => {
     const jobs = [
-      [await queue.add(1, { deadlineMs: 1_000 }), 1_000],
+      [await queue.add(1, { totalTimeoutMs: 1_000 }), 1_000],
       [await queue.add(2), 5_000],
       [await queue.add(3, { delayMs: 60_000, key: "ann" }), 5_000],
     ] as const;
-    const endless = await queue.add(4, { deadlineMs: Number.POSITIVE_INFINITY });
+    const endless = await queue.add(4, { totalTimeoutMs: Number.POSITIVE_INFINITY });
     for (const [job, ms] of jobs) {
       await expect(queue.waitFor(job)).rejects.toThrow(
-        `did not end within its deadlineMs of ${ms} ms, and was waiting`,
+        `did not end within its totalTimeoutMs of ${ms} ms, and was waiting`,
       );
       expect(((await queue.get(job.id))?.atMs ?? 0) - job.atMs - ms).toBeCloseTo(25, -2);
     }
     expect(await queue.get(endless.id)).toMatchObject({ state: "waiting" });
-    expect(() => numbers({ deadlineMs: 0 })).toThrow("deadlineMs must be");
-    await expect(queue.add(1, { deadlineMs: Number.NaN })).rejects.toThrow("deadlineMs must be");
+    expect(() => numbers({ totalTimeoutMs: 0 })).toThrow("totalTimeoutMs must be");
+    await expect(queue.add(1, { totalTimeoutMs: Number.NaN })).rejects.toThrow(
+      "totalTimeoutMs must be",
+    );
   }));
 
 it.each<[string, (run: JobRun) => unknown]>([
   ["delayed", () => Promise.reject(new Error("down"))],
   ["sleeping", (run) => run.sleep("nap", 60_000)],
 ])("the deadline also ends a job that is %s", (state, handler) =>
-  withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
+  withQueue({ totalTimeoutMs: 5_000 }, async (queue, cluster) => {
     queue.work((_, run) => handler(run));
     const waiting = queue.waitFor(await queue.add(1));
     await expect(cluster.within(5_100, waiting)).rejects.toThrow(`and was ${state}`);
@@ -41,14 +43,14 @@ it("a running handler is aborted with TIMEOUT at the deadline, and its slot is u
       if (value === 1) await new Promise((resolve) => signal.addEventListener("abort", resolve));
       reasons.push(signal.reason);
     });
-    await queue.add(1, { id: "slow", deadlineMs: 1_000 });
+    await queue.add(1, { id: "slow", totalTimeoutMs: 1_000 });
     await queue.waitFor(await queue.add(2));
     expect(reasons).toMatchObject([{ code: "TIMEOUT" }, undefined]);
     expect(await queue.get("slow")).toMatchObject({ state: "failed", attempt: 1 });
   }));
 
 it("at its deadline a workflow cancels its children, and undoes its steps however long that takes", () =>
-  withQueue({ deadlineMs: 1_000 }, async (queue, cluster) => {
+  withQueue({ totalTimeoutMs: 1_000 }, async (queue, cluster) => {
     const Labels = defineQueue("labels", { schema: z.string() });
     const labels = await (await cluster.client()).open(Labels);
     let isRefunded = false;
@@ -60,15 +62,15 @@ it("at its deadline a workflow cancels its children, and undoes its steps howeve
       await run.step("charge", () => 1, { compensate });
       await run.waitForChild(await run.startChild("label", Labels, "lamp", { id: "label" }));
     });
-    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("deadlineMs of 1000 ms");
+    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("totalTimeoutMs of 1000 ms");
     expect([isRefunded, (await labels.get("label"))?.state]).toEqual([true, "cancelled"]);
   }));
 
 it("a child and a scheduled job get the deadline of their definition", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
-    const Labels = defineQueue("labels", { schema: z.string(), deadlineMs: 1_000 });
+    const Labels = defineQueue("labels", { schema: z.string(), totalTimeoutMs: 1_000 });
     queue.work(async (_, run) => run.waitForChild(await run.startChild("label", Labels, "lamp")));
-    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("deadlineMs of 1000 ms");
+    await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("totalTimeoutMs of 1000 ms");
     const labels = await (await cluster.client()).open(Labels);
     await labels.schedule("often", { everyMs: 60_000 }, "desk");
     await cluster.sleep(62_000);
@@ -80,8 +82,8 @@ it("a child and a scheduled job get the deadline of their definition", { tags: "
 );
 
 it("a retry, a replacement and an early start each give a job its whole time from then on", () =>
-  withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
-    await queue.add(1, { id: "retried", deadlineMs: 5_000 });
+  withQueue({ totalTimeoutMs: 5_000 }, async (queue, cluster) => {
+    await queue.add(1, { id: "retried", totalTimeoutMs: 5_000 });
     await queue.add(2, { id: "promoted", delayMs: 60_000 });
     await cluster.sleep(3_000);
     await queue.add(3, { id: "replaced" });
@@ -96,7 +98,7 @@ it("a retry, a replacement and an early start each give a job its whole time fro
   }));
 
 it("a job that has ended or was removed leaves no deadline behind", () =>
-  withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
+  withQueue({ totalTimeoutMs: 5_000 }, async (queue, cluster) => {
     await queue.addMany(["done", "cancelled", "removed"].map((id) => ({ value: 1, id })));
     await queue.cancel("cancelled");
     await queue.remove("removed");
@@ -110,7 +112,7 @@ it(
   "no job starts after its deadline, even if more jobs reach it together than one write can fail",
   { tags: "slow" },
   () =>
-    withQueue({ deadlineMs: 5_000 }, async (queue, cluster) => {
+    withQueue({ totalTimeoutMs: 5_000 }, async (queue, cluster) => {
       const started: number[] = [];
       queue.work((value) => started.push(value) && hang(), { concurrency: 2 });
       await untilWorkers(queue, cluster, 1);
@@ -140,6 +142,6 @@ it("the deadline of a replacement counts from when its predecessor lets it start
     const worker = queue.work((ms) => cluster.sleep(ms).then(() => ms));
     await queue.add(10_000, { id: "a" });
     await cluster.until(() => worker.running === 1);
-    const job = await queue.add(1, { id: "a", replace: true, deadlineMs: 1_000 });
+    const job = await queue.add(1, { id: "a", replace: true, totalTimeoutMs: 1_000 });
     expect(await queue.waitFor(job)).toBe(1);
   }));

@@ -55,7 +55,7 @@ test("no notice is lost in a full key space, without a worker, and without any r
     await cluster.dataNode({ founders: 1, quotaBytes: 100_000 });
     const node = await cluster.client();
     const queue = await node.open(
-      numbers({ deadlineMs: 30_000, retainFailed: { jobs: 0 }, duplicateWindowMs: 3_600_000 }),
+      numbers({ totalTimeoutMs: 30_000, retainFailed: { jobs: 0 }, duplicateWindowMs: 3_600_000 }),
     );
     let added = 0;
     await expect(async () => {
@@ -81,14 +81,14 @@ test("another target is refused until the first is removed", () =>
   }));
 
 test.for([
-  { deadlineMs: undefined, failed: 1 },
-  { deadlineMs: Number.POSITIVE_INFINITY, failed: 0 },
+  { totalTimeoutMs: undefined, failed: 1 },
+  { totalTimeoutMs: Number.POSITIVE_INFINITY, failed: 0 },
 ])(
-  "after a call whose target has the deadline $deadlineMs, $failed notices miss the earlier deadline",
-  ({ deadlineMs, failed }) =>
-    withQueue({ deadlineMs: 1 }, async (queue, cluster) => {
-      await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs: 1_000 }));
-      await queue.sendFailuresTo(defineQueue("others", { schema, deadlineMs }));
+  "after a call whose target has the deadline $totalTimeoutMs, $failed notices miss the earlier deadline",
+  ({ totalTimeoutMs, failed }) =>
+    withQueue({ totalTimeoutMs: 1 }, async (queue, cluster) => {
+      await queue.sendFailuresTo(defineQueue("others", { schema, totalTimeoutMs: 1_000 }));
+      await queue.sendFailuresTo(defineQueue("others", { schema, totalTimeoutMs }));
       await queue.add(1);
       await cluster.sleep(5_000);
       const others = await (await cluster.client()).open(Others);
@@ -110,7 +110,7 @@ test("a target cannot be dropped until its source has removed it or is dropped",
   }));
 
 test("chains, circles and queues of other values are refused, and the earlier target stays", () =>
-  withQueue({ deadlineMs: 1 }, async (queue, cluster) => {
+  withQueue({ totalTimeoutMs: 1 }, async (queue, cluster) => {
     const node = await cluster.client();
     const [failures, others] = [await node.open(Failures), await node.open(Others)];
     await expect(others.sendFailuresTo(Others)).rejects.toMatchObject(refusal);
@@ -125,6 +125,6 @@ test("chains, circles and queues of other values are refused, and the earlier ta
     await expect(queue.sendFailuresTo(Texts)).rejects.toThrow("failureNoticeSchema");
     const Json = defineQueue("json", { schema, codec: jsonCodec });
     await expect(queue.sendFailuresTo(Json)).rejects.toThrow("default codec");
-    await expect(queue.waitFor(await queue.add(1, { id: "a" }))).rejects.toThrow("deadlineMs");
+    await expect(queue.waitFor(await queue.add(1, { id: "a" }))).rejects.toThrow("totalTimeoutMs");
     expect(await noticesOf(node)).toMatchObject([{ id: "a" }]);
   }));

@@ -78,7 +78,7 @@ describe("attempts", () => {
 
   it("include one that was cancelled, and a deadline that passed without a run", () =>
     withQueue({}, async (queue, cluster) => {
-      await queue.waitFor(await queue.add(0, { id: "late", deadlineMs: 100 })).catch(String);
+      await queue.waitFor(await queue.add(0, { id: "late", totalTimeoutMs: 100 })).catch(String);
       expect(await queue.attempts("late")).toEqual([
         { attempt: 0, outcome: "failed", endedAtMs: expect.any(Number), error: expect.any(String) },
       ]);

@@ -80,12 +80,12 @@ describe("a replacement", () => {
       expect(await queue.add(5, debounced)).toMatchObject({ state: "delayed" });
     }));
 
-  it("has its whole deadlineMs, although it keeps the place of a job that has waited for longer", () =>
+  it("has its whole totalTimeoutMs, although it keeps the place of a job that has waited for longer", () =>
     withQueue({}, async (queue, cluster) => {
       const debounced = { ...same, delayMs: 100, maxDelayMs: 200 };
       await queue.add(1, debounced);
       await cluster.sleep(5_000);
-      await queue.add(2, { ...debounced, deadlineMs: 1_000 });
+      await queue.add(2, { ...debounced, totalTimeoutMs: 1_000 });
       await cluster.sleep(900);
       expect(await queue.get("same")).toMatchObject({ value: 2, state: "waiting" });
       await cluster.sleep(200);

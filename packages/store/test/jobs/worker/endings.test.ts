@@ -119,7 +119,7 @@ describe("the key of an aborted handler", () => {
     "a removal": { abort: ({ queue }) => queue.remove("first") },
     "a timeout with a retry": { options: { timeoutMs: 1_000 } },
     "a final timeout": { options: { timeoutMs: 1_000, retry: { attempts: 1 } } },
-    "a deadline": { options: { deadlineMs: 1_000 } },
+    "a deadline": { options: { totalTimeoutMs: 1_000 } },
     "a restart": { abort: ({ queue }) => queue.cancel("first").then(() => queue.restart("first")) },
     "a replacement": {
       options: { timeoutMs: 1_000 },

@@ -150,7 +150,7 @@ describe("a wait for a signal", () => {
     withQueue({}, async (queue, cluster) => {
       let waiting = mistake;
       const effects: string[] = [];
-      const job = await queue.add(1, { deadlineMs: 20_000 });
+      const job = await queue.add(1, { totalTimeoutMs: 20_000 });
       await queue.signal(job.id, Deposit, 7);
       const node = await cluster.client();
       (await node.open(numbers())).work(async (_, run) => {

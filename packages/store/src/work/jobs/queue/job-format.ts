@@ -26,7 +26,7 @@ export const commonJobOptions: OptionNames<
   retry: true,
   interrupted: true,
   timeoutMs: true,
-  deadlineMs: true,
+  totalTimeoutMs: true,
 };
 
 /** The names of {@link JobOptions}. */
@@ -56,7 +56,7 @@ export class JobFormat<Value, Result> {
   readonly codecId: string;
   /** The `capacity` of the definition, which travels with each new job. */
   readonly capacity: number | undefined;
-  /** The `deadlineMs` of the definition, which does too. It is `null` if the definition states `Infinity`. */
+  /** The `totalTimeoutMs` of the definition, which does too. It is `null` if the definition states `Infinity`. */
   readonly deadlineMs: number | null | undefined;
   /** The `interrupted` of the definition. Only `"fail"` goes with each job. */
   readonly interrupted: JobOptions["interrupted"];
@@ -111,7 +111,7 @@ export class JobFormat<Value, Result> {
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
       atMs: at?.getTime(),
       settings,
-      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs ?? undefined),
+      deadlineMs: readDeadlineMs(options?.totalTimeoutMs ?? this.deadlineMs ?? undefined),
       replace,
       maxDelayMs,
       unique:

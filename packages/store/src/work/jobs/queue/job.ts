@@ -182,9 +182,9 @@ export interface JobOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * How long this job may take in all, in milliseconds, counted from when it is first due. It may be
-   * `Infinity`. Default: the `deadlineMs` of the queue's definition.
+   * `Infinity`. Default: the `totalTimeoutMs` of the queue's definition.
    */
-  readonly deadlineMs?: number | undefined;
+  readonly totalTimeoutMs?: number | undefined;
   /**
    * If true, this job replaces the job with the same `id`, and is never a duplicate. Together with
    * `delayMs`, this **debounces**: each call restarts the delay, and the last value always runs.

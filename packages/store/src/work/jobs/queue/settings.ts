@@ -31,14 +31,14 @@ export function readSettings({
 }
 
 /**
- * Checks a `deadlineMs`, and returns `undefined` if it sets no deadline.
+ * Checks a `totalTimeoutMs`, and returns `undefined` if it sets no deadline.
  *
  * @throws `RangeError` if it is out of range.
  */
-export function readDeadlineMs(deadlineMs: number | undefined): number | undefined {
-  if (deadlineMs === undefined || deadlineMs === Number.POSITIVE_INFINITY) return undefined;
-  checkInteger("deadlineMs", deadlineMs, 1, queueLimits.durationMs);
-  return deadlineMs;
+export function readDeadlineMs(totalTimeoutMs: number | undefined): number | undefined {
+  if (totalTimeoutMs === undefined || totalTimeoutMs === Number.POSITIVE_INFINITY) return undefined;
+  checkInteger("totalTimeoutMs", totalTimeoutMs, 1, queueLimits.durationMs);
+  return totalTimeoutMs;
 }
 
 /**

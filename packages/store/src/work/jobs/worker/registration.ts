@@ -192,7 +192,7 @@ export class Registration {
         return this.#listener.revoked(mail.token, new MosaikError("JOB_CANCELLED", message));
       }
       case "overdue": {
-        const message = "the job did not end within its deadlineMs, and has failed";
+        const message = "the job did not end within its totalTimeoutMs, and has failed";
         return this.#listener.revoked(mail.token, new MosaikError("TIMEOUT", message));
       }
       case "dismissed":

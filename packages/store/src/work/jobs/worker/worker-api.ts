@@ -41,7 +41,7 @@ export interface JobRun extends JobSteps {
    * Aborts when the handler should stop. Whatever the handler returns or throws after that is
    * ignored. The reason is a `MosaikError` with one of these codes:
    *
-   * - `TIMEOUT`: the run took longer than `timeoutMs`, or the job has reached its `deadlineMs`.
+   * - `TIMEOUT`: the run took longer than `timeoutMs`, or the job has reached its `totalTimeoutMs`.
    * - `JOB_CANCELLED`: the job was cancelled, replaced or removed.
    * - `LEASE_LOST`: the job may be running elsewhere.
    * - `CLOSED`: the worker or its node is closing.

@@ -45,7 +45,7 @@ export interface Addition extends Task {
   key: string | undefined;
   readonly unique: string | undefined;
   readonly attempts: number;
-  readonly deadlineMs: number | undefined;
+  readonly totalTimeoutMs: number | undefined;
   readonly replaces: boolean;
   readonly hasMaxDelay: boolean;
   readonly sentMs: number;
@@ -198,7 +198,7 @@ export const isPostponement = ({ before, after }: Step): boolean =>
 export const isDeadlineFailure = ({ before, after }: Step): boolean =>
   before?.state !== "failed" &&
   after?.state === "failed" &&
-  after.error?.includes("deadlineMs") === true;
+  after.error?.includes("totalTimeoutMs") === true;
 
 /** The text by which the error of a job is recognised. */
 export const reasonOf = (serial: number): string => `reason of job ${serial}`;

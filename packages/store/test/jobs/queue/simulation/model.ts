@@ -116,7 +116,7 @@ function problemOf(step: Step, journal: Journal): string | undefined {
     return journal.wasAsked("cancel", step) ? undefined : "nobody has cancelled it";
   // `checkDeadlines` judges the time.
   if (isDeadlineFailure(step))
-    return added.deadlineMs === undefined ? "it has no deadline" : undefined;
+    return added.totalTimeoutMs === undefined ? "it has no deadline" : undefined;
   if (
     before?.state === "delayed" &&
     after.atMs < before.atMs &&

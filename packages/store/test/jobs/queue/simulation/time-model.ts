@@ -23,20 +23,20 @@ export function* checkPauses(journal: Journal): Generator<string> {
 
 /** A job fails at its deadline and not before, and nothing else happens to it after that time. */
 export function* checkDeadlines(journal: Journal): Generator<string> {
-  for (const { serial, deadlineMs, hasMaxDelay, sentMs } of journal.additions) {
-    if (deadlineMs === undefined) continue;
+  for (const { serial, totalTimeoutMs, hasMaxDelay, sentMs } of journal.additions) {
+    if (totalTimeoutMs === undefined) continue;
     // The deadline lies between these times.
     let [earliest, latest] = [0, 0];
     for (const step of journal.stepsOf(serial)) {
       const { after } = step;
       if (after === undefined) continue;
       const isCalm = journal.isCalm(sentMs, step.seenMs);
-      if (startsClock(step)) earliest = latest = after.atMs + deadlineMs;
+      if (startsClock(step)) earliest = latest = after.atMs + totalTimeoutMs;
       // An overdue replacement shows the time of the job whose place it keeps, but its clock starts when it is added.
       if (hasMaxDelay && step.before === undefined && after.state !== "delayed") {
         const { epochMs } = journal;
-        if (isCalm) earliest = Math.max(earliest, epochMs + sentMs - skewMsMax + deadlineMs);
-        latest = Math.max(latest, epochMs + step.seenMs + skewMsMax + deadlineMs);
+        if (isCalm) earliest = Math.max(earliest, epochMs + sentMs - skewMsMax + totalTimeoutMs);
+        latest = Math.max(latest, epochMs + step.seenMs + skewMsMax + totalTimeoutMs);
       }
       const lateMs = after.atMs - latest;
       if (isDeadlineFailure(step)) {

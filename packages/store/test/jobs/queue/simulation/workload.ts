@@ -308,7 +308,8 @@ class Story implements WorkloadRun {
     const [key] = keys === undefined || inheritsKey ? [] : dice.sample(keys, 1);
     const { replace = false, unique, maxDelayMs, delayMs = dice.chance(0.2) ? 1_500 : 0 } = given;
     const ownAttempts = dice.chance(0.3) ? dice.between(1, 2) : undefined;
-    const deadlineMs = plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
+    const totalTimeoutMs =
+      plan.hasDeadlines && dice.chance(0.6) ? dice.between(20, 2_500) : undefined;
     const addition: Addition = {
       serial,
       behaviour,
@@ -317,7 +318,7 @@ class Story implements WorkloadRun {
       key,
       unique,
       attempts: ownAttempts ?? settings.attempts,
-      deadlineMs,
+      totalTimeoutMs,
       replaces: replace,
       hasMaxDelay: maxDelayMs !== undefined,
       sentMs: sim.now,
@@ -336,7 +337,7 @@ class Story implements WorkloadRun {
       key,
       priority,
       delayMs,
-      deadlineMs,
+      totalTimeoutMs,
       retry: { attempts: ownAttempts },
     };
     const isLarge = serial % settings.largeEvery === settings.largeEvery - 1;
