@@ -327,3 +327,20 @@ export function checkInteger(
   const range = max === Number.MAX_SAFE_INTEGER ? `of at least ${min}` : `from ${min} to ${max}`;
   throw new RangeError(`${name} must be an integer ${range}, got ${value}`);
 }
+
+/** The longest delay, TTL or total timeout, in milliseconds: 30 years. Every `Date.now()` since 2000 is more. */
+export const durationMsMax: number = 10_958 * 86_400_000;
+
+/**
+ * Refuses a duration that is so long that it is almost certainly a point in time, such as `Date.now() + 60_000`.
+ *
+ * @param advice - Tells the caller how to say "never".
+ * @throws `RangeError` if the value is above {@link durationMsMax}.
+ */
+export function checkDuration(name: string, ms: number, advice: string): void {
+  if (ms > durationMsMax) {
+    throw new RangeError(
+      `${name} must be a duration of at most 30 years, not a point in time, got ${ms}; ${advice}`,
+    );
+  }
+}

@@ -46,6 +46,7 @@ const synonyms: readonly (readonly [words: readonly string[], meanings: readonly
   [["from", "where", "producers", "servers", "nodes"], ["peers"]],
   [["to"], ["end", "atMost"]],
   [["value", "type", "validator"], ["schema"]],
+  [["deadline", "deadlinems"], ["totalTimeoutMs"]],
   [["earlier"], ["previous"]],
   [["abortsignal", "abort"], ["signal"]],
   [["logger"], ["log"]],

@@ -16,7 +16,7 @@ export const encodedKeyBytesMax: number = 1_536;
  * of the log, which holds 512 KiB.
  */
 export const writeBytesMax: number = 510 * KiB;
-/** The longest TTL, in milliseconds: 100 years. */
+/** The longest TTL or retention that the data nodes store, in milliseconds: 100 years. */
 export const ttlMsMax: number = 36_525 * 86_400_000;
 /** The largest request for a read, in bytes. */
 export const readBytesMax: number = 64 * KiB;

@@ -22,7 +22,6 @@ export {
   pageEntriesMax,
   quotaBytesDefault,
   quotaBytesMin,
-  ttlMsMax,
 } from "./config.ts";
 export type { CollectionLimit } from "./engine/bounds.ts";
 export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";

@@ -1,5 +1,6 @@
 import { cborCodec, type Logger } from "@mosaik/primitives";
 import {
+  checkDuration,
   checkInteger,
   checkOptions,
   type OptionNames,
@@ -11,7 +12,6 @@ import {
   type SharedMap,
   type SpaceOptions,
 } from "@mosaik/store";
-import { ttlMsMax } from "@mosaik/store/internal";
 import expressSession, { type SessionData } from "express-session";
 import * as v from "valibot";
 import {
@@ -120,7 +120,8 @@ export class SessionStore extends expressSession.Store {
     checkOptions("new SessionStore()", options, optionNames);
     const { name = defaultNames.sessions, limit, space } = options;
     const { ttlMs = sessionTtlMsDefault, touchAfterMs = touchAfterMsDefault } = options;
-    checkInteger("ttlMs", ttlMs, 1, ttlMsMax);
+    checkDuration("ttlMs", ttlMs, "a session cannot be kept forever");
+    checkInteger("ttlMs", ttlMs, 1);
     checkInteger("touchAfterMs", touchAfterMs, 0);
     const definition = defineMap(name, { schema: v.string(), codec: cborCodec, limit, space });
     this.#open = openOnFirstUse("new SessionStore()", node, definition, limit);

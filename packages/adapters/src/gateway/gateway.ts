@@ -1,6 +1,7 @@
 import type { Logger } from "@mosaik/primitives";
 import {
   abortable,
+  checkDuration,
   checkInteger,
   checkOptions,
   checkType,
@@ -9,7 +10,7 @@ import {
   onAbort,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { defaultSpace, ttlMsMax } from "@mosaik/store/internal";
+import { defaultSpace } from "@mosaik/store/internal";
 import { type Context, Hono } from "hono";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
 import { createEventStream, eventStreamHeaders, formatProblemEvent } from "./event-stream.ts";
@@ -275,7 +276,8 @@ function readOptions(options: GatewayOptions) {
     ttlMs = idempotencyDefaults.ttlMs,
   } = options.idempotency ?? {};
   // The record of a running call lives somewhat longer than `ttlMs`.
-  checkInteger("idempotency.ttlMs", ttlMs, 1, ttlMsMax / 2);
+  checkDuration("idempotency.ttlMs", ttlMs, "a key cannot be kept forever");
+  checkInteger("idempotency.ttlMs", ttlMs, 1);
   return { basePath, limits, idempotency: { name, space, ttlMs } };
 }
 

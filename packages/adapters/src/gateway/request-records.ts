@@ -1,5 +1,11 @@
 import { cborCodec, type Random } from "@mosaik/primitives";
-import { concatBytes, deriveKey, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
+import {
+  concatBytes,
+  deriveKey,
+  durationMsMax,
+  encodeHex,
+  encodeUtf8,
+} from "@mosaik/primitives/internal";
 import {
   type CollectionDefinition,
   defineMap,
@@ -97,7 +103,9 @@ export class RequestRecords {
       stored,
       isRunning: () => map.has(running),
       store: async (value, runningMs = 0) => {
-        await map.set(request, seal(secret, value, random), { ttlMs: runningMs + ttlMs });
+        await map.set(request, seal(secret, value, random), {
+          ttlMs: Math.min(runningMs + ttlMs, durationMsMax),
+        });
         if (runningMs > 0) await map.set(running, new Uint8Array(), { ttlMs: runningMs });
         else if (stored !== undefined) await map.delete(running);
       },

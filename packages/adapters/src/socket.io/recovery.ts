@@ -1,4 +1,4 @@
-import { Deadline } from "@mosaik/primitives/internal";
+import { Deadline, durationMsMax } from "@mosaik/primitives/internal";
 import { defineMap } from "@mosaik/store";
 import type { Namespace, Server, Socket } from "socket.io";
 import type { Room, Session, SocketId } from "socket.io-adapter";
@@ -140,7 +140,9 @@ export class Recovery {
     this.#log.append("mark");
     const session = { sid, rooms, data, sent, offset, mark, epoch };
     const storing = openSessions()
-      .then((sessions) => sessions.set(this.#keyOf(pid), session, { ttlMs }))
+      .then((sessions) =>
+        sessions.set(this.#keyOf(pid), session, { ttlMs: Math.min(ttlMs, durationMsMax) }),
+      )
       .catch(this.#cluster.report)
       .then(() => {
         if (this.#storing.get(pid) === storing) this.#storing.delete(pid);

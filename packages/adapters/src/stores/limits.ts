@@ -1,6 +1,5 @@
 import { digest } from "@mosaik/primitives";
-import { checkType } from "@mosaik/primitives/internal";
-import { ttlMsMax } from "@mosaik/store/internal";
+import { checkType, durationMsMax } from "@mosaik/primitives/internal";
 import { plainKeyLengthMax } from "../config.ts";
 
 // The libraries accept keys and TTLs that a map does not. These functions make them fit.
@@ -16,7 +15,7 @@ export function storedKey(key: string): string {
 }
 
 /**
- * Rounds a TTL up to whole milliseconds, and cuts it to the 100 years that a map can keep.
+ * Rounds a TTL up to whole milliseconds, and cuts it to the 30 years that a map can keep.
  *
  * @returns 0 if the entry has expired already.
  * @throws `TypeError` if the TTL is not a number, and `RangeError` if it is `NaN`.
@@ -25,5 +24,5 @@ export function storedTtlMs(name: string, ttlMs: number): number {
   checkType(name, "a number of milliseconds", ttlMs, typeof ttlMs === "number");
   if (Number.isNaN(ttlMs))
     throw new RangeError(`${name} must be a number of milliseconds, got NaN`);
-  return Math.min(Math.max(Math.ceil(ttlMs), 0), ttlMsMax);
+  return Math.min(Math.max(Math.ceil(ttlMs), 0), durationMsMax);
 }

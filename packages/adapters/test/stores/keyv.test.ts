@@ -102,13 +102,13 @@ describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
     expect(await spaceOf(node, "keyv")).toEqual({ entries: 0, bytes: 0 });
   });
 
-  it("keeps entries without a TTL or with one of more than 100 years", async () => {
+  it("keeps entries without a TTL or with one of more than 30 years", async () => {
     await using node = await createTestNode();
     const keyv = keyvOf(new KeyvStore(node));
-    const ttls = [undefined, 0, 1e14, Number.POSITIVE_INFINITY];
+    const ttls = [undefined, 0, 2e12, 1e14, Number.POSITIVE_INFINITY];
     for (const ttl of ttls) await keyv.set(`${ttl}`, true, ttl);
     await node.advance(48 * hour);
-    expect(await keyv.getMany(ttls.map(String))).toEqual([true, true, true, true]);
+    expect(await keyv.getMany(ttls.map(String))).toEqual(ttls.map(() => true));
   });
 
   it("takes long keys and namespaces, and refuses a value of more than 500 KiB", async () => {

@@ -1,7 +1,7 @@
 import { digest } from "@mosaik/primitives";
-import { encodeUtf8 } from "@mosaik/primitives/internal";
+import { durationMsMax, encodeUtf8 } from "@mosaik/primitives/internal";
 import type { CollectionDefinition, CollectionKey, MapHandle } from "@mosaik/store";
-import { encodedKeyBytesMax, encodeKey, isCollectionKey, ttlMsMax } from "@mosaik/store/internal";
+import { encodedKeyBytesMax, encodeKey, isCollectionKey } from "@mosaik/store/internal";
 import { pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
 import type { Components, JsonSchema } from "../json-schema.ts";
@@ -24,7 +24,7 @@ export type AnyMapDefinition = CollectionDefinition<AnyMap, AnyMap>;
 
 const ttl = integerParameter(
   "ttlMs",
-  ttlMsMax,
+  durationMsMax,
   "How long the entry lives, in milliseconds. Default: for ever.",
 );
 const limit = integerParameter(

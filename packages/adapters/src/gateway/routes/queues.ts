@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { Deadline, validate } from "@mosaik/primitives/internal";
+import { Deadline, durationMsMax, validate } from "@mosaik/primitives/internal";
 import { jobStates, queueLimits } from "@mosaik/store/internal";
 import type { AddResult, Job, QueueDefinition } from "@mosaik/store/jobs";
 import * as v from "valibot";
@@ -18,7 +18,7 @@ import {
 } from "../route.ts";
 import type { RouteContext } from "../route-context.ts";
 
-const { idLength, keyLength, priority: priorityMax, durationMs } = queueLimits;
+const { idLength, keyLength, priority: priorityMax } = queueLimits;
 
 const JobId = v.pipe(v.string(), v.minLength(1), v.maxLength(idLength));
 const NewJob = v.strictObject({
@@ -38,7 +38,7 @@ const NewJob = v.strictObject({
   priority: v.optional(
     v.pipe(v.number(), v.integer(), v.minValue(-priorityMax), v.maxValue(priorityMax)),
   ),
-  delayMs: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(durationMs))),
+  delayMs: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(durationMsMax))),
 });
 
 const idSchema: JsonSchema = {
@@ -91,7 +91,7 @@ function newJobSchema(value: JsonSchema, needsValue: boolean): JsonSchema {
       delayMs: {
         type: "integer",
         minimum: 0,
-        maximum: durationMs,
+        maximum: durationMsMax,
         description: "How long the job waits before it may start.",
       },
     },

@@ -1,5 +1,12 @@
 import type { Timer } from "@mosaik/primitives";
-import { checkInteger, checkOptions, checkType, onAbort, sleep } from "@mosaik/primitives/internal";
+import {
+  checkDuration,
+  checkInteger,
+  checkOptions,
+  checkType,
+  onAbort,
+  sleep,
+} from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import { drainGraceMs, idleSweepMs } from "../config.ts";
@@ -84,6 +91,7 @@ export function drainOnClose(
   checkType("the second argument of drainOnClose()", expected, server, isServer);
   checkOptions("drainOnClose()", options, { delayMs: true });
   const { delayMs = 0 } = options ?? {};
+  checkDuration("delayMs", delayMs, "a shutdown cannot be delayed forever");
   checkInteger("delayMs", delayMs, 0);
   const sockets = new Set<DrainableSocket>();
   /** The last response of each socket that has a request under way. */

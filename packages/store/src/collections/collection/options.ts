@@ -1,6 +1,7 @@
 import type { Codec, SchemaOption } from "@mosaik/primitives";
 import {
   checkDefineArguments,
+  checkDuration,
   checkInteger,
   checkSchemas,
   checkType,
@@ -9,7 +10,6 @@ import {
 import { boundsIn } from "../../client/bounds.ts";
 import type { WaitOptions } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
-import { ttlMsMax } from "../../config.ts";
 import { limitIn, whenFullValues } from "../../engine/bounds.ts";
 import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import type { KeySelection } from "../../engine/encoding/keys.ts";
@@ -103,7 +103,7 @@ export function readLimit(
 /** Options of a write that can give an entry a TTL. */
 export interface TtlOptions extends WaitOptions {
   /**
-   * The TTL: how long the entry lives after this write, in whole milliseconds from 1 to 100 years.
+   * The TTL: how long the entry lives after this write, in whole milliseconds from 1 to 30 years.
    * Each method says what it does without this option.
    */
   readonly ttlMs?: number | undefined;
@@ -190,7 +190,9 @@ export function lifetimeOf(
   if (keepTtl === true) {
     throw new TypeError(`a write to "${collection}" cannot have both ttlMs and keepTtl`);
   }
-  checkInteger(`ttlMs of a write to "${collection}"`, ttlMs, 1, ttlMsMax);
+  const name = `ttlMs of a write to "${collection}"`;
+  checkDuration(name, ttlMs, "an entry that is set without ttlMs never expires");
+  checkInteger(name, ttlMs, 1);
   return ttlMs;
 }
 

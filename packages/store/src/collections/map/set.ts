@@ -123,7 +123,7 @@ export class SetHandle<Value extends CollectionKey> {
    * @returns True if the member is new.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
-   * integer from 1 millisecond to 100 years.
+   * integer from 1 millisecond to 30 years.
    * @example
    * ```ts
    * await banned.add(ip, { ttlMs: 3_600_000 });
@@ -145,7 +145,7 @@ export class SetHandle<Value extends CollectionKey> {
    * @returns The number of new members.
    * @throws `INVALID_VALUE` if the schema rejects the input, `TOO_LARGE` if it exceeds the size
    * limit, and `QUOTA_EXCEEDED` if there is no room for it. `RangeError` if `ttlMs` is not an
-   * integer from 1 millisecond to 100 years.
+   * integer from 1 millisecond to 30 years.
    * @example
    * ```ts
    * const added = await banned.addMany(["203.0.113.7", "203.0.113.8"]);
@@ -213,7 +213,7 @@ export class SetHandle<Value extends CollectionKey> {
    *
    * @param ttlMs - whole milliseconds from now, or `undefined` to keep the member forever.
    * @returns True if the value is a member.
-   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 100 years.
+   * @throws `RangeError` if `ttlMs` is not an integer from 1 millisecond to 30 years.
    * @example
    * ```ts
    * await banned.expire(ip, undefined); // makes the ban permanent

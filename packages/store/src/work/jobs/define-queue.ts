@@ -82,7 +82,7 @@ export interface QueueOptions<Value, Result, Input = Value, Returned = Result>
    * its time in the queue, all attempts, backoffs and sleeps. At the deadline the job fails without
    * further attempts, even if the queue has no worker, and `run.signal` aborts with `TIMEOUT`. Its
    * children are cancelled, and its compensations run without a deadline. `retry` gives the job the
-   * same time again. Default: no deadline.
+   * same time again. It is at most 30 years, or `Infinity`. Default: no deadline.
    */
   readonly totalTimeoutMs?: number | undefined;
   /**

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
+import { defineMap } from "../../../src/index.ts";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineQueue, type JobRun } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun, RetryLaterError } from "../../../src/work/jobs/index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 it("a job fails at its deadline without a worker, counted from when it is due", () =>
@@ -144,4 +145,26 @@ it("the deadline of a replacement counts from when its predecessor lets it start
     await cluster.until(() => worker.running === 1);
     const job = await queue.add(1, { id: "a", replace: true, totalTimeoutMs: 1_000 });
     expect(await queue.waitFor(job)).toBe(1);
+  }));
+
+it("a point in time is refused as a duration, with a way to say never", () =>
+  withQueue({}, async (queue, cluster) => {
+    const node = await cluster.client();
+    const codes = await node.open(defineMap("codes", { schema: z.number() }));
+    const time = Date.parse("2027-01-01") + 600_000;
+    const calls = [
+      (totalTimeoutMs: number) => queue.add(1, { totalTimeoutMs }),
+      async (totalTimeoutMs: number) => numbers({ totalTimeoutMs }),
+      (delayMs: number) => queue.add(1, { delayMs }),
+      async (delayMs: number) => new RetryLaterError("busy", { delayMs }),
+      (ttlMs: number) => codes.set("ann", 1, { ttlMs }),
+      (ttlMs: number) => codes.expire("ann", ttlMs),
+      (ttlMs: number) => codes.increment("ann", 1, { ttlMs }),
+    ];
+    for (const call of calls) {
+      await expect(call(time)).rejects.toThrow(/at most 30 years.*never/);
+      await call(30 * 365.25 * 86_400_000);
+    }
+    const parked = await queue.add(1, { at: new Date("9999-06-01") });
+    expect([parked.state, parked.at.getUTCFullYear()]).toEqual(["delayed", 9999]);
   }));

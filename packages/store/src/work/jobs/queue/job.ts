@@ -161,7 +161,7 @@ export interface JobOptions {
    * 0.
    */
   readonly priority?: number | undefined;
-  /** How long the job waits before it may start, in milliseconds. Default: 0. */
+  /** How long the job waits before it may start, in milliseconds, up to 30 years. Default: 0. */
   readonly delayMs?: number | undefined;
   /**
    * The earliest time at which the job may start, by the clocks of the data nodes. Pass either `at`
@@ -181,8 +181,8 @@ export interface JobOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long this job may take in all, in milliseconds, counted from when it is first due. It may be
-   * `Infinity`. Default: the `totalTimeoutMs` of the queue's definition.
+   * How long this job may take in all, in milliseconds, counted from when it is first due. It is at
+   * most 30 years, or `Infinity`. Default: the `totalTimeoutMs` of the queue's definition.
    */
   readonly totalTimeoutMs?: number | undefined;
   /**

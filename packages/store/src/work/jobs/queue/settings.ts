@@ -1,5 +1,11 @@
 import type { Random } from "@mosaik/primitives";
-import { backoffMs, checkInteger, checkOptions, checkType } from "@mosaik/primitives/internal";
+import {
+  backoffMs,
+  checkDuration,
+  checkInteger,
+  checkOptions,
+  checkType,
+} from "@mosaik/primitives/internal";
 import { retryDefaults, retryJitter } from "../config.ts";
 import type { JobOptions } from "./job.ts";
 import type { JobSettings } from "./operations/job-record.ts";
@@ -37,7 +43,8 @@ export function readSettings({
  */
 export function readDeadlineMs(totalTimeoutMs: number | undefined): number | undefined {
   if (totalTimeoutMs === undefined || totalTimeoutMs === Number.POSITIVE_INFINITY) return undefined;
-  checkInteger("totalTimeoutMs", totalTimeoutMs, 1, queueLimits.durationMs);
+  checkDuration("totalTimeoutMs", totalTimeoutMs, "pass Infinity for a job that never times out");
+  checkInteger("totalTimeoutMs", totalTimeoutMs, 1);
   return totalTimeoutMs;
 }
 
@@ -76,8 +83,14 @@ export function retryDelayMs(
  * invalid.
  */
 export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">): void {
-  if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
-    throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
+  if (delayMs !== undefined) {
+    checkDuration(
+      "delayMs",
+      delayMs,
+      'pass a time as at, such as at: new Date("9999-01-01") for never',
+    );
+    if (!Number.isFinite(delayMs))
+      throw new RangeError(`delayMs must be a finite number, got ${delayMs}`);
   }
   if (at === undefined) return;
   checkType("at", "a Date", at, at instanceof Date);
