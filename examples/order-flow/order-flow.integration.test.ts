@@ -73,7 +73,7 @@ test("every order is in exactly one block after a kill of the leading builder an
     for (const sinceMs = Date.now(); ; ) {
       const { value: event } = await events.next();
       blocks.push(event.value);
-      if (event.atMs > sinceMs) return;
+      if (event.at.getTime() > sinceMs) return;
     }
   };
   await untilNewBlock();

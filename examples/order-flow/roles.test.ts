@@ -15,7 +15,7 @@ const order = (account: string) => ({ account, nonce: 0, amount: 100 });
 const alwaysOnline = { onlineWhen: { atLeast: 0 } };
 
 async function setUpFlow() {
-  const cluster = await createTestCluster({ dataNodes: 1, now: Date.now() });
+  const cluster = await createTestCluster({ dataNodes: 1, now: new Date() });
   // These two silence the simulator's progress reports.
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   vi.useFakeTimers({ toFake: ["setInterval"] });

@@ -17,7 +17,7 @@ export function entryOf(peer: PeerId, role: Role, name: string): PeerEntry {
     addresses: [],
     offers: new Map(),
     tickets: [],
-    at: 0,
+    at: new Date(0),
     version: { epoch: 1, sequence: 1 },
   } as unknown as PeerEntry; // the network's id does not matter here
 }

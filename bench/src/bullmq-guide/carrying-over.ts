@@ -71,9 +71,9 @@ const everyKind: Scenario = {
     const [delayed, backoff] = (await target.page({ state: "delayed" })).jobs;
     assert.ok(delayed);
     // The times of a job are on the clock of the key space, so only their difference compares with the wall clock.
-    const carriedMs = later.timestamp + hourMs - (delayed.atMs - delayed.addedAtMs);
+    const carriedMs = later.timestamp + hourMs - (delayed.at.getTime() - delayed.addedAt.getTime());
     assert.ok(beganMs <= carriedMs && carriedMs <= endedMs, "the job has kept its due time");
-    assert.ok(backoff && backoff.atMs >= start + 2 * hourMs);
+    assert.ok(backoff && backoff.at.getTime() >= start + 2 * hourMs);
     assert.equal(await target.resume(), true);
     const seen: unknown[] = [];
     target.work((value, run) => seen.push(`${value.trim()} ${run.maxAttempts}`));

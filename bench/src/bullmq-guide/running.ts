@@ -39,7 +39,11 @@ export const running: Scenario[] = [
       const seen: unknown[] = [];
       const added = await queue.add(1, { retry });
       queue.work((_, run) => {
-        seen.push([run.attempt, run.maxAttempts, run.addedAtMs === added.addedAtMs]);
+        seen.push([
+          run.attempt,
+          run.maxAttempts,
+          run.addedAt.getTime() === added.addedAt.getTime(),
+        ]);
         return fail();
       });
       await succeeds(queue.waitFor(added));

@@ -407,7 +407,7 @@ export class Host {
         isResponsive: !this.#silent.has(host),
         clockAheadMs: 0,
         silentMs: 0,
-        since: 0,
+        since: new Date(0),
       });
     }
     this.#connections.set(infos);

@@ -81,7 +81,7 @@ test.concurrent("an import restores what was exported: all pages, long values, b
 
   const joining = ["--network", "archive", "--seed", node.addresses[0] ?? ""];
   const { out } = await invoke(["collections", "export", "from", ...joining]);
-  const input = `${out}{"key":"expired","value":1,"expiresAt":1}\n`;
+  const input = `${out}{"key":"expired","value":1,"expiresAt":"2020-01-01T00:00:00Z"}\n`;
   const args = ["collections", "import", "to", ...asAuthority, ...joining];
   const imported = await invoke(args, { input });
   expect(JSON.parse(imported.out)).toMatchObject({ entries: 603, expired: 1 });

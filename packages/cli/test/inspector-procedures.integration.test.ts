@@ -26,7 +26,7 @@ test("failed jobs are removed in several calls, and those that have failed since
   });
   await Promise.all(Array.from({ length: 1_100 }, (_, row) => queue.add(row)));
   await expect.poll(() => queue.counts(), { timeout: 50_000 }).toMatchObject({ failed: 1_100 });
-  const untilMs = Math.max(...(await queue.failures()).map(({ lastAtMs }) => lastAtMs));
+  const untilMs = Math.max(...(await queue.failures()).map(({ lastAt }) => lastAt.getTime()));
   await queue.add(0, { id: "later", delayMs: 10 });
   await expect.poll(() => queue.counts(), { timeout: 50_000 }).toMatchObject({ failed: 1_101 });
 

@@ -3,9 +3,9 @@ import type { ClusterNode } from "./cluster.ts";
 import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.ts";
 
 const times =
-  "rttMs|uptimeMs|signedAt|clockAheadMs|at|atMs|addedAtMs|startedAtMs|endedAtMs|startedAt|endedAt|dueAt|untilMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|commit|" +
-  "commitsPerSecond|sequence|celsius|calls|callsPerSecond|bytesPerSecond|p50Ms|p99Ms|exp|iat|expiresAt|" +
-  'token|sinceMs|now(?=":\\d{13})|nextAt|watches|leases|usedBytes|limitBytes|capacityBytes';
+  "rttMs|uptimeMs|clockAheadMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|commit|" +
+  "commitsPerSecond|sequence|celsius|calls|callsPerSecond|bytesPerSecond|p50Ms|p99Ms|exp|iat|" +
+  "token|watches|leases|usedBytes|limitBytes|capacityBytes";
 
 /** Numbers in table cells. */
 const cells = /(?<= {2})(\d+% of )?\d+( [kMG]?B)?(?= {2}|$)/gm;

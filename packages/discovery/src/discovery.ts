@@ -20,8 +20,8 @@ export interface PeerEntry {
   readonly network: NetworkId;
   /** The version of this entry. A newer version replaces all older versions. */
   readonly version: EntryVersion;
-  /** When the peer signed the entry by its own clock, in milliseconds since 1970. */
-  readonly at: number;
+  /** When the peer signed the entry by its own clock. */
+  readonly at: Date;
   /** Up to 16 addresses of the peer, as multiaddrs without the peer id. */
   readonly addresses: readonly string[];
   /**

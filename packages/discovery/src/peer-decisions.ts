@@ -114,6 +114,9 @@ export function allRules(...given: readonly (PeerRule | undefined)[]): PeerRule 
 }
 
 function earliest(answers: readonly unknown[]): PeerDecision {
+  for (const answer of answers) {
+    if (endOf(answer) === undefined) return answer as PeerDecision; // it is none, so the gate refuses the peer and logs why
+  }
   const until = Math.min(...answers.map((answer) => endOf(answer) ?? 0));
-  return until === Number.POSITIVE_INFINITY || { until };
+  return until === Number.POSITIVE_INFINITY || { until: new Date(until) };
 }

@@ -658,7 +658,7 @@ function entryValue(entry: PeerEntry, ageMs: number): CatalogEntry {
     offers: Object.fromEntries([...entry.offers].map(([kind, ids]) => [kind, [...ids]])),
     tickets: entry.tickets.length,
     version: { epoch: entry.version.epoch, sequence: entry.version.sequence },
-    signedAt: entry.at,
+    signedAt: entry.at.getTime(),
     ageMs,
   };
 }

@@ -32,7 +32,7 @@ export function testEntry(init: TestEntryInit = {}): PeerEntry {
     peer: init.peer ?? testPeer(1),
     network: init.network ?? testNetwork,
     version: { epoch: init.epoch ?? 1, sequence: init.sequence ?? 0 },
-    at: init.at ?? testNowMs,
+    at: new Date(init.at ?? testNowMs),
     addresses: ["/ip4/127.0.0.1/tcp/1"],
     tags: new Set(init.tags ?? []),
     offers: new Map(
@@ -49,6 +49,6 @@ export function testEntry(init: TestEntryInit = {}): PeerEntry {
 export function testSigned(init: TestEntryInit & { readonly gone?: boolean } = {}): SignedEntry {
   const entry = testEntry(init);
   const gone = init.gone ?? false;
-  const words = [entry.peer, entry.version, entry.at, gone, [...entry.tags], init.offers];
+  const words = [entry.peer, entry.version, entry.at.getTime(), gone, [...entry.tags], init.offers];
   return { entry, gone, repeatMs: 15_000, bytes: encodeUtf8(JSON.stringify(words)) };
 }

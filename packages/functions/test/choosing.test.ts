@@ -150,7 +150,7 @@ describe("calls", () => {
         });
         return new Promise<string>(() => {});
       };
-      handlers[0]?.functions.serve(Long, run, { allow: () => ({ until }) });
+      handlers[0]?.functions.serve(Long, run, { allow: () => ({ until: new Date(until) }) });
       const call = caller.functions.call(Long, "", { timeoutMs: 60_000 });
       await expect(cluster.within(6_000, call)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
       expect([aborted, caller.clock.now() >= until]).toEqual([true, true]);
@@ -162,7 +162,7 @@ describe("calls", () => {
       const Long = defineFunction<string, string>("long");
       handlers[0]?.functions.serve(Long, () => new Promise<string>(() => {}));
       const until = caller.clock.now() + 5_000;
-      const options = { timeoutMs: 60_000, peers: () => ({ until }) };
+      const options = { timeoutMs: 60_000, peers: () => ({ until: new Date(until) }) };
       const call = caller.functions.call(Long, "", options);
       await expect(cluster.within(6_000, call)).rejects.toMatchObject({
         code: "UNKNOWN_OUTCOME",

@@ -108,7 +108,8 @@ describe("bonds", () => {
       const nodes = await cluster.nodes(3);
       const [first, , last] = nodes as [Node, Node, Node];
       const until = first.clock.now() + 10_000;
-      const allow = ({ peer }: PeerInfo) => (peer === last.peer ? { until } : true);
+      const allow = ({ peer }: PeerInfo) =>
+        peer === last.peer ? { until: new Date(until) } : true;
       const joined = await Promise.all(
         nodes.map((node) => cluster.join(node, node === last ? {} : { allow })),
       );

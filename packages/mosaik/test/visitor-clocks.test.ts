@@ -141,8 +141,8 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
       for (const watch of watches) watch.close();
       worker.kill();
       await world.sleep(3_000);
-      const { since = 0 } = (await watchNetwork(server.node).settle()).problems[0] ?? {};
-      expect(Math.abs(server.clock.now() - since)).toBeLessThan(30_000);
+      const { since } = (await watchNetwork(server.node).settle()).problems[0] ?? {};
+      expect(Math.abs(server.clock.now() - Number(since))).toBeLessThan(30_000);
     }));
 
   test("uses expiring entries in the test kit", async () => {

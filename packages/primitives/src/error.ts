@@ -344,3 +344,13 @@ export function checkDuration(name: string, ms: number, advice: string): void {
     );
   }
 }
+
+/**
+ * Checks a point in time that a caller passed.
+ *
+ * @throws `TypeError` if the value is not a `Date`, and `RangeError` if it is an invalid date.
+ */
+export function checkDate(name: string, value: Date): void {
+  checkType(name, "a Date", value, value instanceof Date);
+  if (Number.isNaN(value.getTime())) throw new RangeError(`${name} must be a valid Date`);
+}

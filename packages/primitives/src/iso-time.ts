@@ -10,3 +10,14 @@ export function formatIsoTime(ms: number): string {
 export function createDate(timeMs: number): Date {
   return new Date(timeMs);
 }
+
+/** A `Date` holds at most this many milliseconds before or after 1970. */
+const dateMsMax = 8.64e15;
+
+/**
+ * Like {@link createDate}, for a time that may be out of range, such as one that a peer has sent. It returns the
+ * nearest valid date, because an invalid date fails every comparison, and throws when it is printed.
+ */
+export function clampedDate(timeMs: number): Date {
+  return new Date(Math.min(Math.max(timeMs, -dateMsMax), dateMsMax));
+}

@@ -8,7 +8,7 @@ function entry(changes: Partial<PeerEntry> = {}): PeerEntry {
     peer: digest("test", "peer") as PeerId, // any digest will do here
     network: networkId("test") satisfies NetworkId,
     version: { epoch: 1, sequence: 1 },
-    at: 0,
+    at: new Date(0),
     addresses: ["/memory/1"],
     tags: new Set(["a", "b"]),
     offers: new Map([["stream.producer", new Set([digest("test", "s")])]]),
@@ -19,9 +19,9 @@ function entry(changes: Partial<PeerEntry> = {}): PeerEntry {
 
 describe("two entries of a peer", () => {
   it("have the same content if only the time and the sequence differ", () => {
-    expect(hasSameContent(entry(), entry({ at: 9, version: { epoch: 1, sequence: 7 } }))).toBe(
-      true,
-    );
+    expect(
+      hasSameContent(entry(), entry({ at: new Date(9), version: { epoch: 1, sequence: 7 } })),
+    ).toBe(true);
     expect(hasSameContent(entry(), entry({ tags: new Set(["b", "a"]) }))).toBe(true);
   });
 

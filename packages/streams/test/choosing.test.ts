@@ -192,7 +192,7 @@ describe("a producer", () => {
       const n0 = await cluster.nodeWith({ options: { tuning: { closeDeadlineMs: 60_000 } } });
       const n1 = await cluster.node();
       const until = n0.clock.now() + 5_000;
-      const producer = n0.streams.produce(Text, { allow: () => ({ until }) });
+      const producer = n0.streams.produce(Text, { allow: () => ({ until: new Date(until) }) });
       n1.streams.consume(Text); // and reads nothing
       await cluster.within(3_000, producer.when.subscribed());
       for (let count = 0; count < 100; count++) producer.trySend("x".repeat(50_000));

@@ -232,8 +232,8 @@ export interface ConnectionInfo {
    * @internal
    */
   readonly clockWitnesses?: number;
-  /** When the peer was admitted, in milliseconds since 1970. */
-  readonly since: number;
+  /** When the peer was admitted. */
+  readonly since: Date;
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a factory with any dependencies

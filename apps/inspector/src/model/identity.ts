@@ -104,7 +104,7 @@ function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
   const found = new Map(snapshot.departed.map((peer) => [peer.id, peer]));
   for (const peer of snapshot.peers.values()) {
     for (const [id, one] of Object.entries(sectionOf(peer, DisappearedSection) ?? {})) {
-      if (!found.has(id)) found.set(id, missingPeer({ peer: id, ...one }));
+      if (!found.has(id)) found.set(id, missingPeer({ peer: id, ...one, at: new Date(one.at) }));
     }
   }
   disappeared.set(snapshot, found);
@@ -112,16 +112,21 @@ function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
 }
 
 /** Turns the record of a node that has disappeared into a peer, so that screens can show it like any other. */
-export function missingPeer({ peer: id, tags, offers, at }: DisappearedNode): Peer {
+export function missingPeer({
+  peer: id,
+  tags,
+  offers,
+  at,
+}: Omit<DisappearedNode, "aliveAt">): Peer {
   const owned = Object.entries(offers).map(([kind, ids]): [string, string[]] => [kind, [...ids]]);
   const entry = {
     tags: [...tags],
     addresses: [],
-    signedAt: at,
+    signedAt: at.getTime(),
     offers: Object.fromEntries(owned),
   };
   const access = { state: "failed", code: goneCode, why: "it disappeared" } as const;
-  return { id, entry, access, sections: new Map(), heardAt: at };
+  return { id, entry, access, sections: new Map(), heardAt: at.getTime() };
 }
 
 /** The code of the failed access to a peer that disappeared. */

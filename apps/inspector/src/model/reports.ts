@@ -54,7 +54,9 @@ function promptReport(peer: Peer): Pick<ObservedNode, "node" | "readAt"> {
   const { value: before, elapsedMs = 0 } = earlierOf(peer, NodeSection) ?? {};
   const isSame = before?.startedAt === node.startedAt;
   const isLate = isSame && before.now - (readAt - elapsedMs) > node.now - readAt;
-  return isLate ? { node: before, readAt: readAt - elapsedMs } : { node, readAt };
+  return isLate
+    ? { node: before, readAt: new Date(readAt - elapsedMs) }
+    : { node, readAt: new Date(readAt) };
 }
 
 function accessOf({ access }: Peer): ObservedNode["access"] {

@@ -37,7 +37,7 @@ export function formatRtt(ms: number | undefined): string {
 }
 
 /** The viewer's time zone at a time, as `UTC`, `UTC+1` or `UTC-3:30`. Abbreviations such as CST are ambiguous. */
-export function formatZone(at: number): string {
+export function formatZone(at: Date | number): string {
   const minutes = -Math.round(new Date(at).getTimezoneOffset());
   if (minutes === 0 || Number.isNaN(minutes)) return "UTC";
   const [hours, rest] = [Math.floor(Math.abs(minutes) / 60), Math.abs(minutes) % 60];
@@ -45,37 +45,37 @@ export function formatZone(at: number): string {
 }
 
 /** Formats a time of day without its zone. It is only for the axis of a chart whose caption names the zone. */
-export function formatTick(at: number): string {
+export function formatTick(at: Date | number): string {
   const date = new Date(at);
   return `${pad(date.getHours())}:${pad(date.getMinutes())}:${pad(date.getSeconds())}`;
 }
 
 /** Formats a time of day for a live log, as `14:05:09.120 UTC+1`. */
-export function formatClock(at: number): string {
+export function formatClock(at: Date | number): string {
   return `${formatTick(at)}.${pad(new Date(at).getMilliseconds(), 3)} ${formatZone(at)}`;
 }
 
 /** Formats a time as ISO 8601. It is empty for a time out of range, which a peer may have sent. */
-export function formatMoment(at: number): string {
+export function formatMoment(at: Date | number): string {
   return new Date(at).toJSON() ?? "";
 }
 
 /** Formats a time as `2026-03-01 14:05:09 UTC+1`, or a dash if there is none. */
-export function formatDateTime(at: number | undefined): string {
+export function formatDateTime(at: Date | number | undefined): string {
   // The Swedish form is ISO 8601 without the T.
   return at === undefined ? "–" : `${new Date(at).toLocaleString("sv-SE")} ${formatZone(at)}`;
 }
 
 /** Formats the distance of a time from now in one unit, as `3 min ago` or `in 2 h`. */
-export function formatAge(at: number, now: number): string {
-  const seconds = Math.floor(Math.abs(now - at) / 1_000);
+export function formatAge(at: Date | number, now: number): string {
+  const seconds = Math.floor(Math.abs(now - Number(at)) / 1_000);
   // The page's clock advances once a second, so what has just happened may seem to lie ahead.
   if (seconds < 2) return "now";
   let span = `${formatCount(Math.floor(seconds / 86_400))} d`;
   if (seconds < 60) span = `${seconds} s`;
   else if (seconds < 3_600) span = `${Math.floor(seconds / 60)} min`;
   else if (seconds < 2 * 86_400) span = `${Math.floor(seconds / 3_600)} h`;
-  return at < now ? `${span} ago` : `in ${span}`;
+  return Number(at) < now ? `${span} ago` : `in ${span}`;
 }
 
 function pad(value: number, length = 2): string {

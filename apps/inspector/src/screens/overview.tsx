@@ -285,7 +285,7 @@ function LastHour() {
       <h2 id="past">Resolved in the last hour</h2>
       <ul class="margins">
         {pastProblems.map(({ id, title, endedAt }) => (
-          <li key={`${id} ${endedAt}`}>
+          <li key={`${id} ${endedAt?.getTime()}`}>
             <span>{title}</span>
             <Time at={endedAt} />
           </li>

@@ -80,12 +80,9 @@ export class LogCursor {
   async *findings(start: LogPosition, follow: boolean): AsyncGenerator<LogFinding> {
     for (let position = start; ; ) {
       try {
-        for await (const { offset, version, atMs, id, key, value } of this.#read(
-          position,
-          follow,
-        )) {
+        for await (const { offset, version, at, id, key, value } of this.#read(position, follow)) {
           position = { offset: offset + 1, version };
-          const json = formatExactJson({ offset, atMs, id, key, value });
+          const json = formatExactJson({ offset, at, id, key, value });
           yield json === undefined
             ? { kind: "unreadable", json: JSON.stringify({ offset }), next: position }
             : { kind: "item", json, next: position };

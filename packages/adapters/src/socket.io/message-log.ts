@@ -222,7 +222,8 @@ export class MessageLog {
         throw new MosaikError("EVENTS_MISSED", message);
       };
       try {
-        for await (const { value, offset, atMs } of log.read({ start, signal, onGap })) {
+        for await (const { value, offset, at } of log.read({ start, signal, onGap })) {
+          const atMs = at.getTime();
           const frame = this.#take(value, offset, atMs);
           if (offset + 1 >= nextOffset) this.#nextOffset.set(offset + 1);
           const isLive = offset >= nextOffset || atMs >= liveFromMs;

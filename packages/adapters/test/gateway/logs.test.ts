@@ -32,7 +32,7 @@ test("events are appended with ids and keys, and read in pages", async () => {
   );
 
   const { body: first } = await send(`GET ${path}?limit=1`);
-  expect(first.events).toEqual([{ ...json, offset: 0, atMs: expect.any(Number) }]);
+  expect(first.events).toEqual([{ ...json, offset: 0, at: expect.stringMatching(/^\d{4}-.+Z$/) }]);
   const { body: second } = await send(`GET ${path}?start=${first.next}`);
   expect(valuesOf(second)).toEqual([8, 9]);
   expect((await send(`GET ${path}?start=${second.next}`)).body).toEqual({ ...second, events: [] });

@@ -84,7 +84,7 @@ function print(printer: Printer, peer: PeerId, event: DiagnosticEvent | MissedEv
   }
   const { at, name, facts } = event;
   printer.item({ event: name, peer, at, facts }, () => [
-    { text: `${new Date(at).toISOString().slice(11, 23)} `, style: "dim" },
+    { text: `${at.toISOString().slice(11, 23)} `, style: "dim" },
     { text: `${peerLabel(peer)} `, style: "cyan" },
     { text: name, style: "bold" },
     {

@@ -36,7 +36,12 @@ export async function followCatalog(
     known.set(peer, isTrusted(node, signed));
     missing.delete(peer);
     const offered = trustedOffers(node, signed);
-    const entry = { tags: [...tags], addresses: [...addresses], offers: offered, signedAt: at };
+    const entry = {
+      tags: [...tags],
+      addresses: [...addresses],
+      offers: offered,
+      signedAt: at.getTime(),
+    };
     tell({ kind: "entry", peer, entry });
   };
   const depart = (peer: PeerId, reason: string): void => {

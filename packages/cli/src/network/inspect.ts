@@ -84,10 +84,10 @@ async function inspectNode<Value>(
 
 /** One section, as the nodes of a network report it. */
 export interface SectionAnswers<Value> {
-  /** `value` is `undefined` for a node without the section. `readAt` is in milliseconds since 1970. */
+  /** `value` is `undefined` for a node without the section. */
   readonly answers: readonly {
     readonly peer: PeerId;
-    readonly readAt: number;
+    readonly readAt: Date;
     readonly value: Value | undefined;
   }[];
   /** The number of nodes that could not be inspected. */
@@ -105,7 +105,7 @@ export async function readFromAll<Value>(
   const results = await inspectNodes(node, inspectablePeers(node), init, async (client) => {
     const hasSection = client.sections.has(section.name);
     const value = hasSection ? await client.read(section, { signal }) : undefined;
-    return { peer: client.peer, readAt: Date.now(), value };
+    return { peer: client.peer, readAt: new Date(), value };
   });
   const answers = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
   return { answers, silent: results.size - answers.length };

@@ -54,6 +54,7 @@ export function redacted(value: unknown, secrets: readonly string[] = []): unkno
   if (typeof value === "string") return withoutSecrets(value, secrets);
   if (value instanceof Uint8Array) return `${value.byteLength} bytes`;
   if (typeof value === "bigint") return String(value);
+  if (value instanceof Date) return value.toJSON();
   if (typeof value !== "object" || value === null) return value;
   if (Array.isArray(value)) return value.map((one) => redacted(one, secrets));
   return Object.fromEntries(

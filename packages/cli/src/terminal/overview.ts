@@ -89,7 +89,7 @@ export function marginStyle(group: Pick<GroupHealth, "canCommit" | "mayLose">): 
   return hasMargin(group) ? "green" : "yellow";
 }
 
-/** Formats a time in milliseconds since 1970 as the local time of day, such as `12:00:04`. */
-export function clockOf(at: number): string {
+/** Formats a time as the local time of day, such as `12:00:04`. */
+export function clockOf(at: Date | number): string {
   return new Date(at).toTimeString().slice(0, 8);
 }

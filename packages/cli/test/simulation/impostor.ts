@@ -7,7 +7,7 @@ export const madeUpSpace = "made-up";
 
 /** Admits everybody. A guest may do nothing, and all others may use and keep the data. */
 export const admitGuests: TicketRule = ({ tickets }) => {
-  const until = Number.POSITIVE_INFINITY;
+  const until = new Date("9999-01-01");
   const granting = tickets.filter((ticket) => ticket !== "guest");
   return { until, grants: granting.map((ticket) => ({ ticket, until, grants: ["*"] })) };
 };

@@ -271,8 +271,8 @@ export class CatalogState {
       if (order === 0 && (this.#isOwnVerdict(entry.peer) || compareBytes(bytes, held.bytes) <= 0))
         return "stale";
     }
-    if (entry.at > now.wallMs + driftMs) return "future";
-    if (entry.at <= now.wallMs - this.#lifeMs(signed)) return "expired";
+    if (entry.at.getTime() > now.wallMs + driftMs) return "future";
+    if (entry.at.getTime() <= now.wallMs - this.#lifeMs(signed)) return "expired";
     return undefined;
   }
 
@@ -322,7 +322,7 @@ export class CatalogState {
       this.#sources.add(peer, source);
       this.#departed.delete(peer);
     }
-    const ageMs = Math.max(0, now.wallMs - entry.at);
+    const ageMs = Math.max(0, now.wallMs - entry.at.getTime());
     const lifeMs = this.#lifeMs(signed);
     const news = {
       coordinate: signed.coordinate,

@@ -17,7 +17,7 @@ const entries: fc.Arbitrary<PeerEntry> = fc.record({
   peer: fc.constant(identity.peer),
   network: fc.constant(testEntry().network),
   version: fc.record({ epoch: fc.nat(), sequence: fc.nat() }),
-  at: fc.nat(),
+  at: fc.nat().map((ms) => new Date(ms)),
   addresses: fc.array(
     label.map((name) => `/dns4/${name}/tcp/1`),
     { maxLength: 16 },
@@ -192,7 +192,9 @@ test("the size of an entry is that of its bytes", () => {
 
 test("the content is everything but the version and the time", () => {
   const entry = testEntry({ tags: ["a"], offers: { x: ["1"] } });
-  expect(sameContent(entry, { ...entry, at: 5, version: { epoch: 9, sequence: 9 } })).toBe(true);
+  expect(
+    sameContent(entry, { ...entry, at: new Date(5), version: { epoch: 9, sequence: 9 } }),
+  ).toBe(true);
   const others: Partial<PeerEntry>[] = [
     { tags: new Set(["b"]) },
     { tags: new Set() },

@@ -15,6 +15,7 @@ import {
 import {
   ByteReader,
   ByteWriter,
+  clampedDate,
   concatBytes,
   openSigned,
   signMessage,
@@ -177,7 +178,7 @@ function toWire(entry: PeerEntry, gone: boolean): Omit<WireEntry, "repeatMs"> {
   return {
     network: encodeId(entry.network),
     version: [entry.version.epoch, entry.version.sequence],
-    at: entry.at,
+    at: entry.at.getTime(),
     gone,
     ...(entry.partial && { partial: true }),
     addresses: [...entry.addresses],
@@ -196,7 +197,7 @@ function fromWire(peer: PeerId, wire: WireEntry): PeerEntry {
     peer,
     network: decodeId<NetworkId>(wire.network),
     version: { epoch, sequence },
-    at: wire.at,
+    at: clampedDate(wire.at),
     addresses: wire.addresses,
     tags: new Set(wire.tags),
     offers: new Map(wire.offers.map(([kind, ids]) => [kind, splitIds(ids)])),
@@ -269,7 +270,7 @@ export class OwnEntry {
       peer: init.peer,
       network: init.network,
       version: { epoch: Math.max(0, Math.floor(init.nowMs)), sequence: 0 },
-      at: Math.max(0, Math.floor(init.nowMs)),
+      at: clampedDate(Math.max(0, init.nowMs)),
       addresses: fitting(init.addresses),
       tags: new Set(),
       offers: new Map(),
@@ -312,7 +313,7 @@ export class OwnEntry {
     if (!this.#fresh) this.#advance();
     this.#fresh = false;
     this.#openOffers = undefined;
-    const at = Math.max(0, Math.floor(nowMs + this.#clockBehindMs));
+    const at = clampedDate(Math.max(0, nowMs + this.#clockBehindMs));
     this.#entry = { ...this.#entry, at };
     return this.#entry;
   }
@@ -322,10 +323,10 @@ export class OwnEntry {
    * newer than ours, so that a new announcement must supersede it. It then comes from an earlier
    * run, or from a second node with the same key.
    */
-  meet(seen: { readonly version: EntryVersion; readonly at: number }, nowMs: number): boolean {
+  meet(seen: Pick<PeerEntry, "version" | "at">, nowMs: number): boolean {
     if (compareVersions(seen.version, this.#entry.version) <= 0) return false;
     if (!this.#fresh && seen.version.epoch === this.#entry.version.epoch + 1) this.#answers++;
-    this.#clockBehindMs = Math.max(this.#clockBehindMs, seen.at - nowMs);
+    this.#clockBehindMs = Math.max(this.#clockBehindMs, seen.at.getTime() - nowMs);
     this.#entry = { ...this.#entry, version: { epoch: seen.version.epoch + 1, sequence: 0 } };
     this.#fresh = true;
     return true;

@@ -51,7 +51,7 @@ test("every signed version is greater than those before, whatever happens", () =
         if (kind === "tag") own.addTags(["a"]);
         else if (kind === "untag") own.removeTags(["a"]);
         else if (kind === "offer") own.addOffer("x", testDigest("1"));
-        else if (kind === "meet" && seen) own.meet({ version: seen, at: 0 }, 0);
+        else if (kind === "meet" && seen) own.meet({ version: seen, at: new Date(0) }, 0);
         else if (kind === "refute" && seen) own.refute(seen);
         else {
           const { version } = own.next(0);
@@ -69,7 +69,7 @@ test("every signed version is greater than those before, whatever happens", () =
 test("an entry of an earlier life with a later epoch is superseded", () => {
   const own = createOwn({ nowMs: testNowMs });
   own.next(testNowMs);
-  const seen = { version: { epoch: testNowMs + 5_000, sequence: 7 }, at: testNowMs };
+  const seen = { version: { epoch: testNowMs + 5_000, sequence: 7 }, at: new Date(testNowMs) };
   expect(own.meet(seen, testNowMs)).toBe(true);
   expect(own.next(testNowMs).version).toEqual({ epoch: testNowMs + 5_001, sequence: 0 });
   expect(own.meet(seen, testNowMs)).toBe(false);
@@ -77,15 +77,18 @@ test("an entry of an earlier life with a later epoch is superseded", () => {
 
 test("the clock is put right by how far it was set back since an earlier life", () => {
   const own = createOwn({ nowMs: testNowMs - 3_600_000 });
-  const seen = { version: { epoch: testNowMs, sequence: 0 }, at: testNowMs };
+  const seen = { version: { epoch: testNowMs, sequence: 0 }, at: new Date(testNowMs) };
   own.meet(seen, testNowMs - 3_600_000);
   expect(own.clockBehindMs).toBe(3_600_000);
-  expect(own.next(testNowMs - 3_600_000 + 50).at).toBe(testNowMs + 50);
+  expect(own.next(testNowMs - 3_600_000 + 50).at.getTime()).toBe(testNowMs + 50);
 });
 
 test("an entry of an earlier life that is in the past leaves the clock alone", () => {
   const own = createOwn();
-  own.meet({ version: { epoch: testNowMs + 1, sequence: 0 }, at: testNowMs - 1 }, testNowMs);
+  own.meet(
+    { version: { epoch: testNowMs + 1, sequence: 0 }, at: new Date(testNowMs - 1) },
+    testNowMs,
+  );
   expect(own.clockBehindMs).toBe(0);
 });
 

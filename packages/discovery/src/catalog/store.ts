@@ -477,7 +477,7 @@ export class CatalogStore implements ReplicatedCatalog {
   #meet({ entry, gone }: SignedEntry): Ingested {
     const { clock, log, dialsOnly } = this.#context;
     // The time of the seeds needs no correction from an earlier run.
-    if (this.#own.meet(entry, dialsOnly ? entry.at : clock.now())) {
+    if (this.#own.meet(entry, dialsOnly ? entry.at.getTime() : clock.now())) {
       const message = "replacing an entry of this node that it did not sign in this run";
       log.info(message, { version: entry.version });
       this.#duplicateOffers.add(entry);

@@ -25,7 +25,7 @@ function showing(...tickets: readonly string[]): PeerInfo {
     peer: holder.peer,
     network: networkId("test"),
     version: { epoch: 1, sequence: 1 },
-    at: 0,
+    at: new Date(0),
     addresses: [],
     tags: new Set(),
     offers: new Map(),
@@ -40,8 +40,8 @@ it("evidence allows its peer until it expires, whatever else the peer shows", as
   const evidence = await softwareEvidence({ ...content, lifetimeMs: 60_000 });
   const wrong = await softwareEvidence({ ...content, measurement: "orders 1.1" });
   const answer = await rule(showing("a.b.c", wrong, evidence), now);
-  expect(answer).toEqual({ until: expect.any(Number) });
-  expect(Math.abs((answer as { until: number }).until - now - 60_000)).toBeLessThan(2_000);
+  expect(answer).toEqual({ until: expect.any(Date) });
+  expect(Math.abs((answer as { until: Date }).until.getTime() - now - 60_000)).toBeLessThan(2_000);
 });
 
 it("peers that show no evidence of a known format are refused", async () => {

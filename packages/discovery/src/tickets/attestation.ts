@@ -1,8 +1,10 @@
 import { MosaikError, type PeerId } from "@mosaik/primitives";
 import {
+  checkDate,
   checkOptions,
   checkStrings,
   checkType,
+  clampedDate,
   decodeUtf8,
   encodeUtf8,
   equalBytes,
@@ -19,13 +21,13 @@ export interface EvidenceVerifier {
   /** Describes a risk of this verifier. A node logs it when it first uses the verifier. */
   readonly warning?: string;
   /**
-   * Resolves with the time until which the evidence is valid for a peer. Times are in milliseconds since 1970.
+   * Resolves with the time until which the evidence is valid for a peer. `now` is in milliseconds since 1970.
    *
    * @throws `VERIFICATION_FAILED`. Its `detail` is `expired` (the collateral is not valid at this time), `revoked`
    * (the vendor has revoked a certificate), `outdated` (the machine lacks updates), `other-measurements` or
    * `other-peer`. Evidence that is damaged or not genuine has no detail.
    */
-  verify(evidence: Uint8Array, peer: PeerId, now: number): Promise<number>;
+  verify(evidence: Uint8Array, peer: PeerId, now: number): Promise<Date>;
 }
 
 /**
@@ -54,13 +56,15 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
     if (verifier === undefined) return 0;
     const evidence = base64url.decode(text);
     if (ticket !== evidenceTicket(verifier.format, evidence)) throw rewritten();
-    return verifier.verify(evidence, peer, now);
+    const until = await verifier.verify(evidence, peer, now);
+    checkDate("the result of verify()", until);
+    return until.getTime();
   };
   const rule: TicketRule = async ({ peer, tickets }, now) => {
     const results = await Promise.allSettled(tickets.map((ticket) => endOf(ticket, peer, now)));
     const ends = results.map((result) => (result.status === "fulfilled" ? result.value : 0));
     const until = Math.max(0, ...ends);
-    if (until > now) return { until };
+    if (until > now) return { until: new Date(until) };
     for (const result of results) if (result.status === "rejected") throw result.reason;
     return false;
   };
@@ -159,7 +163,7 @@ export function softwareVerifier(options: {
           data: { peer },
         });
       }
-      return (payload.exp ?? 0) * 1_000;
+      return clampedDate((payload.exp ?? 0) * 1_000);
     },
   };
 }

@@ -32,6 +32,6 @@ it("the revocation of a ticket lasts as long as the ticket, and then frees its p
     lifetimeMs: 5 * yearMs,
   });
   const revocations = obeying(issueRevocation({ secretKey, network, ticket }));
-  expect(revocations.withoutRevoked([ticket], expiresAt)).toEqual([]);
-  expect(revocations.withoutRevoked([ticket], expiresAt + yearMs)).toEqual([ticket]);
+  expect(revocations.withoutRevoked([ticket], expiresAt.getTime())).toEqual([]);
+  expect(revocations.withoutRevoked([ticket], expiresAt.getTime() + yearMs)).toEqual([ticket]);
 });

@@ -2,6 +2,7 @@ import type { Digest, PeerId } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
+  clampedDate,
   decodeHex,
   isId,
   type OptionNames,
@@ -73,8 +74,8 @@ export interface IssuedTicket {
   readonly id: Digest;
   /** The peer id of the issuer's key, for `jwtTickets({ issuer })`. */
   readonly issuer: PeerId;
-  /** When the ticket expires, in milliseconds since 1970. */
-  readonly expiresAt: number;
+  /** When the ticket expires. */
+  readonly expiresAt: Date;
 }
 
 /** The default lifetime of a ticket, in milliseconds. */
@@ -147,7 +148,7 @@ export async function signTicket(
   if (peer !== "any") token.setSubject(peer);
   if (audience !== undefined) token.setAudience(audience);
   const ticket = await token.sign(key);
-  return { ticket, id: ticketId(ticket), issuer, expiresAt: expiresAt * 1_000 };
+  return { ticket, id: ticketId(ticket), issuer, expiresAt: clampedDate(expiresAt * 1_000) };
 }
 
 const algorithm = "EdDSA";

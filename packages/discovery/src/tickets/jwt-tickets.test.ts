@@ -19,7 +19,7 @@ function holder(...tickets: readonly string[]): PeerInfo {
     peer,
     network: networkId("test"),
     version: { epoch: 1, sequence: 1 },
-    at: 0,
+    at: new Date(0),
     addresses: [],
     tags: new Set(),
     offers: new Map(),
@@ -38,8 +38,8 @@ describe("a rule for tickets", () => {
     expect(await rule(holder(short.ticket), now)).toEqual({ until: short.expiresAt });
     const all = holder("of another kind", short.ticket, long.ticket);
     expect(await rule(all, now)).toEqual({ until: long.expiresAt });
-    expect(await rule(all, short.expiresAt)).toEqual({ until: long.expiresAt });
-    expect(await rule(all, long.expiresAt)).toBe(false);
+    expect(await rule(all, short.expiresAt.getTime())).toEqual({ until: long.expiresAt });
+    expect(await rule(all, long.expiresAt.getTime())).toBe(false);
   });
 
   it.each([

@@ -1,5 +1,11 @@
 import { networkId, type PeerId } from "@mosaik/primitives";
-import { checkOptions, checkType, isId, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkOptions,
+  checkType,
+  clampedDate,
+  isId,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
@@ -113,7 +119,12 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
       const listed: readonly unknown[] = Array.isArray(payload.grants) ? payload.grants : [];
       const grants = listed.filter((grant) => typeof grant === "string");
       const { exp = 0, limits } = payload;
-      return { ticket, until: exp * 1_000, grants, ...(limits !== undefined && { limits }) };
+      return {
+        ticket,
+        until: clampedDate(exp * 1_000),
+        grants,
+        ...(limits !== undefined && { limits }),
+      };
     } catch (error) {
       const isInvalid = error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout);
       if (isInvalid) return undefined;
@@ -126,7 +137,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     );
     const valid = results.filter((result) => result !== undefined);
     if (valid.length === 0) return false;
-    const until = Math.max(...valid.map((each) => each.until));
+    const until = new Date(Math.max(...valid.map((each) => each.until.getTime())));
     const grants = valid.filter((each) => each.grants.length > 0 || each.limits !== undefined);
     return grants.length === 0 ? { until } : { until, grants };
   };

@@ -9,6 +9,7 @@ import { digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkOptions,
   checkStrings,
+  clampedDate,
   decodeHex,
   encodeHex,
   equalBytes,
@@ -157,7 +158,7 @@ export function tdxVerifier(options: TdxVerifierOptions): EvidenceVerifier {
           data: { measured },
         });
       }
-      return until;
+      return clampedDate(until);
     },
   };
 }

@@ -1,6 +1,7 @@
 /** @module-tag slow */
 
 import { type Identity, networkId, type PeerId } from "@mosaik/primitives";
+import { clampedDate } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import type { TicketRule } from "@mosaik/transport";
 import { signRevocation, ticketId } from "@mosaik/transport/internal";
@@ -23,7 +24,7 @@ const admit: TicketRule = async ({ peer, tickets }, now) => {
     const isValid = issuer === "us" && holder === peer && Number(from) <= now;
     return isValid ? [Number(until)] : [];
   });
-  return { until: Math.max(0, ...ends) };
+  return { until: clampedDate(Math.max(0, ...ends)) };
 };
 
 const forever = (name: string) => ticketOf(Cluster.peerOf(name), 0, Number.MAX_SAFE_INTEGER);
@@ -95,7 +96,7 @@ describe("a network that asks for tickets", () => {
       last?.[Symbol.dispose]();
       last = next;
       await world.run(4_000);
-      expect(a.network.connections.value.get(c.peer)?.since).toBe(since);
+      expect(a.network.connections.value.get(c.peer)?.since).toEqual(since);
     }
     await world.runUntil(() => !isConnected(a, c), { withinMs: 6_000 });
     await cluster.close();

@@ -37,7 +37,7 @@ function entryBy(identity: Identity, scene: Scene, change: Partial<PeerEntry> = 
     peer: identity.peer,
     network: scene.context.network,
     version: { epoch: 1, sequence: 1 },
-    at: scene.context.clock.now(),
+    at: new Date(scene.context.clock.now()),
     addresses: [],
     tags: new Set(),
     offers: new Map(),
@@ -127,8 +127,13 @@ test("a link on which nothing is asked is closed", async () => {
 });
 
 test.each<[string, (scene: Scene) => Partial<PeerEntry>, string]>([
-  ["from the future", ({ context }) => ({ at: context.clock.now() + 60_000 }), "future"],
-  ["too old", ({ context }) => ({ at: context.clock.now() - 600_000 }), "expired"],
+  ["from the future", ({ context }) => ({ at: new Date(context.clock.now() + 60_000) }), "future"],
+  [
+    "from beyond the range of a Date",
+    () => ({ at: Object.assign(new Date(0), { getTime: () => Number.MAX_SAFE_INTEGER }) }),
+    "future",
+  ],
+  ["too old", ({ context }) => ({ at: new Date(context.clock.now() - 600_000) }), "expired"],
   ["of another network", () => ({ network: digest("x") as PeerEntry["network"] }), "foreign"],
 ])("an entry %s goes nowhere", async (_what, change, reason) => {
   const scene = await attacked(5);

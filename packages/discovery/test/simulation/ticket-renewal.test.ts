@@ -1,11 +1,13 @@
-import { randomInteger } from "@mosaik/primitives/internal";
+import { clampedDate, randomInteger } from "@mosaik/primitives/internal";
 import type { TicketRule } from "@mosaik/transport";
 import { decodeJwt, UnsecuredJWT } from "jose";
 import { expect, inject, test } from "vitest";
 import { Cluster } from "../cluster.ts";
 
 const endOf = (ticket: string): number => (decodeJwt(ticket).exp ?? 0) * 1_000;
-const admit: TicketRule = ({ tickets }) => ({ until: Math.max(0, ...tickets.map(endOf)) });
+const admit: TicketRule = ({ tickets }) => ({
+  until: clampedDate(Math.max(0, ...tickets.map(endOf))),
+});
 
 /** A node that follows `file`, whose first ticket lasts 100 seconds, and a hub that checks it. */
 async function setUp(seed: number, claims = {}) {

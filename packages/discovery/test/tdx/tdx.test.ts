@@ -29,7 +29,7 @@ function sampleVerifier(options: Partial<TdxVerifierOptions> = {}) {
 describe("the quote of a real machine", () => {
   it("is valid until the first part of its collateral expires", async () => {
     const { verify } = sampleVerifier();
-    expect(await verify(sample.quote, peer, now)).toBe(Date.parse("2025-07-19T10:00:35Z"));
+    expect(await verify(sample.quote, peer, now)).toEqual(new Date("2025-07-19T10:00:35Z"));
   });
 
   it.each([
@@ -106,7 +106,7 @@ describe("the quote of a simulated machine", () => {
   };
 
   it("is valid for its peer, from its own root only", async () => {
-    expect(await verify()).toBe(Date.parse("2025-07-18"));
+    expect(await verify()).toEqual(new Date("2025-07-18"));
     const { quote, collateral } = await simulatedVendor(peer);
     const ofIntel = tdxVerifier({ measurements: { mrtd }, collateral });
     await expect(ofIntel.verify(quote, peer, now)).rejects.toMatchObject({
@@ -141,7 +141,7 @@ describe("the quote of a simulated machine", () => {
       code: "VERIFICATION_FAILED",
       detail: "outdated",
     });
-    expect(await verify({ tcbInfo }, { statuses: ["OutOfDate"] })).toBeGreaterThan(now);
+    expect(Number(await verify({ tcbInfo }, { statuses: ["OutOfDate"] }))).toBeGreaterThan(now);
   });
 });
 

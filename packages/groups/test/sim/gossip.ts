@@ -248,7 +248,7 @@ export class View {
       peer,
       network: context.network,
       version: { epoch: Math.max(epoch, this.#epoch), sequence: this.#sequence },
-      at: 0,
+      at: new Date(0),
       addresses: [],
       tags: new Set(context.tags),
       offers: new Map([...this.#offers].map(([kind, ids]) => [kind, new Set(ids)])),

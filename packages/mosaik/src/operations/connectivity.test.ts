@@ -27,7 +27,7 @@ function side(peer: "one" | "two", differs: Partial<NodeReport> = {}): NodeRepor
   const other = peer === "one" ? "two" : "one";
   return {
     peer,
-    readAt: 1_000_000,
+    readAt: new Date(1_000_000),
     node: {
       network: "weather",
       peer,

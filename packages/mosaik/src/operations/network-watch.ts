@@ -108,7 +108,7 @@ export class NetworkWatch implements Disposable {
       queued: (peer) => this.#update(peer, { access: "queued" }),
       failed: (peer, error) => this.#failed(peer, error),
       event: (peer, { at, name, facts }) =>
-        this.#events.push({ at: Math.min(at, this.#clock.now()), peer, name, facts }),
+        this.#events.push({ at: Math.min(at.getTime(), this.#clock.now()), peer, name, facts }),
     });
     this.#following.push(
       node.discovery.catalog.subscribe(() => this.#follow()),
@@ -226,7 +226,7 @@ export class NetworkWatch implements Disposable {
       const { at, nodes } = this.#state();
       // A report from before the call may be the last one of a node that has failed since.
       const fresh = nodes.map((node) =>
-        (node.readAt ?? 0) >= fromMs ? node : { ...node, groups: undefined },
+        (node.readAt?.getTime() ?? 0) >= fromMs ? node : { ...node, groups: undefined },
       );
       const obstacle = check.obstacle(snapshotOf({ at, nodes: fresh }));
       if (obstacle === undefined || this.#clock.monotonic() >= untilMs) return obstacle;
@@ -252,7 +252,7 @@ export class NetworkWatch implements Disposable {
     this.#events = this.#events.filter((event) => event.at > oldest);
     // A peer is kept until this node's own report can say whether it left or disappeared. If it were
     // dropped earlier, the network would seem smaller but healthy for a moment.
-    const { readAt = 0 } = this.#watched.get(this.#node.peer)?.report ?? {};
+    const readAt = this.#watched.get(this.#node.peer)?.report?.readAt?.getTime() ?? 0;
     for (const [peer, { goneAt }] of this.#watched) {
       if (goneAt !== undefined && readAt > goneAt + networkWatchLimits.sectionAgeMs)
         this.#watched.delete(peer);
@@ -292,8 +292,8 @@ export class NetworkWatch implements Disposable {
     const report = await readBriefReport(client, deadline.signal);
     signal.throwIfAborted();
     const { report: last, before } = this.#watched.get(client.peer) ?? {};
-    const readAt = last?.readAt ?? 0;
-    const hasRate = before && readAt - (before.readAt ?? 0) < networkWatchLimits.rateMs;
+    const readAt = last?.readAt?.getTime() ?? 0;
+    const hasRate = before && readAt - (before.readAt?.getTime() ?? 0) < networkWatchLimits.rateMs;
     this.#update(client.peer, {
       access: "open",
       failure: undefined,

@@ -1,6 +1,6 @@
 import type { Discovery, PeerEntry } from "@mosaik/discovery";
 import { type Clock, isMosaikError, type PeerId } from "@mosaik/primitives";
-import { Deadline, sleep, waitAtMost } from "@mosaik/primitives/internal";
+import { clampedDate, Deadline, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import {
   type DiagnosticEvent,
   type DiagnosticsClient,
@@ -230,7 +230,7 @@ export class PeerWatcher {
         for await (const event of client.events({ after: cursor.lastEvent, signal })) {
           if (event.kind === "missed" || signal.aborted) continue;
           cursor.lastEvent = event.sequence;
-          this.#reader.event(peer, { ...event, at: event.at - aheadMs });
+          this.#reader.event(peer, { ...event, at: clampedDate(event.at.getTime() - aheadMs) });
         }
         return;
       } catch {

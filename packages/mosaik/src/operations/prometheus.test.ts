@@ -24,12 +24,12 @@ test("the verdict has a sample for each current problem, and their number even i
     title: "ledger cannot commit",
     evidence: "1 of 3 voters are present",
     remedy: 'start "b"',
-    since: 1,
+    since: new Date(1),
     endedAt: undefined,
     subject: { kind: "group", id: "g" },
     causedBy: [],
   };
-  const over = { ...problem, id: "2", title: "over", endedAt: 2 };
+  const over = { ...problem, id: "2", title: "over", endedAt: new Date(2) };
   expect(samples(formatProblems({ problems: [problem, over] }))).toEqual(
     new Map([
       ['mosaik_problem{severity="error",title="ledger cannot commit",remedy="start \\"b\\""}', 1],

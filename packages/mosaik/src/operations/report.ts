@@ -26,8 +26,8 @@ import {
 export interface NodeReport {
   /** The id of the node. */
   readonly peer: string;
-  /** When `node` was read, in milliseconds by the reader's wall clock. It reveals clocks that differ. */
-  readonly readAt?: number | undefined;
+  /** When `node` was read, by the reader's wall clock. It reveals clocks that differ. */
+  readonly readAt?: Date | undefined;
   /** The node's network, tags, clock and package versions. */
   readonly node?: Infer<typeof NodeSection.value> | undefined;
   /** The problems of its `node.status`. */
@@ -132,7 +132,7 @@ export async function readBriefReport(
   const { clock } = client;
   const askedAt = clock.now();
   const node = await client.read(NodeSection, { signal });
-  const readAt = (askedAt + clock.now()) / 2;
+  const readAt = new Date((askedAt + clock.now()) / 2);
 
   const others = reportSections.filter(
     ({ field, section }) => field !== "node" && client.sections.has(section.name),

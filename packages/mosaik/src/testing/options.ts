@@ -1,6 +1,7 @@
 import type { LogDestination, Logger } from "@mosaik/primitives";
 import {
   adaptLogger,
+  checkDate,
   checkInteger,
   checkType,
   type OptionNames,
@@ -14,8 +15,8 @@ import type { TestNode } from "./test-node.ts";
 interface SimulationOptions {
   /** An integer that seeds all randomness: ids, jitter, elections and random faults. Default: 1. */
   readonly seed?: number | undefined;
-  /** When the test begins, as a date or in milliseconds since 1970. Default: 1 January 2026, 00:00 UTC. */
-  readonly now?: Date | number | undefined;
+  /** What the clock shows when the test begins. Default: 1 January 2026, 00:00 UTC. */
+  readonly now?: Date | undefined;
   /**
    * How long virtual time waits for a handler that shows no activity, such as a handler that waits
    * for a real server, in real milliseconds. If a test hangs for twice this time, mosaik prints
@@ -140,14 +141,15 @@ export interface ClusterSettings {
 
 /** @throws `TypeError` or `RangeError` if an option is not valid. */
 export function readClusterSettings(options: TestClusterOptions): ClusterSettings {
-  const { seed = 1, now = startMsDefault, patienceMs = patienceMsDefault } = options;
+  const { seed = 1, now = new Date(startMsDefault), patienceMs = patienceMsDefault } = options;
   const { dataNodes = 3, latencyMs = [0, 0], quotaBytes } = options;
   checkInteger("seed", seed, 0);
   checkInteger("patienceMs", patienceMs, 20);
   checkInteger("dataNodes", dataNodes, 1);
-  const startMs = typeof now === "number" ? now : now?.getTime?.();
-  const isDate = Number.isSafeInteger(startMs) && startMs >= 86_400_000;
-  checkType("now", "a date after 1 January 1970, or its milliseconds", now, isDate);
+  checkDate("now", now);
+  const startMs = now.getTime();
+  if (startMs < 86_400_000)
+    throw new RangeError(`now must be after 1 January 1970, got ${now.toISOString()}`);
   const [min = -1, max = -1] = Array.isArray(latencyMs) ? latencyMs : [];
   const isRange = min >= 0 && max >= min && Number.isFinite(max);
   checkType("latencyMs", "a range of milliseconds such as [1, 20]", latencyMs, isRange);

@@ -24,7 +24,7 @@ test("a watch knows when a problem began, even if its owner did not ask at that 
     await network.sleep(60_000);
     const [problem] = watch.assess().problems;
     expect(problem?.title).toBe("alarms has no producer");
-    expect(problem?.since).toBeLessThanOrEqual(startedAt + 2_000);
+    expect(problem?.since?.getTime()).toBeLessThanOrEqual(startedAt + 2_000);
   });
 });
 
@@ -84,7 +84,7 @@ test("a watch and a report use the clock of a test node, also after time was ski
   await cluster.advance(3_600_000);
   await using client = await node.diagnostics.inspect(node.peer);
   const report = await readReport(client);
-  expect(report.readAt).toBeCloseTo(report.node?.now ?? 0, -2);
+  expect(report.readAt?.getTime()).toBeCloseTo(report.node?.now ?? 0, -2);
   using watch = watchNetwork(node);
   expect((await cluster.advanceUntil(watch.settle())).problems).toEqual([]);
 });

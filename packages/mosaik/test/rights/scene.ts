@@ -1,4 +1,5 @@
 import { networkId, type PeerId, silentLogger } from "@mosaik/primitives";
+import { clampedDate } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import type {
@@ -33,9 +34,12 @@ function holds(wanted: string): TicketRule {
       const claims: Claims & { readonly peer: PeerId } = JSON.parse(ticket);
       const { expiresAt: until = Number.POSITIVE_INFINITY, grants = [] } = claims;
       const isValid = claims.peer === peer && claims.class === wanted && now < until;
-      return isValid ? [{ ticket, until, grants, limits: claims.limits }] : [];
+      return isValid ? [{ ticket, until: clampedDate(until), grants, limits: claims.limits }] : [];
     });
-    return { until: Math.max(0, ...valid.map(({ until }) => until)), grants: valid };
+    return {
+      until: new Date(Math.max(0, ...valid.map(({ until }) => until.getTime()))),
+      grants: valid,
+    };
   };
 }
 

@@ -50,7 +50,10 @@ test("a secret that is the only key allows reading, editing, a backup and a rest
 test.each<[string, Partial<NodeOptions>]>([
   ["no secret", {}],
   ["authorities", { secret, authorities: [authority] }],
-  ["admit", { secret, admit: () => ({ until: Infinity }), data: false, founders: undefined }],
+  [
+    "admit",
+    { secret, admit: () => ({ until: new Date("9999-01-01") }), data: false, founders: undefined },
+  ],
   ["grants", { secret, grants: { "*": ["keep:data"] } }],
   ["a ticket", { secret, tickets: ["{}"] }],
   ["a read key", { secret, diagnostics: { readKey } }],

@@ -363,7 +363,7 @@ test("close() waits for a running job until its timeoutMs, and the console can b
 
 test("bad arguments are refused", async () => {
   await expect(createTestNode({ sed: 1 } as never)).rejects.toThrow('did you mean "seed"');
-  await expect(createTestNode({ now: "today" as never })).rejects.toThrow("now must be a date");
+  await expect(createTestNode({ now: 1e12 as never })).rejects.toThrow("now must be a Date");
   const node = await createTestNode();
   await expect(node.advance(-1)).rejects.toThrow("0 or more, got -1");
   await node.close();

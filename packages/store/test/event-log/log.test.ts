@@ -112,7 +112,13 @@ describe("appending", () => {
       await expect(log.appendMany([1] as never)).rejects.toThrow("wrapped as { value: event }");
       await expect(log.append("1" as never)).rejects.toMatchObject({ code: "INVALID_VALUE" });
       await expect(log.append(1, { key: "" })).rejects.toThrow("the key of an event");
-      expect(() => log.read({ start: { sinceMs: 3_600_000 } })).toThrow("Date.now() - 3600000");
+      expect(() => log.read({ start: { since: new Date(3_600_000) } })).toThrow(
+        "Date.now() - 3600000",
+      );
+      expect(() => log.read({ start: { since: 1e12 as never } })).toThrow(
+        "start.since must be a Date, got a number",
+      );
+      expect(() => log.read({ start: { since: new Date("never") } })).toThrow("a valid Date");
       expect(() => log.read({ start: 5 as never })).toThrow('"first", "latest"');
       expect(() => log.work("a#b", () => {})).toThrow('must not contain "#"');
       expect(() => defineQueue("events#g", { schema: z.number() })).toThrow('must not contain "#"');
@@ -128,8 +134,8 @@ describe("reading", () => {
       const events = await collect(log.read({ follow: false }));
       const [third, sixth] = [events[2], events[5]] as [(typeof events)[0], (typeof events)[0]];
       expect(await valuesOf(log, { offset: 6 })).toEqual([6, 7]);
-      expect(await valuesOf(log, { sinceMs: third.atMs + 1 })).toEqual([5, 6, 7]);
-      expect(await valuesOf(log, { sinceMs: sixth.atMs + 1 })).toEqual([]);
+      expect(await valuesOf(log, { since: new Date(third.at.getTime() + 1) })).toEqual([5, 6, 7]);
+      expect(await valuesOf(log, { since: new Date(sixth.at.getTime() + 1) })).toEqual([]);
       expect(await valuesOf(log, { after: third })).toEqual(range(3, 8));
       await expect(valuesOf(log, { offset: 9 })).rejects.toMatchObject({ code: "NOT_FOUND" });
     }));

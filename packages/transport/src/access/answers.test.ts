@@ -26,7 +26,8 @@ function decide(rule: Rule<Entry>) {
 
 describe("the decision about a peer", () => {
   it("is made at once by a synchronous rule, and only true allows", () => {
-    for (const answer of [true, false, undefined, "true", 1, {}]) {
+    const badEnds = [{ until: 1e15 }, { until: new Date("never") }];
+    for (const answer of [true, false, undefined, "true", 1, {}, ...badEnds]) {
       const { allows, reports } = decide(() => answer as boolean); // callers in JavaScript return anything
       expect(allows(peer())).toBe(answer === true);
       expect(reports).toHaveLength(typeof answer === "boolean" ? 0 : 1);
@@ -43,7 +44,7 @@ describe("the decision about a peer", () => {
 
   it("ends at its time, unless a renewed ticket has extended it", async () => {
     for (const isAsync of [false, true]) {
-      const until = ({ version }: Entry) => ({ until: (version.sequence + 1) * 10_000 });
+      const until = ({ version }: Entry) => ({ until: new Date((version.sequence + 1) * 10_000) });
       const { world, allows } = decide((info) =>
         isAsync ? Promise.resolve(until(info)) : until(info),
       );

@@ -1,5 +1,5 @@
 import type { Clock, LogFacts, Logger, PeerId } from "@mosaik/primitives";
-import { detached, isPromise, TokenBucket } from "@mosaik/primitives/internal";
+import { checkDate, detached, isPromise, TokenBucket } from "@mosaik/primitives/internal";
 import { decidingMsMax, decisionsMax, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
 import { checkTicketLimits, type TicketLimits } from "./limits.ts";
@@ -154,7 +154,7 @@ export class Answers<Peer extends Question> {
     const until = endOf(decision);
     if (until === undefined) {
       const message =
-        "a rule about peers answered neither true, false nor `until`: the peer is refused";
+        "a rule about peers answered neither true, false nor `until` with a valid Date: the peer is refused";
       return this.#refuse(log, message, { peer, answer: typeof decision });
     }
     try {
@@ -181,7 +181,8 @@ function grantsOf(decision: PeerDecision): Answer["grants"] {
   if (typeof decision === "boolean" || decision.grants === undefined) return [];
   return decision.grants.map(({ ticket, until, grants, limits }) => {
     checkTicketLimits(limits);
-    return { ticket, until, set: new GrantSet(grants), limits };
+    checkDate("until", until);
+    return { ticket, until: until.getTime(), set: new GrantSet(grants), limits };
   });
 }
 

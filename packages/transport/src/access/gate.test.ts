@@ -1,4 +1,5 @@
 import { networkId, type PeerId, silentLogger } from "@mosaik/primitives";
+import { clampedDate } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
@@ -35,10 +36,10 @@ function setUp(settings: Pick<GateInit, "admit" | "grants" | "operators"> = {}) 
 
 /** Admits every peer. A ticket is a grant, followed by a space and the time of its expiry if it has one. */
 const admit: TicketRule = async ({ tickets }) => ({
-  until: Number.POSITIVE_INFINITY,
+  until: clampedDate(Number.POSITIVE_INFINITY),
   grants: tickets.map((ticket) => {
     const [grant = "", until = "Infinity"] = ticket.split(" ");
-    return { ticket, until: Number(until), grants: [grant] };
+    return { ticket, until: clampedDate(Number(until)), grants: [grant] };
   }),
 });
 
@@ -146,7 +147,10 @@ describe("rules", () => {
 
   it("an answer with a `then` field that is not a function counts at once", () => {
     const { clock, gate } = setUp();
-    const answer = JSON.parse(`{ "until": ${clock.now() + 1_000}, "then": "ask again" }`);
+    const answer = {
+      ...JSON.parse('{ "then": "ask again" }'),
+      until: new Date(clock.now() + 1_000),
+    };
     expect(gate.allows(ada, { rule: () => answer })).toBe(true);
   });
 });

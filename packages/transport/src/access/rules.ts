@@ -2,21 +2,21 @@ import type { NetworkId, PeerId } from "@mosaik/primitives";
 import type { TicketLimits } from "./limits.ts";
 
 /**
- * What a rule returns. `true` allows the peer, and so does an object whose `until` is in the
- * future, in milliseconds since 1970. The peer loses its access within a second after that time,
+ * What a rule returns. `true` allows the peer, and so does an object whose `until` is a `Date` in the
+ * future. The peer loses its access within a second after that time,
  * unless the rule has extended it by then. `grants` has an effect only in the `admit` rule of a
  * node.
  */
 export type PeerDecision =
   | boolean
-  | { readonly until: number; readonly grants?: readonly TicketGrants[] };
+  | { readonly until: Date; readonly grants?: readonly TicketGrants[] };
 
 /** The grants of one ticket. They end when that ticket expires or is revoked, even if the peer has other tickets. */
 export interface TicketGrants {
   /** The ticket, as the peer has shown it. */
   readonly ticket: string;
-  /** When the ticket expires, in milliseconds since 1970. */
-  readonly until: number;
+  /** When the ticket expires. */
+  readonly until: Date;
   /** Grants such as `read:collection:prices`. Unknown grants are ignored. */
   readonly grants: readonly string[];
   /** The limits that come with the ticket. Default: none. */
@@ -59,5 +59,5 @@ export function endOf(answer: unknown): number | undefined {
   if (answer === false) return 0;
   if (typeof answer !== "object" || answer === null || !("until" in answer)) return undefined;
   const { until } = answer;
-  return typeof until === "number" && !Number.isNaN(until) ? until : undefined;
+  return until instanceof Date && !Number.isNaN(until.getTime()) ? until.getTime() : undefined;
 }

@@ -188,7 +188,7 @@ export class ManagedConnection implements LinkOwner {
       direction,
       address,
       isFromHere,
-      since: this.#since,
+      since: new Date(this.#since),
       isResponsive: this.#isResponsive,
       get silentMs() {
         return silentMs();

@@ -146,7 +146,7 @@ function described(
 ): readonly [PeerId, Infer<typeof ConnectionsSection.value>[string]] {
   const { peer, direction, address, rttMs, clockAheadMs, since } = managed.info;
   const clock = clockAheadMs === undefined ? {} : { clockAheadMs };
-  const facts = { rttMs, ...clock, since, protocols: managed.traffic };
+  const facts = { rttMs, ...clock, since: since.getTime(), protocols: managed.traffic };
   return [peer, { direction, address, path: pathOf(address), ...facts }];
 }
 

@@ -150,7 +150,7 @@ export class Reachability implements ReachabilityWatch {
     if (own.join() !== this.#own) this.#answers.clear();
     this.#own = own.join();
     for (const [peer, since] of this.#askedOn) {
-      if (open.get(peer)?.since === since) continue; // a new connection has another port
+      if (open.get(peer)?.since.getTime() === since) continue; // a new connection has another port
       for (const facts of [this.#askedOn, this.#answers, this.#seenAt]) facts.delete(peer);
     }
     this.#report();
@@ -160,7 +160,7 @@ export class Reachability implements ReachabilityWatch {
       const isDialled = direction === "outbound" && !this.#holePunching.hasOpened(at);
       const isOutside = isDialled && !isFromHere && pathOf(at) === "direct";
       if (!isOutside || this.#answers.has(peer)) continue;
-      this.#askedOn.set(peer, since);
+      this.#askedOn.set(peer, since.getTime());
       void this.#ask(peer, own.slice(0, 16));
     }
   }

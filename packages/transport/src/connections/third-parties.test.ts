@@ -140,7 +140,11 @@ it("a node that could not be dialled at first stops reporting that once it can b
       },
     });
   // These fields decide whether a peer is asked.
-  const outside = { direction: "outbound", address: others[0], since: 1 } as ConnectionInfo;
+  const outside = {
+    direction: "outbound",
+    address: others[0],
+    since: new Date(1),
+  } as ConnectionInfo;
   const open = new WatchSource(new Map<PeerId, ConnectionInfo>());
   const ends = [start(context, new WatchSource(new Map())), start(node.holder.context, open)];
   open.set(new Map([[context.peer, outside]]));

@@ -10,6 +10,7 @@ import {
 import {
   changeStream,
   checkOptions,
+  clampedDate,
   EventStream,
   type OptionNames,
   onAbort,
@@ -336,7 +337,7 @@ export class DiagnosticsClient implements AsyncDisposable {
         if (message.kind !== "happened") return stream.end();
         if (message.missed > 0) stream.push({ kind: "missed", count: message.missed });
         for (const sent of message.events) {
-          const event = { kind: "event", ...sent } as const;
+          const event = { kind: "event", ...sent, at: clampedDate(sent.at) } as const;
           const kept = this.#filter ? this.#filter.event(event) : event;
           if (kept !== undefined) stream.push(kept);
         }

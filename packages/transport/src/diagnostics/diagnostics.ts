@@ -12,8 +12,8 @@ export interface DiagnosticEvent {
   readonly kind: "event";
   /** The position of the event since the node started, beginning at 1. */
   readonly sequence: number;
-  /** When it happened by the node's clock, in milliseconds since 1970. */
-  readonly at: number;
+  /** When it happened by the node's clock. */
+  readonly at: Date;
   /** Lower-case words separated by dots, such as `connection.opened`. */
   readonly name: string;
   /** The details of the event, by name. */
@@ -36,8 +36,8 @@ export interface NodeProblem {
   readonly severity: ProblemDefinition["severity"];
   /** What the problem is about, such as the address of the seed. The error behind it is in the log. */
   readonly facts: ProblemFacts;
-  /** When the problem was found, in milliseconds since 1970. */
-  readonly since: number;
+  /** When the problem was found. */
+  readonly since: Date;
 }
 
 /** The health of a node, as the node itself sees it. Read it from `node.status`. */

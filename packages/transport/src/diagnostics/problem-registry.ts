@@ -6,6 +6,8 @@ import { hasFacts, type ProblemDefinition, type ProblemReporter, severities } fr
 
 interface OpenProblem {
   readonly definition: ProblemDefinition;
+  /** What other nodes are told, because an application could change the `Date` in `shown`. */
+  readonly sinceMs: number;
   shown: NodeProblem;
   /** The last message that was logged, and when, on the monotonic clock. */
   logged?: { readonly message: string; readonly atMs: number };
@@ -43,9 +45,11 @@ export class ProblemRegistry {
       set: (definition, facts, message, details) => {
         const { name, severity, logLevel = severity === "error" ? "error" : "warn" } = definition;
         const key = name + JSON.stringify(facts, Object.keys(facts).sort());
+        const now = this.#clock.now();
         const problem: OpenProblem = own.get(key) ?? {
           definition,
-          shown: { name, severity, message, facts: { ...facts }, since: this.#clock.now() },
+          sinceMs: now,
+          shown: { name, severity, message, facts: { ...facts }, since: new Date(now) },
         };
         unconfirmed?.delete(problem);
         const { logged } = problem;
@@ -90,15 +94,16 @@ export function describeProblems(
 ): Infer<typeof ProblemsSection.value> {
   const counts = new Map<string, number>();
   const ranked = [...open]
-    .map(({ definition, shown }) => {
+    .map(({ definition, shown, sinceMs }) => {
       const turn = counts.get(shown.name) ?? 0;
       counts.set(shown.name, turn + 1);
-      return { definition, shown, turn, rank: severities.indexOf(shown.severity) };
+      return { definition, shown, sinceMs, turn, rank: severities.indexOf(shown.severity) };
     })
     .sort((a, b) => a.rank - b.rank || a.turn - b.turn);
   const rest = ranked.splice(diagnosticsLimits.problemsSentMax);
-  const listed = ranked.map(({ definition, shown }) => ({
+  const listed = ranked.map(({ definition, shown, sinceMs }) => ({
     ...shown,
+    since: sinceMs,
     title: cut(definition.title(shown.facts, peer)),
     message: cut(shown.message),
     remedy: cut(definition.remedy),

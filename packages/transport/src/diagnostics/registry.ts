@@ -171,10 +171,13 @@ export function countProblems({ problemRegistry }: DiagnosticsRegistry, meter: M
   });
 }
 
+/** An event as it is kept and sent, with its time in milliseconds since 1970. */
+type RecordedEvent = Omit<DiagnosticEvent, "at"> & { readonly at: number };
+
 /** The newest events of a node, numbered from 1; the oldest are dropped. */
 export class EventRing {
   readonly #limit: number;
-  #events: DiagnosticEvent[] = [];
+  #events: RecordedEvent[] = [];
   #last = 0;
 
   constructor(limit: number) {
@@ -187,7 +190,7 @@ export class EventRing {
   }
 
   /** Adds an event. */
-  add(event: Omit<DiagnosticEvent, "kind" | "sequence">): DiagnosticEvent {
+  add(event: Omit<RecordedEvent, "kind" | "sequence">): RecordedEvent {
     const added = { kind: "event", sequence: ++this.#last, ...event } as const;
     this.#events.push(added);
     // Half of the array is dropped at once, so that each event costs the same.
@@ -202,7 +205,7 @@ export class EventRing {
   after(
     sequence: number,
     countMax: number,
-  ): { readonly missed: number; readonly events: readonly DiagnosticEvent[] } {
+  ): { readonly missed: number; readonly events: readonly RecordedEvent[] } {
     const first = Math.max(1, this.#last - Math.min(this.#limit, this.#events.length) + 1);
     const from = Math.max(sequence + 1, first);
     const at = this.#events.length - (this.#last - from + 1);

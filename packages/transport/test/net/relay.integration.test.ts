@@ -111,7 +111,7 @@ describe("a relay", () => {
       { tuning: { connections: { connectionsMax: 1 } } },
     );
     const hidden = await startHidden(relay);
-    const since = relay.connections.value.get(hidden.peer)?.since ?? Number.NaN;
+    const since = relay.connections.value.get(hidden.peer)?.since.getTime() ?? Number.NaN;
     await holds("others are unused after that long", () => clock.now() - since > 2 * spareMs);
     const other = await start({ listen: [] });
     await expect(other.echo.context.connect(relay.addresses[0] ?? "")).rejects.toMatchObject({

@@ -25,9 +25,9 @@ export function nameColumn<Row extends { readonly name: string }>(
 export function timeColumn<Row>(
   name: string,
   title: string,
-  of: (row: Row) => number | undefined,
+  of: (row: Row) => Date | number | undefined,
 ): Column<Row> {
-  return { name, title, by: (row) => of(row) ?? 0, cell: (row) => <Time at={of(row)} /> };
+  return { name, title, by: (row) => Number(of(row) ?? 0), cell: (row) => <Time at={of(row)} /> };
 }
 
 /** Formats when a schedule runs: its cron expression with the time zone, or its interval. */

@@ -45,7 +45,7 @@ export function LogEvents({ log }: { readonly log: string }) {
   const names = (["key", "id"] as const).filter((name) => events.some((event) => event[name]));
   const columns: Column<LoggedEvent>[] = [
     offsetColumn,
-    timeColumn("at", "Appended", ({ atMs }) => atMs),
+    timeColumn("at", "Appended", ({ at }) => at),
     ...names.map((name) =>
       textColumn<LoggedEvent>(name, name === "id" ? "Id" : "Key", (event) => event[name] ?? "–"),
     ),

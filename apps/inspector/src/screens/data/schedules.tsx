@@ -29,8 +29,8 @@ const columns: readonly Column<Schedule>[] = [
       ),
   },
   textColumn("times", "Times", formatTimes),
-  timeColumn("last", "Last run", ({ last }) => last?.getTime()),
-  timeColumn("next", "Next run", ({ next }) => next?.getTime()),
+  timeColumn("last", "Last run", ({ lastAt }) => lastAt),
+  timeColumn("next", "Next run", ({ nextAt }) => nextAt),
 ];
 
 /** The schedules of all queues, and those of `node.schedule`. */

@@ -139,7 +139,7 @@ function selectionOf({ groups, chosen }: DeadLetters) {
     : "";
   return {
     total,
-    untilMs: Math.max(...selected.map(({ lastAtMs }) => lastAtMs)),
+    untilMs: Math.max(...selected.map(({ lastAt }) => lastAt.getTime())),
     described: `${formatCountOf(total, "failed job")}${error}`,
   };
 }

@@ -17,8 +17,8 @@ export function FailureRow(props: {
   readonly isChosen?: boolean;
 }) {
   const { queue, group, namesQueue, isChosen = false } = props;
-  const { id, error, cause, jobs, lastAtMs } = group;
-  const age = formatAge(lastAtMs, clock.value);
+  const { id, error, cause, jobs, lastAt } = group;
+  const age = formatAge(lastAt, clock.value);
   return (
     <li>
       <QueueLink queue={queue} show={{ tab: "failed", failure: id }} current={isChosen}>
@@ -36,7 +36,7 @@ export function FailureRow(props: {
             <SafeText text={queue} max={40} />
           </span>
         )}
-        <small class="last" title={formatDateTime(lastAtMs)}>
+        <small class="last" title={formatDateTime(lastAt)}>
           {age === "now" ? "just now" : `last ${age}`}
         </small>
       </QueueLink>

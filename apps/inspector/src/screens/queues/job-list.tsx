@@ -53,7 +53,7 @@ export function JobList(props: {
               </tr>
             </thead>
             <tbody>
-              {jobs.map(({ id, state, key = "", reason = "", value, attempt, atMs, waiting }) => (
+              {jobs.map(({ id, state, key = "", reason = "", value, attempt, at, waiting }) => (
                 <tr key={id}>
                   <th scope="row">
                     <JobLink queue={queue} id={id}>
@@ -93,7 +93,7 @@ export function JobList(props: {
                     {formatCount(attempt)}
                   </td>
                   <td>
-                    <Time at={atMs} />
+                    <Time at={at} />
                   </td>
                 </tr>
               ))}

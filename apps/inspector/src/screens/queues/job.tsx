@@ -63,7 +63,7 @@ export function JobScreen(place: JobPlace) {
             <Timeline
               {...place}
               restarts={job.restarts ?? 0}
-              endedAtMs={hasEnded(job) ? job.atMs : undefined}
+              endedAtMs={hasEnded(job) ? job.at.getTime() : undefined}
             />
           )}
           <div class="job-columns">
@@ -90,13 +90,10 @@ export function JobScreen(place: JobPlace) {
 }
 
 function Facts({ queue, job }: { readonly queue: string; readonly job: Job }) {
-  const { state, atMs, key, priority, parent, restarts, postponements } = job;
+  const { state, at, key, priority, parent, restarts, postponements } = job;
   const facts = [
-    ["Added", <Time key="added" at={job.addedAtMs} />],
-    [
-      state === "delayed" ? "Due" : hasEnded(job) ? "Ended" : "Since",
-      <Time key="time" at={atMs} />,
-    ],
+    ["Added", <Time key="added" at={job.addedAt} />],
+    [state === "delayed" ? "Due" : hasEnded(job) ? "Ended" : "Since", <Time key="time" at={at} />],
     ["Waits for", job.waiting && <Waits key="waits" of={job.waiting} />],
     [
       "Key",
@@ -182,22 +179,20 @@ function Attempts({ attempts }: Pick<Job, "attempts">) {
       <h2 id="attempts">Attempts</h2>
       {attempts.length === 0 && <p class="hint">No attempt has been recorded.</p>}
       <ol class="attempts" aria-labelledby="attempts">
-        {attempts
-          .toReversed()
-          .map(({ attempt, outcome, worker, startedAtMs, endedAtMs, error }) => (
-            <li key={`${attempt} ${startedAtMs} ${outcome}`}>
-              <strong>#{attempt}</strong>
-              <State of={outcome} />
-              <span>
-                {worker === undefined ? "without a run" : <SafeText text={worker} max={60} />}{" "}
-                {startedAtMs !== undefined && endedAtMs !== undefined && (
-                  <small>in {formatDuration(endedAtMs - startedAtMs)}</small>
-                )}
-              </span>
-              <Time at={startedAtMs ?? endedAtMs} />
-              {error !== undefined && <FoldedError chain={error} />}
-            </li>
-          ))}
+        {attempts.toReversed().map(({ attempt, outcome, worker, startedAt, endedAt, error }) => (
+          <li key={`${attempt} ${startedAt?.getTime()} ${outcome}`}>
+            <strong>#{attempt}</strong>
+            <State of={outcome} />
+            <span>
+              {worker === undefined ? "without a run" : <SafeText text={worker} max={60} />}{" "}
+              {startedAt !== undefined && endedAt !== undefined && (
+                <small>in {formatDuration(endedAt.getTime() - startedAt.getTime())}</small>
+              )}
+            </span>
+            <Time at={startedAt ?? endedAt} />
+            {error !== undefined && <FoldedError chain={error} />}
+          </li>
+        ))}
       </ol>
       {firstKept > 1 && <p class="hint">Earlier attempts are not kept.</p>}
     </section>
@@ -213,13 +208,13 @@ function Log({ log: { lines, dropped } }: Pick<Job, "log">) {
         <p class="hint">{formatCountOf(dropped, "line")} did not fit into the log.</p>
       )}
       <ol class="job-log" aria-labelledby="log" tabIndex={0}>
-        {lines.map(({ atMs, attempt, text }, at) => (
+        {lines.map(({ at, attempt, text }, index) => (
           <li
-            key={at}
-            class={at > 0 && lines[at - 1]?.attempt !== attempt ? "next-attempt" : undefined}
+            key={index}
+            class={index > 0 && lines[index - 1]?.attempt !== attempt ? "next-attempt" : undefined}
           >
             <small>
-              #{attempt} {formatClock(atMs)}
+              #{attempt} {formatClock(at)}
             </small>
             <Message text={text} />
           </li>

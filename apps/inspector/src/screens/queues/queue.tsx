@@ -87,7 +87,7 @@ function PauseButton({
   readonly queue: string;
   readonly status: Report["status"];
 }) {
-  const isRunning = status.mode === "running" && status.pausedUntilMs === undefined;
+  const isRunning = status.mode === "running" && status.pausedUntil === undefined;
   return (
     <ActionButton
       label={isRunning ? "Pause queue" : "Resume queue"}
@@ -126,9 +126,9 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
   const jobCount = Object.values(status.counts).reduce((a, b) => a + b);
   return (
     <>
-      {status.pausedUntilMs !== undefined && (
+      {status.pausedUntil !== undefined && (
         <p class="notice warning">
-          A job has asked the queue to start nothing until {formatDateTime(status.pausedUntilMs)}.
+          A job has asked the queue to start nothing until {formatDateTime(status.pausedUntil)}.
         </p>
       )}
       {status.workers === 0 && counts.waiting > 0 && (
@@ -269,7 +269,7 @@ const workerColumns: readonly Column<Report["workers"][number]>[] = [
   countColumn("running", "Jobs", ({ running }) => running),
   countColumn("concurrency", "Concurrency", ({ concurrency }) => concurrency),
   troubleColumn("stuck", "Stuck handlers", ({ stuck }) => stuck),
-  timeColumn("since", "Started", ({ sinceMs }) => sinceMs),
+  timeColumn("since", "Started", ({ since }) => since),
 ];
 
 function Workers({ workers }: Pick<Report, "workers">) {
@@ -290,8 +290,8 @@ function Workers({ workers }: Pick<Report, "workers">) {
 const scheduleColumns: readonly Column<Report["schedules"]["schedules"][number]>[] = [
   textColumn("name", "Schedule", ({ name }) => name),
   textColumn("times", "Runs", formatTimes),
-  timeColumn("next", "Next run", ({ next }) => next?.getTime()),
-  timeColumn("last", "Last run", ({ last }) => last?.getTime()),
+  timeColumn("next", "Next run", ({ nextAt }) => nextAt),
+  timeColumn("last", "Last run", ({ lastAt }) => lastAt),
 ];
 
 function Schedules({ schedules, isCut }: Report["schedules"]) {

@@ -33,14 +33,14 @@ export function Signals({
         </p>
       )}
       <ul class="signals" aria-labelledby="signals">
-        {signals.map(({ name, state, atMs, value }, at) => (
-          <li key={at}>
+        {signals.map(({ name, state, at, value }, index) => (
+          <li key={index}>
             <strong>
               <SafeText text={name} max={256} />
             </strong>
             <State of={state} />
-            {value !== undefined && <FoldedValue value={value} name={`signal ${at + 1}`} />}
-            <Time at={atMs} />
+            {value !== undefined && <FoldedValue value={value} name={`signal ${index + 1}`} />}
+            <Time at={at} />
           </li>
         ))}
       </ul>

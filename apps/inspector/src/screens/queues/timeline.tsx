@@ -28,9 +28,12 @@ export function Timeline(
   const endOf = ({ state, startedAt, endedAt }: Step): number => {
     // Nothing tells when the job had ended before it was restarted.
     const abandonedAt = state === "abandoned" && !earlier.value ? endedAtMs : undefined;
-    return Math.max(startedAt, state === "waiting" ? clock.value : (endedAt ?? abandonedAt ?? 0));
+    return Math.max(
+      startedAt.getTime(),
+      state === "waiting" ? clock.value : (endedAt?.getTime() ?? abandonedAt ?? 0),
+    );
   };
-  const fromMs = Math.min(...steps.map(({ startedAt }) => startedAt));
+  const fromMs = Math.min(...steps.map(({ startedAt }) => startedAt.getTime()));
   const toMs = Math.max(...steps.map(endOf));
   const place = (atMs: number): string =>
     `${(100 * (atMs - fromMs)) / Math.max(1, toMs - fromMs)}%`;
@@ -74,13 +77,13 @@ export function Timeline(
               <line class="track" x1="0" x2="100%" y1="50%" y2="50%" />
               <line
                 class="bar"
-                x1={place(step.startedAt)}
+                x1={place(step.startedAt.getTime())}
                 x2={place(endOf(step))}
                 y1="50%"
                 y2="50%"
               />
             </svg>
-            <span class="took">{formatDuration(endOf(step) - step.startedAt)}</span>
+            <span class="took">{formatDuration(endOf(step) - step.startedAt.getTime())}</span>
             <Outcome step={step} />
           </li>
         ))}

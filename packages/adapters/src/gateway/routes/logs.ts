@@ -258,11 +258,11 @@ function eventSchema(value: JsonSchema): JsonSchema {
     type: "object",
     properties: {
       offset: { type: "integer" },
-      atMs: { type: "number", description: "When it was appended, in milliseconds since 1970." },
+      at: { type: "string", format: "date-time", description: "When it was appended." },
       id: { type: "string" },
       key: { type: "string" },
       value,
     },
-    required: ["offset", "atMs", "value"],
+    required: ["offset", "at", "value"],
   };
 }

@@ -113,18 +113,19 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
       priority: { type: "integer" },
       attempt: { type: "integer", description: "How often the job has been given to a worker." },
       failures: { type: "integer" },
-      atMs: {
-        type: "number",
-        description: "When the job entered its state or is due, in milliseconds since 1970.",
+      at: {
+        type: "string",
+        format: "date-time",
+        description: "When the job entered its state or is due.",
       },
     },
-    required: ["id", "state", "value", "priority", "attempt", "failures", "atMs"],
+    required: ["id", "state", "value", "priority", "attempt", "failures", "at"],
   };
 }
 
 /** The job's error is left out. It has a stack and may hold secrets, like the undeclared error of a function. */
 function jobReply(status: number, job: Job<unknown>): HttpReply {
-  const { id, state, key, value, result, progress, priority, attempt, failures, atMs } = job;
+  const { id, state, key, value, result, progress, priority, attempt, failures, at } = job;
   return jsonReply(status, {
     id,
     state,
@@ -135,7 +136,7 @@ function jobReply(status: number, job: Job<unknown>): HttpReply {
     priority,
     attempt,
     failures,
-    atMs,
+    at,
   });
 }
 

@@ -1,4 +1,4 @@
-import { parseJson } from "@mosaik/primitives/internal";
+import { clampedDate, parseJson } from "@mosaik/primitives/internal";
 import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
@@ -14,7 +14,7 @@ export function factsOf({ key, value: stored, priority, expiresAt }: EntryReport
     ...(value !== undefined && { value: parseJson(value) }),
     ...(shown !== undefined && { shown }),
     ...(priority !== undefined && { priority }),
-    ...(expiresAt !== undefined && { expiresAt }),
+    ...(expiresAt !== undefined && { expiresAt: clampedDate(expiresAt) }),
   };
 }
 
@@ -48,8 +48,7 @@ export function parseLine(line: string, number: number, now: number): EntryEdit 
     if (typeof given === "number") return given;
     throw new CliError("USAGE", `${field} in line ${number} is not a number`);
   };
-  const ttlMs =
-    expiresAt === undefined ? undefined : Math.ceil(numberIn("expiresAt", expiresAt) - now);
+  const ttlMs = expiresAt === undefined ? undefined : parseExpiry(expiresAt, number) - now;
   if (ttlMs !== undefined && ttlMs <= 0) return undefined;
   return {
     ...(key !== undefined && { key: JSON.stringify(key) }),
@@ -58,4 +57,15 @@ export function parseLine(line: string, number: number, now: number): EntryEdit 
     ...(priority !== undefined && { priority: numberIn("priority", priority) }),
     ...(ttlMs !== undefined && { ttlMs }),
   };
+}
+
+/** Demands a time zone, because the entry's lifetime would otherwise depend on where it is imported. */
+function parseExpiry(given: unknown, line: number): number {
+  const isIso = typeof given === "string" && /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(given);
+  const timeMs = isIso ? Date.parse(given) : Number.NaN;
+  if (!Number.isNaN(timeMs)) return timeMs;
+  throw new CliError(
+    "USAGE",
+    `expiresAt in line ${line} is not a time such as "2030-01-31T12:00:00Z"`,
+  );
 }

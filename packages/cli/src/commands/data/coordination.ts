@@ -11,16 +11,18 @@ import {
 } from "../../output/printer.ts";
 import { type DataListFlags, listData } from "./listing.ts";
 
-/** A schedule as it is printed. Its times are in milliseconds since 1970. */
+/** A schedule as it is printed. */
 type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", string>> & {
   readonly queue?: string;
-  readonly lastAt?: number;
-  readonly nextAt?: number;
+  readonly lastAt?: Date;
+  readonly nextAt?: Date;
 };
+
+type LockRow = Omit<LockReport, "holder"> & { readonly holder?: ReturnType<typeof holderOf> };
 
 /** Lists the locks and elections that are held or waited for. */
 export async function printLocks(environment: Environment, options: DataListFlags): Promise<void> {
-  await listData<LockReport & Facts>(environment, options, {
+  await listData<LockRow & Facts>(environment, options, {
     name: "locks",
     intent: "read",
     columns: lockColumns,
@@ -29,7 +31,7 @@ export async function printLocks(environment: Environment, options: DataListFlag
       yield locks.map(({ name, kind, holder, waiting, waiters }) => ({
         name,
         kind,
-        ...(holder && { holder }),
+        ...(holder && { holder: holderOf(holder) }),
         waiting,
         waiters,
       }));
@@ -39,7 +41,11 @@ export async function printLocks(environment: Environment, options: DataListFlag
   });
 }
 
-const lockColumns: readonly Column<LockReport>[] = [
+function holderOf({ sinceMs, ...holder }: NonNullable<LockReport["holder"]>) {
+  return { ...holder, since: new Date(sinceMs) };
+}
+
+const lockColumns: readonly Column<LockRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   { title: "KIND", of: ({ kind }) => kind },
   { title: "HOLDER", of: ({ holder }) => (holder ? peerLabel(holder.peer) : "") },
@@ -62,21 +68,20 @@ export async function printSchedules(
       const stored: ScheduleInfo[] = [];
       for await (const one of listSchedulesIn(node.data.client, space, { signal }))
         stored.push(one);
-      yield stored.map(({ name, queue, times, timeZone, author, last, next }) => ({
+      yield stored.map(({ name, queue, times, timeZone, author, lastAt, nextAt }) => ({
         name,
         ...(queue !== undefined && { queue }),
         times: typeof times === "string" ? times : `every ${times.everyMs / 1_000} s`,
         timeZone,
         author,
-        ...(last && { lastAt: last.getTime() }),
-        ...(next && { nextAt: next.getTime() }),
+        ...(lastAt && { lastAt }),
+        ...(nextAt && { nextAt }),
       }));
     },
   });
 }
 
-const timeOf = (at: number | undefined): string =>
-  at === undefined ? "" : new Date(at).toISOString();
+const timeOf = (at: Date | undefined): string => at?.toISOString() ?? "";
 
 const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },

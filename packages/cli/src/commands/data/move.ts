@@ -166,7 +166,13 @@ async function callOff(environment: Environment, options: MoveFlags): Promise<vo
       const message = `${moves.length} moves are under way: ${routes}`;
       throw new CliError("USAGE", message, { hint: "choose one with --to" });
     }
-    if (options.dryRun) return printer.one({ move: chosen }, () => factLines(routeFacts(chosen)));
+    if (options.dryRun) {
+      const times = {
+        startedAt: new Date(chosen.startedAt),
+        progressAt: new Date(chosen.progressAt),
+      };
+      return printer.one({ move: { ...chosen, ...times } }, () => factLines(routeFacts(chosen)));
+    }
     await confirm(environment, options, `call off the move of ${namesIn(chosen.set)} ${routes}?`);
     const outcome = await cancelMove(client, chosen.space, { signal: session.deadline });
     if (outcome === "none") {

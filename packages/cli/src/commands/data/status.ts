@@ -1,4 +1,4 @@
-import { formatBytes } from "@mosaik/primitives/internal";
+import { clampedDate, formatBytes } from "@mosaik/primitives/internal";
 import type { DataNodeReport, Drain } from "@mosaik/store/internal";
 import { formatDrain, formatHeld, formatMargin, type ObservedMachine } from "mosaik/internal";
 import type { Environment } from "../../environment.ts";
@@ -22,7 +22,9 @@ import type { DataListFlags } from "./listing.ts";
  * A row for a replica, or for a data node that holds nothing. If the node does not answer, the row has
  * only what other nodes know about it.
  */
-type DataNodeRow = Partial<Omit<DataNodeReport, "space">> &
+type DataNodeRow = Partial<
+  Omit<DataNodeReport, "space" | "now" | "move"> & ReturnType<typeof timesOf>
+> &
   CatchingUp & {
     readonly space?: string | undefined;
     readonly peer: string;
@@ -142,9 +144,23 @@ function rowsOf(
         ?.holds.find(({ space }) => space === report.space) ?? {};
     const own = report.problem === undefined && !isHung ? "ready" : whyNot;
     const state = isSick ? own : (transit ?? own);
-    rows.set(peer, { peer, name: peerLabel(peer), state, ...report, ...(catchUp && { catchUp }) });
+    rows.set(peer, {
+      peer,
+      name: peerLabel(peer),
+      state,
+      ...report,
+      ...timesOf(report),
+      ...(catchUp && { catchUp }),
+    });
   }
   return [...rows.values()].sort((a, b) => (a.name + a.peer < b.name + b.peer ? -1 : 1));
+}
+
+function timesOf({ now, move }: Pick<DataNodeReport, "now" | "move">) {
+  return {
+    now: clampedDate(now),
+    move: move && { ...move, startedAt: clampedDate(move.startedAt) },
+  };
 }
 
 /** A column for the drained data nodes, or no column if there are none. */

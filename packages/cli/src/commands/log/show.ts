@@ -102,14 +102,14 @@ export function noOffset(log: string, offset: number, nextOffset: number): CliEr
 }
 
 function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
-  const { offset, atMs, id, key } = event;
+  const { offset, at, id, key } = event;
   const { value = "", shown } = valueText(event.value);
   const names = { ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
   printer.item(
-    { offset, atMs, ...names, ...(shown === undefined ? { value: parseJson(value) } : { shown }) },
+    { offset, at, ...names, ...(shown === undefined ? { value: parseJson(value) } : { shown }) },
     () => [
       { text: `${offset}  `, style: "cyan" },
-      { text: `${new Date(atMs).toISOString()}  ${key === undefined ? "" : `${key}  `}` },
+      { text: `${at.toISOString()}  ${key === undefined ? "" : `${key}  `}` },
       { text: shown === undefined ? value : `${value} (${shown})` },
     ],
     () => value,

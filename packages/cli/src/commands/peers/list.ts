@@ -23,15 +23,15 @@ interface PeerRow {
   /** Number of streams it produces and groups it is a member of. */
   readonly produces: number;
   readonly groups: number;
-  /** When its catalog entry was signed, in milliseconds since 1970 on its own clock. */
-  readonly signedAt: number;
+  /** When its catalog entry was signed on its own clock. */
+  readonly signedAt: Date;
   readonly rttMs?: number;
   /** Estimated by network coordinates, while there is no connection. */
   readonly estimatedRttMs?: number;
   readonly path?: "direct" | "relay";
   readonly uptimeMs?: number;
-  /** When it disappeared without leaving gracefully, in milliseconds since 1970. */
-  readonly missingSince?: number;
+  /** When it disappeared without leaving gracefully. */
+  readonly missingSince?: Date;
   /** The version of its transport package. Consecutive releases are compatible. */
   readonly version?: string | undefined;
 }
@@ -85,7 +85,7 @@ async function missingRows(
   const disappeared = Object.fromEntries(gone.map((one) => [one.peer, one]));
   const nodes = [me, ...peers.values()].map(({ peer, tags }): ObservedNode => {
     const result = inspected.get(peer);
-    const inside = result?.ok && { node: result.value, readAt: Date.now() };
+    const inside = result?.ok && { node: result.value, readAt: new Date() };
     return { peer, tags: [...tags], offers: {}, access: "open", disappeared, ...inside };
   });
   return assessNetwork({ at: Date.now(), nodes }).missing.flatMap((one): PeerRow[] => {
@@ -119,7 +119,7 @@ function passes(
     withTag.every((tag) => tags.has(tag)) &&
     (stream === undefined || offers.get("stream.producer")?.has(streamId(stream)) === true) &&
     (group === undefined || groups.some((id) => id.startsWith(group.replace(/…$/, "")))) &&
-    (stale === undefined || Date.now() - at > staleMs)
+    (stale === undefined || Date.now() - at.getTime() > staleMs)
   );
 }
 
@@ -175,7 +175,7 @@ const peerColumns: readonly Column<PeerRow>[] = [
   {
     title: "SEEN",
     of: ({ signedAt, missingSince }) => {
-      const ago = formatDuration(Math.max(0, Date.now() - signedAt));
+      const ago = formatDuration(Math.max(0, Date.now() - signedAt.getTime()));
       return missingSince === undefined ? ago : `missing for ${ago}`;
     },
     style: ({ missingSince }) => (missingSince === undefined ? undefined : "red"),

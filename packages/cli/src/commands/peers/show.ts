@@ -1,5 +1,6 @@
 import { CatalogEntrySection } from "@mosaik/discovery/internal";
 import type { Infer, PeerId } from "@mosaik/primitives";
+import { clampedDate } from "@mosaik/primitives/internal";
 import { NodeSection } from "@mosaik/transport";
 import { type DialAttempt, DialsSection } from "@mosaik/transport/internal";
 import type { InspectFlags } from "../../config/options.ts";
@@ -15,7 +16,7 @@ import type { Line } from "../../output/text.ts";
 /** The attempts of one peer to dial another, as it reports them. */
 interface Dials {
   readonly by: PeerId;
-  readonly attempts: readonly DialAttempt[];
+  readonly attempts: readonly (Omit<DialAttempt, "at"> & { readonly at: Date })[];
 }
 
 /** Prints everything that the network knows about a peer. */
@@ -70,7 +71,9 @@ async function factsOf(
     refusal: own?.ok === false ? messageOf(own.error) : undefined,
     rttMs: node.connections.value.get(peer)?.rttMs,
     dials: reported.flatMap(({ by, dials }): Dials[] =>
-      dials.length > 0 ? [{ by, attempts: dials }] : [],
+      dials.length > 0
+        ? [{ by, attempts: dials.map((one) => ({ ...one, at: clampedDate(one.at) })) }]
+        : [],
     ),
   };
 }
@@ -85,7 +88,7 @@ function linesOf(facts: PeerFacts): Line[] {
     ...Object.entries(facts.offers).map(([kind, ids]) => [kind, ids.join(" ")] as const),
     ["tickets", String(facts.tickets)],
     ["entry", version === undefined ? "-" : `${version.epoch}.${version.sequence}`],
-    ["signed", signedAt === undefined ? "-" : new Date(signedAt).toISOString()],
+    ["signed", signedAt?.toISOString() ?? "-"],
     [
       "signature",
       Object.entries(facts.signature)
@@ -126,7 +129,7 @@ function insideLines({ inside, refusal }: PeerFacts): (readonly [string, string]
   ];
 }
 
-function dialText(by: PeerId, attempts: readonly DialAttempt[]): string {
+function dialText(by: PeerId, attempts: Dials["attempts"]): string {
   const last = attempts.at(-1);
   const outcome = last?.ok ? "connected" : (last?.reason ?? "failed");
   return `by ${peerLabel(by)} ${attempts.length} times, last result: ${outcome}`;

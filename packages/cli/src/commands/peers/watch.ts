@@ -35,7 +35,7 @@ export async function watchPeers(environment: Environment, options: JoinFlags): 
 }
 
 function factsOf(event: DiscoveryEvent): Facts {
-  const at = Date.now();
+  const at = new Date();
   if (event.kind === "lagged") return { at, event: event.kind, missed: event.missed };
   const { peer, tags, addresses } = event.entry;
   const reason = event.kind === "departed" ? { reason: event.reason } : {};

@@ -56,19 +56,18 @@ export async function showJob(
   });
 }
 
-const timeOf = (atMs: number | undefined): string =>
-  atMs === undefined ? "" : new Date(atMs).toISOString();
-const tookOf = (fromMs: number | undefined, toMs: number | undefined): string =>
-  fromMs === undefined || toMs === undefined ? "" : formatDuration(Math.max(0, toMs - fromMs));
+const timeOf = (at: Date | undefined): string => at?.toISOString() ?? "";
+const tookOf = (from: Date | undefined, to: Date | undefined): string =>
+  from && to ? formatDuration(Math.max(0, to.getTime() - from.getTime())) : "";
 const nameOf = ({ queue, id }: { readonly queue: string; readonly id: string }): string =>
   `job '${id}' in '${queue}'`;
 
 function jobLines(job: AnyJob, signals: readonly JobSignal[]): Line[] {
-  const { id, state, atMs, key, parent, endingAs, restarts } = job;
+  const { id, state, at, key, parent, endingAs, restarts } = job;
   const facts = {
     job: id,
-    state: `${state} ${state === "delayed" ? "until" : "since"} ${timeOf(atMs)}`,
-    added: timeOf(job.addedAtMs),
+    state: `${state} ${state === "delayed" ? "until" : "since"} ${timeOf(at)}`,
+    added: timeOf(job.addedAt),
     reason: firstLineOf(job.declineReason),
     compensating: endingAs && `it will then be ${endingAs}`,
     key,
@@ -127,7 +126,7 @@ function wholeText(value: unknown): string | undefined {
 function logLines({ lines, dropped }: JobLog, columns: number): Line[] {
   if (lines.length === 0) return [];
   const title = dropped > 0 ? `LOG (${dropped} earlier lines were dropped)` : "LOG";
-  const texts = lines.map(({ atMs, attempt, text }) => `${timeOf(atMs)}  #${attempt}  ${text}`);
+  const texts = lines.map(({ at, attempt, text }) => `${timeOf(at)}  #${attempt}  ${text}`);
   return [
     [{ text: title, style: "bold" }],
     ...texts.flatMap((text) => wrap(text, columns)).map((text) => [{ text }]),
@@ -188,8 +187,8 @@ const attemptColumns: readonly Column<JobAttempt>[] = [
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
   { title: "OUTCOME", of: ({ outcome }) => outcome, style: ({ outcome }) => styles[outcome] },
   { title: "WORKER", of: ({ worker = "" }) => worker, style: () => "cyan" },
-  { title: "STARTED", of: ({ startedAtMs }) => timeOf(startedAtMs) },
-  { title: "TOOK", of: (row) => tookOf(row.startedAtMs, row.endedAtMs), align: "right" },
+  { title: "STARTED", of: ({ startedAt }) => timeOf(startedAt) },
+  { title: "TOOK", of: (row) => tookOf(row.startedAt, row.endedAt), align: "right" },
   { title: "ERROR", of: ({ error }) => summaryOf(error), style: () => "red" },
 ];
 

@@ -26,7 +26,7 @@ type JobFacts = Omit<AnyJob, "value" | "progress" | "result"> &
   };
 
 type QueueRow = QueueStatus["counts"] &
-  Pick<QueueStatus, "mode" | "pausedUntilMs" | "workers"> & { readonly name: string };
+  Pick<QueueStatus, "mode" | "pausedUntil" | "workers"> & { readonly name: string };
 
 /** The number of jobs that are listed without `--limit`. */
 const jobsDefault = 64;
@@ -69,7 +69,8 @@ export async function listQueues(environment: Environment, options: ListFlags): 
         : queue && {
             name,
             mode: queue.mode,
-            pausedUntilMs: queue.pausedUntilMs,
+            pausedUntil:
+              queue.pausedUntilMs === undefined ? undefined : new Date(queue.pausedUntilMs),
             workers: queue.workers,
             ...queue.counts,
           },
@@ -88,12 +89,10 @@ const queueColumns: readonly Column<QueueRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   {
     title: "MODE",
-    of: ({ mode, pausedUntilMs }) =>
-      pausedUntilMs === undefined
-        ? mode
-        : `${mode}, held until ${new Date(pausedUntilMs).toISOString()}`,
-    style: ({ mode, pausedUntilMs }) =>
-      mode === "running" && pausedUntilMs === undefined ? "green" : "yellow",
+    of: ({ mode, pausedUntil }) =>
+      pausedUntil === undefined ? mode : `${mode}, held until ${pausedUntil.toISOString()}`,
+    style: ({ mode, pausedUntil }) =>
+      mode === "running" && pausedUntil === undefined ? "green" : "yellow",
   },
   ...(
     ["workers", "waiting", "delayed", "running", "sleeping", "declined", "completed"] as const
@@ -145,7 +144,7 @@ const keyColumn: Column<JobFacts> = { title: "KEY", of: ({ key = "" }) => key };
 
 const jobColumns: readonly Column<JobFacts>[] = [
   { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
-  { title: "SINCE", of: ({ atMs }) => new Date(atMs).toISOString() },
+  { title: "SINCE", of: ({ at }) => at.toISOString() },
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
   { title: "VALUE", of: ({ value = "" }) => value.slice(0, 40), full: ({ value = "" }) => value },
   {

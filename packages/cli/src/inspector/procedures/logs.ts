@@ -54,9 +54,9 @@ export const logProcedures = {
       if (from < end) {
         // The retention may remove the first of these events at any moment.
         const reading = { start: { offset: from }, follow: false, onGap: () => {}, signal };
-        for await (const { offset, atMs, id, key, value } of handle.read(reading)) {
+        for await (const { offset, at, id, key, value } of handle.read(reading)) {
           if (offset >= end) break;
-          events.push({ offset, atMs, id, key, value: showValue(value, rowLengthMax, "line") });
+          events.push({ offset, at, id, key, value: showValue(value, rowLengthMax, "line") });
         }
       }
       return { events: events.reverse(), older: from > firstOffset ? from - 1 : undefined };

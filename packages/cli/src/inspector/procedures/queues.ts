@@ -156,22 +156,20 @@ export const queueProcedures = {
       });
       const sleeping = page.jobs.filter(({ state }) => state === "sleeping").map(({ id }) => id);
       const waiting = await readWaits(context, name, sleeping);
-      const jobs = page.jobs.map(
-        ({ id, state, key, atMs, attempt, value, error, declineReason }) => {
-          const reason = declineReason ?? (error && summarizeError(error));
-          const shown = showValue(value, valueLengthMax, "line");
-          return {
-            id,
-            state,
-            key,
-            atMs,
-            attempt,
-            value: shown,
-            reason,
-            waiting: waiting.get(id),
-          };
-        },
-      );
+      const jobs = page.jobs.map(({ id, state, key, at, attempt, value, error, declineReason }) => {
+        const reason = declineReason ?? (error && summarizeError(error));
+        const shown = showValue(value, valueLengthMax, "line");
+        return {
+          id,
+          state,
+          key,
+          at,
+          attempt,
+          value: shown,
+          reason,
+          waiting: waiting.get(id),
+        };
+      });
       return { jobs, cursor: page.cursor };
     },
   ),
@@ -205,7 +203,7 @@ export const queueProcedures = {
       for (let pages = 0; pages < pagesPerChange; pages++) {
         const options = { limit: jobsPerChangedPage, cursor: done.cursor, signal };
         const page = await queue.page(filter, options);
-        const ids = page.jobs.filter(({ atMs }) => atMs <= untilMs).map(({ id }) => id);
+        const ids = page.jobs.filter(({ at }) => at.getTime() <= untilMs).map(({ id }) => id);
         const changed =
           change === "retry"
             ? await queue.retryMany(ids, { signal })
@@ -227,7 +225,7 @@ export const queueProcedures = {
 export function waitsAmong(steps: readonly JobStep[], isCut = false) {
   const waits = steps
     .filter(({ state }) => state === "waiting")
-    .sort((a, b) => b.startedAt - a.startedAt)
+    .sort((a, b) => b.startedAt.getTime() - a.startedAt.getTime())
     .map(({ name, kind, signals, dueAt }) => ({ name, kind, signals, dueAt }));
   return { waits: waits.slice(0, waitsMax), isCut: isCut || waits.length > waitsMax };
 }
@@ -330,7 +328,7 @@ function summarizeError(text: string): string {
 function completedPerMinute(history: readonly QueueMinute[]): number {
   const [present, before] = history.slice(-2).reverse();
   if (present === undefined || before === undefined) return 0;
-  const elapsed = Math.min(1, Math.max(0, (Date.now() - present.atMs) / 60_000));
+  const elapsed = Math.min(1, Math.max(0, (Date.now() - present.at.getTime()) / 60_000));
   return Math.round(present.completed + (1 - elapsed) * before.completed);
 }
 
@@ -339,10 +337,10 @@ function barsOf(history: readonly QueueMinute[], minutesPerBar: number) {
   const bars = [];
   for (let at = 0; at < history.length; at += minutesPerBar) {
     const merged = history.slice(at, at + minutesPerBar);
-    const all = (field: keyof QueueMinute) => merged.map((minute) => minute[field]);
-    const sum = (field: keyof QueueMinute) => all(field).reduce((a, b) => a + b);
+    const all = (field: Exclude<keyof QueueMinute, "at">) => merged.map((minute) => minute[field]);
+    const sum = (field: Exclude<keyof QueueMinute, "at">) => all(field).reduce((a, b) => a + b);
     bars.push({
-      atMs: Math.min(...all("atMs")),
+      atMs: Math.min(...merged.map((minute) => minute.at.getTime())),
       completed: sum("completed"),
       failedAttempts: sum("failedAttempts"),
       failed: sum("failed"),

@@ -20,16 +20,13 @@ export interface Problem {
   readonly remedy: string;
   /** The command with which to begin the remedy. The inspector links to the `subject` instead. */
   readonly command?: string | undefined;
-  /**
-   * When it began, in milliseconds since 1970 on the reader's clock, or `undefined` if that is
-   * unknown.
-   */
-  readonly since: number | undefined;
+  /** When it began by the reader's clock, or `undefined` if that is unknown. */
+  readonly since: Date | undefined;
   /**
    * When it ended, or `undefined` while it lasts. A problem stays listed for ten seconds after it
    * ends.
    */
-  readonly endedAt: number | undefined;
+  readonly endedAt: Date | undefined;
   /**
    * What is affected. A queue and an event log have their name as `id`, and `jobs` is the state of the jobs that need
    * attention. The id of `data` is the name of the space. It is empty for the default space, and for a `node` if
@@ -59,7 +56,10 @@ export function symptom<Facts extends ProblemFacts>(
 }
 
 /** A problem found by one assessment. It is reported once it has lasted for `graceMs`. */
-export interface FoundProblem extends Problem {
+export interface FoundProblem extends Omit<Problem, "since" | "endedAt"> {
+  /** Both times are in milliseconds since 1970. */
+  readonly since: number | undefined;
+  readonly endedAt: number | undefined;
   readonly graceMs: number;
   /** The reports of nodes that this problem describes better, and which are therefore not listed. */
   readonly explains: readonly Symptom[];
@@ -85,7 +85,7 @@ export function formatRemedy({ remedy, command }: Problem): string {
 /** When the oldest error or warning began, or `undefined` if that is unknown. */
 export function earliestStart(problems: readonly Problem[]): number | undefined {
   const starts = problems.flatMap(({ severity, since }) =>
-    severity === "notice" ? [] : (since ?? []),
+    severity === "notice" ? [] : (since?.getTime() ?? []),
   );
   return starts.length === 0 ? undefined : Math.min(...starts);
 }

@@ -134,7 +134,7 @@ test("a node that disappeared without a goodbye is one problem, with what it mea
       evidence:
         "it did not leave gracefully: it crashed, froze or was cut off; ledger: the next loss stops writes",
       remedy: "start aggregator-3 again, or check its connection",
-      since: now - 40_000,
+      since: new Date(now - 40_000),
     },
   ]);
 });
@@ -153,7 +153,7 @@ test("a node without a name is replaced by one with the same tags that started s
     ({
       ...node("new"),
       tags: ["worker"],
-      readAt: now,
+      readAt: new Date(now),
       node: { now, startedAt, packages: {} },
     }) as unknown as ObservedNode;
   expect(titles(assess([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
@@ -184,9 +184,17 @@ test("a sibling that started shortly before a crash does not replace the crashed
   const old = { tags: ["worker"], offers: {}, aliveAt: there - 42_000, at: there - 40_000 };
   const running = (now: number, startedAt: number) =>
     ({ now, startedAt, packages: {} }) as unknown as ObservedNode["node"];
-  const seed = node("seed", { disappeared: { old }, readAt: now, node: running(there, 0) });
+  const seed = node("seed", {
+    disappeared: { old },
+    readAt: new Date(now),
+    node: running(there, 0),
+  });
   const reported = (startedAt: number): boolean => {
-    const worker = node("new", { tags: ["worker"], readAt: now, node: running(now, startedAt) });
+    const worker = node("new", {
+      tags: ["worker"],
+      readAt: new Date(now),
+      node: running(now, startedAt),
+    });
     return titles(assess([seed, worker])).includes("old… disappeared");
   };
   expect(reported(now - 45_000)).toBe(true);
@@ -198,7 +206,7 @@ test("a node with a default name is replaced by the same script on any host", ()
   const seed = node("seed", { disappeared: { old } });
   const started = { now, startedAt: now - 30_000, packages: {} } as unknown as ObservedNode["node"];
   const titlesWith = (tag: string): string[] =>
-    titles(assess([seed, node("new", { tags: [tag], readAt: now, node: started })]));
+    titles(assess([seed, node("new", { tags: [tag], readAt: new Date(now), node: started })]));
   expect(titlesWith("process=worker@pod-2")).toEqual([]);
   expect(titlesWith("process=api@pod-2")).toEqual(["worker@pod-1/old disappeared"]);
 });
@@ -240,7 +248,7 @@ test("a lost quorum names who is missing and what to do, once", () => {
       title: "ledger cannot commit",
       evidence: "1 of 3 voters are present; missing: aggregator-2 and aggregator-3",
       remedy: expect.stringMatching(/^start 1 of them again with its data; .* groups recover g$/),
-      since: now - 9_000,
+      since: new Date(now - 9_000),
     },
   ]);
   expect(summary).toBe("1 node, 0 of 1 group healthy, 1 problem");
@@ -315,7 +323,7 @@ test("a stream that lost its last producers is an error, and one that waits for 
       severity: "error",
       evidence: "1 consumer waits; sensor-1 disappeared unexpectedly",
       remedy: "start sensor-1 again",
-      since: now - 5_000,
+      since: new Date(now - 5_000),
     },
   ]);
 });
@@ -431,7 +439,7 @@ test("a clock is wrong if it differs from the other nodes' clocks, whatever the 
   const withClock = (name: string, aheadMs: number) =>
     ({
       ...node(name),
-      readAt: now,
+      readAt: new Date(now),
       node: { now: now + aheadMs, startedAt: 0, packages: {} },
     }) as unknown as ObservedNode;
   expect(titles(assess([withClock("a", 0), withClock("b", 60_000)]))).toEqual([
@@ -455,9 +463,9 @@ test("over time, an election does not count, and problems stay for ten seconds a
   expect(at(11_000, electing)).toEqual([]);
   expect(at(11_500, fine)).toEqual([]);
   expect(at(20_000, electing)).toEqual([]);
-  const since = now + 20_000;
+  const since = new Date(now + 20_000);
   expect(at(22_000, electing)).toMatchObject([{ title: "ledger has no leader", since }]);
-  expect(at(23_000, fine)).toMatchObject([{ since, endedAt: now + 23_000 }]);
+  expect(at(23_000, fine)).toMatchObject([{ since, endedAt: new Date(now + 23_000) }]);
   expect(at(31_900, fine)).toHaveLength(1);
   expect(at(32_000, fine)).toEqual([]);
 });

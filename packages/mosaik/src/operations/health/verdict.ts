@@ -1,3 +1,4 @@
+import { clampedDate } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { severities } from "@mosaik/transport/internal";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
@@ -66,7 +67,7 @@ interface ProblemHistory {
   readonly from: number;
   readonly seen: readonly SeenProblem[];
   /** The newest first. */
-  readonly past: readonly Problem[];
+  readonly past: readonly SeenProblem[];
 }
 
 interface SeenProblem extends FoundProblem {
@@ -109,9 +110,13 @@ export function assessNetwork(network: NetworkState, before?: NetworkHealth): Ne
     state: worst === undefined ? "healthy" : states[worst.severity],
     summary: summaryOf(snapshot, problems),
     problems,
-    past: history.past,
+    past: history.past.map(problemOf),
     groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
-    missing: snapshot.gone,
+    missing: snapshot.gone.map(({ at, aliveAt, ...node }) => ({
+      ...node,
+      at: clampedDate(at),
+      ...(aliveAt !== undefined && { aliveAt: clampedDate(aliveAt) }),
+    })),
     roles: rolesOf(snapshot),
     inDoubt: history.seen.some((one) => !hasLasted(one)),
     history,
@@ -136,7 +141,12 @@ function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealt
 }
 
 function problemOf({ firstAt, lastAt, graceMs, explains, ...problem }: SeenProblem): Problem {
-  return problem;
+  const { since, endedAt } = problem;
+  return {
+    ...problem,
+    since: since === undefined ? undefined : clampedDate(since),
+    endedAt: endedAt === undefined ? undefined : new Date(endedAt),
+  };
 }
 
 function hasLasted({ firstAt, lastAt, graceMs }: SeenProblem): boolean {
@@ -164,7 +174,7 @@ function remember(
     return isExplained || !hasLasted(one) ? [] : [{ ...one, endedAt: one.endedAt ?? at }];
   });
   const isHeld = ({ lastAt }: SeenProblem): boolean => at - lastAt < heldMs;
-  const over = ended.filter((one) => !isHeld(one)).map(problemOf);
+  const over = ended.filter((one) => !isHeld(one));
   const past = [...over, ...before.past].filter(({ endedAt = at }) => at - endedAt < pastMs);
   return { from, seen: [...current, ...ended.filter(isHeld)], past: past.slice(0, pastMax) };
 }

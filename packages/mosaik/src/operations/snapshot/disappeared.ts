@@ -5,9 +5,15 @@ import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
 import { isDataNode } from "./spaces.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
-export type DisappearedNode = Readonly<
-  { peer: string } & NonNullable<NodeReport["disappeared"]>[string]
->;
+export interface DisappearedNode extends Omit<GoneNode, "at" | "aliveAt"> {
+  /** When another node first noticed it, by the reader's clock. */
+  readonly at: Date;
+  /** When that node last had a sign of life from it, by that node's clock. */
+  readonly aliveAt?: Date;
+}
+
+/** A {@link DisappearedNode} as the nodes report it, with times in milliseconds since 1970. */
+export type GoneNode = Readonly<{ peer: string } & NonNullable<NodeReport["disappeared"]>[string]>;
 
 /** The nodes that have disappeared from a network. */
 export interface Disappearances {
@@ -15,7 +21,7 @@ export interface Disappearances {
    * Nodes that disappeared and have neither returned nor been replaced, in the order of their
    * disappearance.
    */
-  readonly gone: readonly DisappearedNode[];
+  readonly gone: readonly GoneNode[];
   /** The times at which nodes disappeared, by name, or by peer id for nodes without a name. */
   readonly departures: ReadonlyMap<string, readonly number[]>;
 }
@@ -23,7 +29,7 @@ export interface Disappearances {
 /** Finds the nodes that disappeared, from what the other nodes remember of them. */
 export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const present = new Set(nodes.map(({ peer }) => peer));
-  const first = new Map<string, DisappearedNode>();
+  const first = new Map<string, GoneNode>();
   const remembered = nodes.flatMap((node) => {
     const aheadMs = Math.round(clockAheadMs(node) ?? 0);
     return Object.entries(node.disappeared ?? {}).map(
@@ -41,7 +47,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   }
   const all = [...first.values()].sort((a, b) => a.at - b.at);
   // A named node counts once, even if it was restarted several times with new keys.
-  const keyOf = (one: DisappearedNode): string => givenName(one.tags) ?? one.peer;
+  const keyOf = (one: GoneNode): string => givenName(one.tags) ?? one.peer;
   const distinct = new Map(all.map((one) => [keyOf(one), one]));
   const departures = new Map<string, number[]>();
   for (const one of all) {
@@ -79,13 +85,13 @@ function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, nu
  */
 function replaces(
   { tags, node, readAt }: ObservedNode,
-  gone: DisappearedNode,
+  gone: GoneNode,
   failedAfter: number,
 ): boolean {
   const name = givenName(gone.tags);
   if (name !== undefined) return tags.includes(`name=${name}`);
   if (node === undefined || readAt === undefined) return false;
-  const startedAt = readAt - (node.now - node.startedAt);
+  const startedAt = readAt.getTime() - (node.now - node.startedAt);
   const kindOf = (all: readonly string[]): string => all.map(withoutHost).sort().join();
   return startedAt > failedAfter && kindOf(tags) === kindOf(gone.tags);
 }

@@ -39,5 +39,5 @@ export function clockAheadMs({
   node,
   readAt,
 }: Pick<NodeReport, "node" | "readAt">): number | undefined {
-  return node === undefined || readAt === undefined ? undefined : node.now - readAt;
+  return node === undefined || readAt === undefined ? undefined : node.now - readAt.getTime();
 }

@@ -17,7 +17,7 @@ interface Earlier<Value> {
 export function withEarlier(report: NodeReport, before: NodeReport | undefined): ComparedReport {
   if (report.readAt === undefined || before?.readAt === undefined) return report;
   const { peer, readAt, ...sections } = before;
-  const elapsedMs = report.readAt - readAt;
+  const elapsedMs = report.readAt.getTime() - readAt.getTime();
   const earlier = Object.entries(sections).map(([field, value]) => [
     field,
     value && { value, elapsedMs },

@@ -8,7 +8,7 @@ function sensor(readAt: number, items: number, incarnation = "i") {
   const load = { items, bytes: 10 * items, dropped: 0, waitingItems: 0, waitingBytes: 0 };
   const differs = { incarnation, sequence: items, consumers: { one: load, two: load } };
   const produced = { readings: producedStream("readings", differs) };
-  return { peer: "sensor", readAt, streams: { produced, consumed: {} } };
+  return { peer: "sensor", readAt: new Date(readAt), streams: { produced, consumed: {} } };
 }
 
 test("a producer and each of its subscriptions have a rate between two reports", () => {

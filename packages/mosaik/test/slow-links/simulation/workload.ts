@@ -95,9 +95,10 @@ class SlowLinksRun implements WorkloadRun {
   }
 
   #watch(node: Node, { peer }: Node): void {
-    const since = node.connections.value.get(peer)?.since;
+    const since = node.connections.value.get(peer)?.since.getTime();
     node.connections.subscribe((connections) => {
-      if (connections.get(peer)?.since !== since) this.#falseAlarm("the connection has ended");
+      if (connections.get(peer)?.since.getTime() !== since)
+        this.#falseAlarm("the connection has ended");
     });
     node.discovery.catalog.subscribe(({ peers }) => {
       if (!peers.has(peer)) this.#falseAlarm("a node has left the catalog");

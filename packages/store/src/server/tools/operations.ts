@@ -18,7 +18,10 @@ import {
 } from "../../work/event-log/operations/group-report.ts";
 import { readLogHead } from "../../work/event-log/operations/log-layout.ts";
 import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
-import { type QueueStatus, readQueueStatus } from "../../work/jobs/queue/operations/queue-head.ts";
+import {
+  type RawQueueStatus,
+  readQueueStatus,
+} from "../../work/jobs/queue/operations/queue-head.ts";
 import { findLeases, readLocks } from "./lock-operations.ts";
 
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */
@@ -46,7 +49,7 @@ export interface CollectionReport {
   /** Present for a consumer group, whose name is `LOG#GROUP`. */
   readonly group?: ConsumerGroupReport;
   /** Present for a job queue, and for a consumer group, whose jobs are events with their offsets as ids. */
-  readonly queue?: QueueStatus;
+  readonly queue?: RawQueueStatus;
 }
 
 /** Describes a collection by its record in the inventory alone, which is enough unless it is a queue or an event log. */

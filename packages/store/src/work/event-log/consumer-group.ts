@@ -205,7 +205,7 @@ export class ConsumerGroup<Value> {
     }
     return {
       offset,
-      atMs,
+      at: new Date(atMs),
       id: decodeName(id),
       key: decodeName(key),
       value,

@@ -47,8 +47,8 @@ export interface EventOptions {
 export interface EventInfo {
   /** Its place in the log. Offsets count from 0 without holes. */
   readonly offset: number;
-  /** When it was appended, in milliseconds since 1970 by the clock of the data nodes. It never falls. */
-  readonly atMs: number;
+  /** When it was appended by the clock of the data nodes. It never falls. */
+  readonly at: Date;
   readonly id: string | undefined;
   readonly key: string | undefined;
 }
@@ -75,7 +75,7 @@ export interface LoggedEvent<Value> extends EventInfo, EventPosition {
  * - `"latest"`: the next event that is appended. A reader gets no event that was confirmed before
  *   it began, and every event that its node appends afterwards. Those appends wait until it has begun.
  * - `{ offset }`: the event with this offset.
- * - `{ sinceMs }`: the first event at or after this time, in milliseconds since 1970. A time in the
+ * - `{ since }`: the first event at or after this time. A time in the
  *   future is the same as `"latest"`. If the retention has removed such events, all removed events
  *   are reported as missed.
  * - `{ after }`: the event that follows an event which was read earlier.
@@ -84,7 +84,7 @@ export type EventStart =
   | "first"
   | "latest"
   | { readonly offset: number }
-  | { readonly sinceMs: number }
+  | { readonly since: Date }
   | { readonly after: EventPosition };
 
 /** Events that the retention has removed too early: those from the offset `from` up to `to`, which is excluded. */

@@ -7,6 +7,7 @@ import {
 } from "@mosaik/primitives";
 import {
   type BatchLimits,
+  checkDate,
   checkInteger,
   checkOptions,
   checkType,
@@ -107,10 +108,10 @@ export function decodeName(name: Key | undefined): string | undefined {
 /** @throws `TypeError` or `RangeError` if a value is not a start. */
 export function readStart(start: EventStart): Start {
   if (start === "first" || start === "latest") return { kind: start };
-  const expected = '"first", "latest", { offset }, { sinceMs } or { after }';
+  const expected = '"first", "latest", { offset }, { since } or { after }';
   const isObject = typeof start === "object" && start !== null;
   checkType("start", expected, start, isObject && Object.keys(start).length === 1);
-  checkOptions("start", start, { offset: true, sinceMs: true, after: true });
+  checkOptions("start", start, { offset: true, since: true, after: true });
   if ("offset" in start) {
     checkInteger("start.offset", start.offset, 0);
     return { kind: "offset", offset: start.offset };
@@ -120,11 +121,11 @@ export function readStart(start: EventStart): Start {
     checkInteger("start.after.version", start.after.version, 0);
     return { kind: "resume", offset: start.after.offset + 1, version: start.after.version };
   }
-  checkInteger("start.sinceMs", start.sinceMs, 0);
-  if (start.sinceMs === 0 || start.sinceMs >= sinceMsMin)
-    return { kind: "time", sinceMs: start.sinceMs };
+  checkDate("start.since", start.since);
+  const sinceMs = start.since.getTime();
+  if (sinceMs === 0 || sinceMs >= sinceMsMin) return { kind: "time", sinceMs };
   throw new RangeError(
-    `start.sinceMs is a time in milliseconds since 1970, got ${start.sinceMs}; for a duration, pass Date.now() - ${start.sinceMs}`,
+    `start.since is ${start.since.toISOString()}, which looks like a duration or seconds; for a duration, pass new Date(Date.now() - ${Math.abs(sinceMs)})`,
   );
 }
 

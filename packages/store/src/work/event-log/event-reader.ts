@@ -117,15 +117,22 @@ export class EventReader<Value> {
   *#eventsOf({ blocks }: EventPage, from: number, end: number): Generator<LoggedEvent<Value>> {
     for (const [, { value: bytes, version }] of blocks.entries) {
       const { atMs, firstOffset, events } = layout.decode(blockLayout, bytes);
-      for (const [at, { id, key, value: encoded }] of events.entries()) {
-        const offset = firstOffset + at;
+      for (const [index, { id, key, value: encoded }] of events.entries()) {
+        const offset = firstOffset + index;
         if (offset < from || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
         if (this.#onFallback !== undefined) {
           const fields = this.#format.fallbacksIn(encoded, value);
           if (fields.length > 0) this.#onFallback(offset, fields);
         }
-        yield { offset, version, atMs, id: decodeName(id), key: decodeName(key), value };
+        yield {
+          offset,
+          version,
+          at: new Date(atMs),
+          id: decodeName(id),
+          key: decodeName(key),
+          value,
+        };
       }
     }
   }

@@ -162,7 +162,7 @@ async function handle<Value>(
   };
   const run: EventRun = {
     offset: Number(id),
-    atMs: facts.atMs,
+    at: new Date(facts.atMs),
     id: decodeName(facts.id),
     key: decodeName(facts.key),
     // An offset is used again after a restore, or after the log was dropped, but then at a later time.

@@ -14,7 +14,7 @@ const Shared = defineMap<string, Uint8Array>("shared", {
 
 /** Gives every node all grants, and the tenant a quota. */
 export const admitTenant: TicketRule = ({ tickets }) => {
-  const until = Number.POSITIVE_INFINITY;
+  const until = new Date("9999-01-01");
   const limits = { quotaBytes };
   return {
     until,

@@ -151,7 +151,8 @@ export class Journal {
   }
 
   /** Notes an event that a reader, a handler or a dead letter has shown. */
-  see({ serial, padding }: Value, { offset, atMs, id, key }: EventInfo): EventFacts {
+  see({ serial, padding }: Value, { offset, at, id, key }: EventInfo): EventFacts {
+    const atMs = at.getTime();
     const event = this.events[serial];
     if (event === undefined) throw new Error(`nobody has appended the event ${serial}`);
     this.place(event, offset);

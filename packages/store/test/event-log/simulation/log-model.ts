@@ -120,10 +120,10 @@ function* checkReading({ journal }: Stage, reading: Reading): Generator<string> 
         (event.offset ?? passed.from) < passed.from,
     );
     if (skipped) yield `skipped the event ${skipped.serial}, which its node appended afterwards`;
-  } else if ("sinceMs" in start) {
+  } else if ("since" in start) {
     const [before, first] = [passed.from - 1, passed.from].map((at) => journal.log.get(at)?.atMs);
-    if (before !== undefined && before >= start.sinceMs) yield "began too late";
-    if (!reading.beginsWithGap && first !== undefined && first < start.sinceMs)
+    if (before !== undefined && before >= start.since.getTime()) yield "began too late";
+    if (!reading.beginsWithGap && first !== undefined && first < start.since.getTime())
       yield "began too early";
   } else if (passed.from !== ("after" in start ? start.after.offset + 1 : start.offset))
     yield "began elsewhere";

@@ -55,7 +55,12 @@ export class Reader {
     const { dice, clock } = this.#process;
     while (sim.isStormy) {
       const [{ offset = 0, atMs = 0 } = {}] = dice.sample([...journal.log.values()], 1);
-      const start = dice.pick<EventStart>(["first", "latest", { offset }, { sinceMs: atMs }]);
+      const start = dice.pick<EventStart>([
+        "first",
+        "latest",
+        { offset },
+        { since: new Date(atMs) },
+      ]);
       try {
         await this.#read(start, dice.chance(0.5), dice.pick([5, 50, 1_000]), new Bookmark());
       } catch (error) {

@@ -17,7 +17,10 @@ it("a job fails at its deadline without a worker, counted from when it is due", 
       await expect(queue.waitFor(job)).rejects.toThrow(
         `did not end within its totalTimeoutMs of ${ms} ms, and was waiting`,
       );
-      expect(((await queue.get(job.id))?.atMs ?? 0) - job.atMs - ms).toBeCloseTo(25, -2);
+      expect(((await queue.get(job.id))?.at.getTime() ?? 0) - job.at.getTime() - ms).toBeCloseTo(
+        25,
+        -2,
+      );
     }
     expect(await queue.get(endless.id)).toMatchObject({ state: "waiting" });
     expect(() => numbers({ totalTimeoutMs: 0 })).toThrow("totalTimeoutMs must be");

@@ -28,10 +28,10 @@ test("the write that makes a dead letter adds its notice, and each further failu
     const expected = [];
     for (const next of ["retry", "remove"] as const) {
       await expect(queue.waitFor("a")).rejects.toThrow("declined");
-      const { error, atMs, version } = (await queue.get("a")) ?? expect.unreachable();
+      const { error, at, version } = (await queue.get("a")) ?? expect.unreachable();
       expected.push({
         version,
-        value: { queue: "jobs", id: "a", key: "ann", error, failedAtMs: atMs },
+        value: { queue: "jobs", id: "a", key: "ann", error, failedAt: at },
       });
       await queue[next]("a");
     }

@@ -32,10 +32,10 @@ async function pagedIds(queue: Queue<number>, filter: JobFilter, limit: number, 
 it("a job keeps the time at which it was added", () =>
   withQueue({}, async (queue) => {
     const job = await queue.add(1, { delayMs: 60_000 });
-    expect(job.addedAtMs).toBe(job.atMs - 60_000);
+    expect(job.addedAt.getTime()).toBe(job.at.getTime() - 60_000);
     queue.work(() => {});
     await queue.waitFor(job);
-    expect(await queue.get(job.id)).toMatchObject({ addedAtMs: job.addedAtMs });
+    expect(await queue.get(job.id)).toMatchObject({ addedAt: job.addedAt });
   }));
 
 describe("attempts", () => {
@@ -56,11 +56,11 @@ describe("attempts", () => {
           concurrency: 3,
           running: 1,
           stuck: 0,
-          sinceMs: expect.any(Number),
+          since: expect.any(Date),
         },
       ]);
       expect(await queue.attempts(job.id)).toEqual([
-        { attempt: 1, outcome: "unfinished", worker: firstName, startedAtMs: expect.any(Number) },
+        { attempt: 1, outcome: "unfinished", worker: firstName, startedAt: expect.any(Date) },
       ]);
       await failing.close();
       const working = (await second.open(numbers())).work(() => cluster.sleep(700));
@@ -72,7 +72,7 @@ describe("attempts", () => {
         { outcome: "failed", worker: firstName, error: expect.stringContaining("Error: no") },
         { outcome: "completed", worker: second.data.client.context.names.of(second.peer) },
       ]);
-      const tookMs = attempts.map(({ startedAtMs = 0, endedAtMs = 0 }) => endedAtMs - startedAtMs);
+      const tookMs = attempts.map(({ startedAt, endedAt }) => Number(endedAt) - Number(startedAt));
       expect(tookMs.map((ms) => Math.floor(ms / 100))).toEqual([3, 7]);
     }));
 
@@ -80,7 +80,7 @@ describe("attempts", () => {
     withQueue({}, async (queue, cluster) => {
       await queue.waitFor(await queue.add(0, { id: "late", totalTimeoutMs: 100 })).catch(String);
       expect(await queue.attempts("late")).toEqual([
-        { attempt: 0, outcome: "failed", endedAtMs: expect.any(Number), error: expect.any(String) },
+        { attempt: 0, outcome: "failed", endedAt: expect.any(Date), error: expect.any(String) },
       ]);
       const worker = queue.work((_, { attempt }) => (attempt === 1 ? hang() : 1), {
         concurrency: 2,

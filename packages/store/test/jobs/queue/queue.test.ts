@@ -106,7 +106,7 @@ it("a job is a plain object, and its id makes it unique", () =>
     await queue.waitFor("one");
     expect(JSON.parse(JSON.stringify(await queue.get("one")))).toEqual({
       id: "one",
-      addedAtMs: expect.any(Number),
+      addedAt: expect.stringMatching(/^2026-.+Z$/),
       state: "completed",
       value: 1,
       result: "sent",
@@ -116,7 +116,7 @@ it("a job is a plain object, and its id makes it unique", () =>
       losses: 0,
       postponements: 0,
       compensating: false,
-      atMs: expect.any(Number),
+      at: expect.stringMatching(/^2026-.+Z$/),
       version: expect.any(Number),
     });
     expect(await queue.get("on")).toBeUndefined();

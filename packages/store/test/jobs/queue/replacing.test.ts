@@ -57,9 +57,9 @@ describe("a replacement", () => {
       queue.work(() => cluster.sleep(1_000));
       const first = await queue.add(1, same);
       await until(queue, cluster, "running");
-      const { atMs } = await queue.add(2, { ...same, delayMs: 5_000 });
+      const { at } = await queue.add(2, { ...same, delayMs: 5_000 });
       await queue.waitFor(first);
-      expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", atMs });
+      expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", at });
     }));
 
   it("is postponed by at most maxDelayMs, and then keeps its place in a backlog", () =>
@@ -68,7 +68,9 @@ describe("a replacement", () => {
       const first = await queue.add(0, debounced);
       for (const value of [1, 2, 3]) {
         await cluster.sleep(600);
-        expect((await queue.add(value, debounced)).atMs).toBeLessThanOrEqual(first.atMs + 1_000);
+        expect((await queue.add(value, debounced)).at.getTime()).toBeLessThanOrEqual(
+          first.at.getTime() + 1_000,
+        );
       }
       await cluster.sleep(600);
       const later = await queue.add(-1);

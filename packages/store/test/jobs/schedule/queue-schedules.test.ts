@@ -47,7 +47,7 @@ describe("a schedule of a queue", () => {
       const [author, watcher] = [await cluster.client(), await cluster.client()];
       const counter = countTicks(watcher);
       await Promise.all([watcher.data.list(), everySecond(author)]);
-      const [{ next: first } = expect.unreachable()] = await collect(author.schedule.list());
+      const [{ nextAt: first } = expect.unreachable()] = await collect(author.schedule.list());
       await cluster.sleep(2_000);
       await everySecond(author);
       await author.close();
@@ -60,7 +60,7 @@ describe("a schedule of a queue", () => {
       await cluster.sleep(6_500 - (cluster.world.clock().now() % 1_000));
       const lastMs = cluster.world.clock().now() - 500;
       expect(await collect(watcher.schedule.list())).toMatchObject([
-        { queue: "ticks", last: new Date(lastMs) },
+        { queue: "ticks", lastAt: new Date(lastMs) },
       ]);
       expect(counter.count).toBe((lastMs - Number(first)) / 1_000 + 1);
     }));
@@ -104,7 +104,7 @@ describe("a schedule of a queue", () => {
       );
       expect(warnings).toEqual([warning, warning]);
       expect(warnings.join()).not.toContain("mosaik/schedules");
-      expect(await collect(node.schedule.list())).toMatchObject([{ last: undefined }]);
+      expect(await collect(node.schedule.list())).toMatchObject([{ lastAt: undefined }]);
       await cluster.sleep(35_000);
       expect(warnings).toHaveLength(23); // the first twenty, and one for every ten seconds
     }));
@@ -168,7 +168,7 @@ describe("a schedule of a queue", () => {
         await node.data.drop("many");
         await many.schedule("399", times, 2);
         expect(await collect(node.schedule.list())).toMatchObject([
-          { name: "399", last: undefined },
+          { name: "399", lastAt: undefined },
         ]);
         await cluster.sleep(5_000);
         expect(await collect(many.jobs("waiting"))).toMatchObject([{ value: 2 }]);

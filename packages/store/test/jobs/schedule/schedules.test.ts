@@ -191,7 +191,7 @@ describe("node.schedule", () => {
         await cluster.sleep(2_000);
         expect(isoOf(times)).toEqual(expected);
         expect(await collect(after.schedule.list())).toMatchObject([
-          { next: new Date("2027-01-05T03:00Z") },
+          { nextAt: new Date("2027-01-05T03:00Z") },
         ]);
       }),
   );
@@ -281,8 +281,8 @@ describe("node.schedule", () => {
           author: node.peer,
           timeZone: "Europe/Berlin",
           missed: "once",
-          last: new Date("2027-01-01T02:00Z"),
-          next: new Date("2027-01-02T02:00Z"),
+          lastAt: new Date("2027-01-01T02:00Z"),
+          nextAt: new Date("2027-01-02T02:00Z"),
         },
       ]);
       expect(await node.schedule.delete("report")).toBe(true);

@@ -30,13 +30,13 @@ it("a run knows when its job was added, and which attempt is the last, also afte
     const job = await queue.add(1);
     await cluster.until(() => lost.running === 1);
     cluster.kill(node);
-    const seen: number[][] = [];
-    queue.work((_, { attempt, maxAttempts, addedAtMs }) => {
-      seen.push([attempt, maxAttempts, addedAtMs]);
+    const seen: unknown[][] = [];
+    queue.work((_, { attempt, maxAttempts, addedAt }) => {
+      seen.push([attempt, maxAttempts, addedAt]);
       throw error;
     });
     await expect(queue.waitFor(job)).rejects.toThrow();
-    expect(seen).toEqual([2, 3].map((attempt) => [attempt, 3, job.addedAtMs]));
+    expect(seen).toEqual([2, 3].map((attempt) => [attempt, 3, job.addedAt]));
   }));
 
 it.each([

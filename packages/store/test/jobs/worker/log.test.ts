@@ -29,7 +29,7 @@ it("lines can be read while the job runs, and are stored by the time that it has
       "2 about to throw",
     ]);
     const [first, second] = (await queue.logs("a")).lines;
-    expect((second?.atMs ?? 0) - (first?.atMs ?? 0)).toBeCloseTo(1_000, -2);
+    expect((second?.at.getTime() ?? 0) - (first?.at.getTime() ?? 0)).toBeCloseTo(1_000, -2);
   }));
 
 it("any value can be logged", () =>

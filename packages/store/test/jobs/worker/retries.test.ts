@@ -75,12 +75,12 @@ it("pauseQueue holds back the jobs of all workers until its time, and shows in t
     await cluster.sleep(1_000);
     (await (await cluster.client()).open(numbers())).work(handler);
     const second = await queue.add(2);
-    const { mode, pausedUntilMs = 0 } = await queue.status();
-    expect([mode, Math.round((pausedUntilMs - startMs) / 1_000)]).toEqual(["running", 30]);
+    const { mode, pausedUntil } = await queue.status();
+    expect([mode, Math.round((Number(pausedUntil) - startMs) / 1_000)]).toEqual(["running", 30]);
     await queue.waitFor(second);
     await cluster.until(() => seconds.length === 3);
     expect(seconds).toEqual([0, 30, 30]);
-    expect(await queue.status()).not.toHaveProperty("pausedUntilMs");
+    expect(await queue.status()).not.toHaveProperty("pausedUntil");
   }));
 
 it("a shorter pause does not cut a longer one short, and neither ends a pause()", () =>

@@ -48,7 +48,7 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
     expect([await queue.retry("seven"), await queue.retry("seven")]).toEqual([true, false]);
     expect(await queue.waitFor("seven")).toBe("done");
     expect(await queue.get("seven")).toMatchObject({ attempt: 4, failures: 0 });
-    const timed = { startedAtMs: expect.any(Number), endedAtMs: expect.any(Number) };
+    const timed = { startedAt: expect.any(Date), endedAt: expect.any(Date) };
     expect(await queue.attempts("seven")).toMatchObject([
       ...[1, 2, 3].map((attempt) => ({
         attempt,

@@ -200,7 +200,7 @@ describe("a step that waits for its next attempt", () => {
       );
       const job = await queue.add(1);
       await untilState(queue, cluster, job.id, "sleeping");
-      expect((await queue.status()).pausedUntilMs).toBeDefined();
+      expect((await queue.status()).pausedUntil).toBeDefined();
       expect(await queue.waitFor(job)).toBe(1);
     }));
 });

@@ -110,7 +110,7 @@ class LifetimesRun implements WorkloadRun {
     let before = hub.node.connections.value;
     const watching = hub.node.connections.subscribe((now) => {
       for (const [peer, { since }] of before)
-        if (now.get(peer)?.since !== since) disconnected.add(peer);
+        if (now.get(peer)?.since.getTime() !== since.getTime()) disconnected.add(peer);
       before = now;
     });
     const producer = hub.node.streams.produce(Answer, { recent: { items: 10 } });

@@ -3,7 +3,7 @@ import { GroupAlarmRaised } from "@mosaik/groups/internal";
 import { givenName } from "@mosaik/primitives/internal";
 import { PeerUnreachable } from "@mosaik/transport/internal";
 import { driftMs, noticeMs } from "../../config.ts";
-import type { DisappearedNode } from "../../snapshot/disappeared.ts";
+import type { GoneNode } from "../../snapshot/disappeared.ts";
 import { isPlaced } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
@@ -99,15 +99,12 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
 }
 
 /** True for a node that had no given name and was in no group. It may be a worker, or a script that was meant to end. */
-function isAnonymous({ tags, offers }: DisappearedNode): boolean {
+function isAnonymous({ tags, offers }: GoneNode): boolean {
   return givenName(tags) === undefined && !("group.member" in offers);
 }
 
 /** Reports all anonymous nodes that disappeared as one problem, so that scripts do not bury the other problems. */
-function anonymousGone(
-  snapshot: NetworkSnapshot,
-  gone: readonly DisappearedNode[],
-): FoundProblem[] {
+function anonymousGone(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): FoundProblem[] {
   const [first] = gone;
   if (first === undefined) return [];
   const peers = gone.map(({ peer }) => peer);
@@ -129,8 +126,8 @@ function anonymousGone(
 /**
  * Groups nodes that disappeared at about the same time. The input is in the order of disappearance.
  */
-function together(gone: readonly DisappearedNode[]): (readonly DisappearedNode[])[] {
-  const parts: DisappearedNode[][] = [];
+function together(gone: readonly GoneNode[]): (readonly GoneNode[])[] {
+  const parts: GoneNode[][] = [];
   for (const one of gone) {
     const last = parts.at(-1);
     if (last?.[0] !== undefined && one.at - last[0].at < togetherMs) last.push(one);
@@ -139,7 +136,7 @@ function together(gone: readonly DisappearedNode[]): (readonly DisappearedNode[]
   return parts;
 }
 
-function disappeared(snapshot: NetworkSnapshot, gone: readonly DisappearedNode[]): FoundProblem {
+function disappeared(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): FoundProblem {
   const peers = gone.map(({ peer }) => peer);
   const [first = "", ...others] = peers;
   const names = listOf(peers.map(snapshot.nameOf).sort());

@@ -4,6 +4,7 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  clampedDate,
   inBatches,
   inSpan,
   waitOptions,
@@ -326,7 +327,12 @@ export class BaseQueue<Value, Result, Input> {
    */
   async attempts(id: string, options?: WaitOptions): Promise<JobAttempt[]> {
     checkOptions("attempts()", options, waitOptions);
-    return [...(await this.#run(getJobAttempts, encodeJobId(id), options))];
+    const attempts = await this.#run(getJobAttempts, encodeJobId(id), options);
+    return attempts.map(({ startedAtMs, endedAtMs, ...attempt }) => ({
+      ...attempt,
+      ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
+      ...(endedAtMs !== undefined && { endedAt: new Date(endedAtMs) }),
+    }));
   }
 
   /**
@@ -341,7 +347,11 @@ export class BaseQueue<Value, Result, Input> {
    */
   async logs(id: string, options?: WaitOptions): Promise<JobLog> {
     checkOptions("logs()", options, waitOptions);
-    return this.#run(getJobLog, encodeJobId(id), options);
+    const { lines, dropped } = await this.#run(getJobLog, encodeJobId(id), options);
+    return {
+      lines: lines.map(({ atMs, ...line }) => ({ at: clampedDate(atMs), ...line })),
+      dropped,
+    };
   }
 
   /**
@@ -370,7 +380,10 @@ export class BaseQueue<Value, Result, Input> {
    */
   async status(options?: WaitOptions): Promise<QueueStatus> {
     checkOptions("status()", options, waitOptions);
-    return this.#run(getQueueStatus, null, options);
+    const { pausedUntilMs, ...status } = await this.#run(getQueueStatus, null, options);
+    return pausedUntilMs === undefined
+      ? status
+      : { ...status, pausedUntil: new Date(pausedUntilMs) };
   }
 
   /**
@@ -381,8 +394,8 @@ export class BaseQueue<Value, Result, Input> {
    * @throws `RangeError` for a bad `minutes`.
    * @example
    * ```ts
-   * for (const { atMs, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
-   *   console.log(new Date(atMs), { completed, failed, waiting });
+   * for (const { at, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
+   *   console.log(at, { completed, failed, waiting });
    * }
    * ```
    */
@@ -390,7 +403,8 @@ export class BaseQueue<Value, Result, Input> {
     checkOptions("history()", options, { minutes: true, ...waitOptions });
     const minutes = options?.minutes ?? historyMinutesDefault;
     checkInteger("minutes", minutes, 1, queueLimits.historyMinutes);
-    return [...(await this.#run(getQueueHistory, minutes, options))];
+    const history = await this.#run(getQueueHistory, minutes, options);
+    return history.map(({ atMs, ...minute }) => ({ at: new Date(atMs), ...minute }));
   }
 
   /**
@@ -405,7 +419,8 @@ export class BaseQueue<Value, Result, Input> {
    */
   async workers(options?: WaitOptions): Promise<WorkerInfo[]> {
     checkOptions("workers()", options, waitOptions);
-    return [...(await this.#run(getQueueWorkers, null, options))];
+    const workers = await this.#run(getQueueWorkers, null, options);
+    return workers.map(({ sinceMs, ...worker }) => ({ ...worker, since: new Date(sinceMs) }));
   }
 
   /**
@@ -425,7 +440,8 @@ export class BaseQueue<Value, Result, Input> {
    */
   async failures(options?: WaitOptions): Promise<FailureGroup[]> {
     checkOptions("failures()", options, waitOptions);
-    return [...(await this.#run(getFailureGroups, null, options))];
+    const groups = await this.#run(getFailureGroups, null, options);
+    return groups.map(({ lastAtMs, ...group }) => ({ ...group, lastAt: new Date(lastAtMs) }));
   }
 
   /**
@@ -476,7 +492,7 @@ export class BaseQueue<Value, Result, Input> {
    *
    * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
    * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
-   * time at which they wake, declined jobs by their first decline, and all other jobs by `atMs`.
+   * time at which they wake, declined jobs by their first decline, and all other jobs by `at`.
    *
    * Each page, of up to 256 jobs or 256 KiB, is one consistent read across its states. A job that
    * changes between two pages may be missed or appear twice. If this node cannot read the value of
@@ -741,7 +757,7 @@ export class BaseQueue<Value, Result, Input> {
    *
    * @example
    * ```ts
-   * for await (const { name, next } of reports.schedules()) console.log(name, next);
+   * for await (const { name, nextAt } of reports.schedules()) console.log(name, nextAt);
    * ```
    */
   schedules(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo> {

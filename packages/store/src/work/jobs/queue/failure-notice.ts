@@ -13,8 +13,8 @@ export interface FailureNotice {
   readonly key?: string;
   /** Its last error, with the stack and the causes, cut to 4,096 characters. */
   readonly error: string;
-  /** When it failed, in milliseconds since 1970. This is the job's `atMs` until it is retried or replaced. */
-  readonly failedAtMs: number;
+  /** When it failed. This is the job's `at` until it is retried or replaced. */
+  readonly failedAt: Date;
 }
 
 /**
@@ -33,12 +33,12 @@ export const failureNoticeSchema: Schema<FailureNotice, FailureNotice> = {
     validate: (value) =>
       isFailureNotice(value)
         ? { value }
-        : { issues: [{ message: "expected { queue, id, key?, error, failedAtMs }" }] },
+        : { issues: [{ message: "expected { queue, id, key?, error, failedAt }" }] },
   },
 };
 
 function isFailureNotice(value: unknown): value is FailureNotice {
-  const { queue, id, key = "", error, failedAtMs } = Object(value);
+  const { queue, id, key = "", error, failedAt } = Object(value);
   const texts = [queue, id, key, error];
-  return texts.every((text) => typeof text === "string") && typeof failedAtMs === "number";
+  return texts.every((text) => typeof text === "string") && failedAt instanceof Date;
 }

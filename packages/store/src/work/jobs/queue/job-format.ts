@@ -1,5 +1,10 @@
 import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
-import { checkInteger, checkType, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkInteger,
+  checkType,
+  clampedDate,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import { encodeNothing, encodeUnstored, isNothing } from "../../../engine/encoding/value-format.ts";
 import { Values } from "../../../engine/encoding/values.ts";
@@ -187,8 +192,8 @@ export class JobFormat<Value, Result> {
       ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
       progress: undefined,
       result: undefined,
-      addedAtMs: job.addedAtMs,
-      atMs,
+      addedAt: new Date(job.addedAtMs),
+      at: clampedDate(atMs),
       version,
     };
     try {
@@ -222,8 +227,8 @@ export class JobFormat<Value, Result> {
       error: undefined,
       progress: undefined,
       result: undefined,
-      addedAtMs,
-      atMs,
+      addedAt: new Date(addedAtMs),
+      at: clampedDate(atMs),
       version,
       value: this.decodeValue(job.value, id),
       isNew: true,

@@ -65,13 +65,13 @@ export interface JobStatus<Result = unknown> {
   readonly progress: unknown;
   /** What the handler returned. It is set once the job is completed. */
   readonly result: Result | undefined;
-  /** When the job was added, in milliseconds since 1970. A replacement has its own time. */
-  readonly addedAtMs: number;
+  /** When the job was added. A replacement has its own time. */
+  readonly addedAt: Date;
   /**
-   * When the job entered its state, in milliseconds since 1970. For a delayed job, this is when the
+   * When the job entered its state. For a delayed job, this is when the
    * job is due.
    */
-  readonly atMs: number;
+  readonly at: Date;
   /** The version of the key space at which the job last changed. */
   readonly version: number;
   /**

@@ -1,6 +1,7 @@
 import type { Random } from "@mosaik/primitives";
 import {
   backoffMs,
+  checkDate,
   checkDuration,
   checkInteger,
   checkOptions,
@@ -93,8 +94,7 @@ export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">
       throw new RangeError(`delayMs must be a finite number, got ${delayMs}`);
   }
   if (at === undefined) return;
-  checkType("at", "a Date", at, at instanceof Date);
-  if (Number.isNaN(at.getTime())) throw new RangeError("at must be a valid Date");
+  checkDate("at", at);
   if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
 }
 

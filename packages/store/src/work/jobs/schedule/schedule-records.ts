@@ -56,9 +56,9 @@ export interface ScheduleInfo {
    * The next scheduled time that has not started yet, if there is any. It is in the past if no node
    * runs the schedule.
    */
-  readonly next: Date | undefined;
+  readonly nextAt: Date | undefined;
   /** The scheduled time of the most recent run, or `undefined` if no run has started yet. */
-  readonly last: Date | undefined;
+  readonly lastAt: Date | undefined;
 }
 
 /** A schedule that the data nodes run by themselves. */
@@ -196,8 +196,8 @@ function toInfo(record: ScheduleRecord): ScheduleInfo {
     author,
     timeZone,
     missed,
-    next: nextMs >= noNextMs ? undefined : new Date(nextMs),
-    last: lastMs === null ? undefined : new Date(lastMs),
+    nextAt: nextMs >= noNextMs ? undefined : new Date(nextMs),
+    lastAt: lastMs === null ? undefined : new Date(lastMs),
   };
 }
 

@@ -82,7 +82,7 @@ export interface Schedules extends Service {
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer.
    * @example
    * ```ts
-   * for await (const { name, next } of node.schedule.list()) console.log(name, next);
+   * for await (const { name, nextAt } of node.schedule.list()) console.log(name, nextAt);
    * ```
    */
   list(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo>;

@@ -23,7 +23,7 @@ export type ThreadRun = Pick<
   JobRun,
   | "id"
   | "idempotencyKey"
-  | "addedAtMs"
+  | "addedAt"
   | "attempt"
   | "maxAttempts"
   | "token"

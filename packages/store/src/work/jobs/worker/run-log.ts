@@ -3,10 +3,10 @@ import type { Key } from "../../../engine/table.ts";
 import { describeFailure, isError } from "../failure.ts";
 import {
   bytesOfLine,
-  type JobLogLine,
   type LogReport,
   logBytesMax,
   logLinesMax,
+  type RawJobLogLine,
 } from "../queue/operations/job-log.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 
@@ -16,7 +16,7 @@ export class RunLog {
   token: number;
   readonly id: Key;
   readonly #call: number;
-  readonly #pending: { readonly line: JobLogLine; readonly bytes: number }[] = [];
+  readonly #pending: { readonly line: RawJobLogLine; readonly bytes: number }[] = [];
   /** The number of lines before the pending ones. */
   #first = 0;
   #bytes = 0;
@@ -32,7 +32,7 @@ export class RunLog {
     return this.#bytes;
   }
 
-  add(line: JobLogLine): void {
+  add(line: RawJobLogLine): void {
     const bytes = bytesOfLine(line);
     this.#pending.push({ line, bytes });
     this.#bytes += bytes;

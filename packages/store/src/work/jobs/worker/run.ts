@@ -511,7 +511,7 @@ export class Run<Value> {
     const jobRun: Omit<JobRun, "idempotencyKey"> = {
       id: this.#id,
       scheduledAt: scheduledMs === undefined ? undefined : new Date(scheduledMs),
-      addedAtMs: this.#assignment.addedAtMs,
+      addedAt: new Date(this.#assignment.addedAtMs),
       attempt: this.#assignment.attempt,
       maxAttempts: this.#lastAttempt,
       token: this.#token,

@@ -18,8 +18,8 @@ export interface JobRun extends JobSteps {
    * for all other jobs.
    */
   readonly scheduledAt: Date | undefined;
-  /** When the job was added, in milliseconds since 1970. */
-  readonly addedAtMs: number;
+  /** When the job was added. */
+  readonly addedAt: Date;
   /**
    * The number of this attempt, starting at 1. A workflow that resumes after a wait continues the
    * same attempt, and so does a job that was postponed, or that a closing worker has given back.

@@ -8,8 +8,8 @@ export interface JobSignal {
    * for it has ended without it.
    */
   readonly state: "awaited" | "received" | "kept" | "dropped" | "missed";
-  /** When it entered that state, in milliseconds since 1970. */
-  readonly atMs: number;
+  /** When it entered that state. */
+  readonly at: Date;
   readonly value: unknown;
 }
 
@@ -19,7 +19,7 @@ export function signalsOf(steps: readonly JobStep[]): JobSignal[] {
     signals.map((name) => ({
       name,
       state: signalStates[state],
-      atMs: endedAt ?? startedAt,
+      at: endedAt ?? startedAt,
       value: result,
     })),
   );

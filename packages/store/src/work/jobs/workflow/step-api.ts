@@ -336,15 +336,15 @@ export interface JobStep {
    * dropped because it fits no schema.
    */
   readonly state: StepState;
-  /** When it began, in milliseconds since 1970. */
-  readonly startedAt: number;
-  /** When it ended, in milliseconds since 1970, or `undefined` if it has not ended. */
-  readonly endedAt: number | undefined;
+  /** When it began. */
+  readonly startedAt: Date;
+  /** When it ended, or `undefined` if it has not ended. */
+  readonly endedAt: Date | undefined;
   /**
-   * When the sleep ends, the wait times out or the next attempt is due, in milliseconds since 1970.
+   * When the sleep ends, the wait times out or the next attempt is due.
    * It is set only in the state `waiting`.
    */
-  readonly dueAt: number | undefined;
+  readonly dueAt: Date | undefined;
   /** The number of attempts of a step that have ended. It is 0 for a wait. */
   readonly attempts: number;
   /** The result of a step, or the value of a signal. */

@@ -87,15 +87,15 @@ function timelineName(key: Key, { signals }: StepRecord): string {
 }
 
 function describeStep(name: string, record: StepRecord, hasJobEnded: boolean): JobStep {
-  const { kind, startedAt, target, signals } = record;
+  const { kind, startedAt, endedAt, dueAt, target, signals } = record;
   const state = record.state === "waiting" && hasJobEnded ? "abandoned" : record.state;
   return {
     name,
     kind,
     state,
-    startedAt,
-    endedAt: record.endedAt || undefined,
-    dueAt: (state === "waiting" && record.dueAt) || undefined,
+    startedAt: new Date(startedAt),
+    endedAt: endedAt > 0 ? new Date(endedAt) : undefined,
+    dueAt: state === "waiting" && dueAt > 0 ? new Date(dueAt) : undefined,
     attempts: kind === "signal" || kind === "child" ? 0 : record.attempts,
     result: undefined,
     error: record.error || undefined,

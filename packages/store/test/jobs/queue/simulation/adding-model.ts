@@ -74,8 +74,9 @@ function* checkMaxDelay({ additions, steps }: Journal): Generator<string> {
       if (additions[replacedBy]?.hasMaxDelay) dueBy.set(replacedBy, limit);
     } else if (before === undefined && after?.state === "delayed") {
       if (!additions[serial]?.hasMaxDelay) continue;
-      if (limit === undefined) dueBy.set(serial, after.atMs - delayMs + maxDelayMs);
-      else if (after.atMs > limit) yield `job ${serial} was postponed beyond its maxDelayMs`;
+      if (limit === undefined) dueBy.set(serial, after.at.getTime() - delayMs + maxDelayMs);
+      else if (after.at.getTime() > limit)
+        yield `job ${serial} was postponed beyond its maxDelayMs`;
     }
   }
 }

@@ -42,7 +42,7 @@ export async function checkBackoffs(
         `backoff ${failures} lasts ${retryInMs} ms instead of about ${expectedMs} ms`,
       );
     const job = await queue.get(id);
-    if (job?.state !== "delayed" || job.atMs < job.addedAtMs + retryInMs)
+    if (job?.state !== "delayed" || job.at.getTime() < job.addedAt.getTime() + retryInMs)
       violations.push(`the ${job?.value} does not wait for the backoff of failure ${failures}`);
     if (failures >= failuresMax) break;
     await queue.promote(id);

@@ -37,7 +37,7 @@ export function* checkEvents(journal: Journal): Generator<string> {
 function* checkRunFacts({ runs, steps, workers }: Journal): Generator<string> {
   for (const { serial, addedAtMs } of runs) {
     const job = steps.find((step) => step.serial === serial)?.after;
-    if (job !== undefined && job.addedAtMs !== addedAtMs)
+    if (job !== undefined && job.addedAt.getTime() !== addedAtMs)
       yield `a run of job ${serial} was told another time than that at which it was added`;
   }
   for (const event of workers.flatMap(({ events }) => events)) {
@@ -60,7 +60,7 @@ function* checkRunFacts({ runs, steps, workers }: Journal): Generator<string> {
     const { before, replacedBy } = own.at(-1) ?? {};
     if (before?.state !== "running" || before.attempt !== attempt) continue;
     const successor = steps.find((step) => step.serial === replacedBy)?.after;
-    if (successor !== undefined && successor.atMs < before.atMs + event.retryInMs)
+    if (successor !== undefined && successor.at.getTime() < before.at.getTime() + event.retryInMs)
       yield `the successor of job ${serial} has skipped the backoff of that job`;
   }
 }

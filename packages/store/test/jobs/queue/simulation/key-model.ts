@@ -90,7 +90,9 @@ function versionsOfSuccessors(journal: Journal): Map<number, number> {
 export function isStart({ before, after }: Step): boolean {
   if (after?.state !== "running") return false;
   return (
-    before?.state !== "running" || before.attempt !== after.attempt || before.atMs !== after.atMs
+    before?.state !== "running" ||
+    before.attempt !== after.attempt ||
+    before.at.getTime() !== after.at.getTime()
   );
 }
 

@@ -65,8 +65,8 @@ function* checkNotices({ steps, notices }: Journal): Generator<string> {
   const left = new Set(notices);
   for (const { id, serial, version, before, after } of steps) {
     if (after?.state !== "failed" || before?.state === "failed") continue;
-    const { key, error, atMs: failedAtMs } = after;
-    const expected = { queue: "jobs", id, ...(key !== undefined && { key }), error, failedAtMs };
+    const { key, error, at: failedAt } = after;
+    const expected = { queue: "jobs", id, ...(key !== undefined && { key }), error, failedAt };
     const notice = notices.find(
       (one) => one.version === version && isDeepStrictEqual(one.value, expected),
     );
@@ -119,7 +119,7 @@ function problemOf(step: Step, journal: Journal): string | undefined {
     return added.totalTimeoutMs === undefined ? "it has no deadline" : undefined;
   if (
     before?.state === "delayed" &&
-    after.atMs < before.atMs &&
+    after.at.getTime() < before.at.getTime() &&
     !journal.wasAsked("promote", step)
   ) {
     return "it was not due";

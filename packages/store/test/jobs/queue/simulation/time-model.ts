@@ -15,9 +15,9 @@ export function* checkPauses(journal: Journal): Generator<string> {
     const { serial, after } = step;
     if (after === undefined) continue;
     if (isPostponement(step) && journal.additions[serial]?.behaviour === "pauses")
-      untilMs = after.atMs + settings.postponeMs;
-    if (isStart(step) && after.atMs < untilMs)
-      yield `job ${serial} started ${untilMs - after.atMs} ms before the end of a pause`;
+      untilMs = after.at.getTime() + settings.postponeMs;
+    if (isStart(step) && after.at.getTime() < untilMs)
+      yield `job ${serial} started ${untilMs - after.at.getTime()} ms before the end of a pause`;
   }
 }
 
@@ -31,17 +31,17 @@ export function* checkDeadlines(journal: Journal): Generator<string> {
       const { after } = step;
       if (after === undefined) continue;
       const isCalm = journal.isCalm(sentMs, step.seenMs);
-      if (startsClock(step)) earliest = latest = after.atMs + totalTimeoutMs;
+      if (startsClock(step)) earliest = latest = after.at.getTime() + totalTimeoutMs;
       // An overdue replacement shows the time of the job whose place it keeps, but its clock starts when it is added.
       if (hasMaxDelay && step.before === undefined && after.state !== "delayed") {
         const { epochMs } = journal;
         if (isCalm) earliest = Math.max(earliest, epochMs + sentMs - skewMsMax + totalTimeoutMs);
         latest = Math.max(latest, epochMs + step.seenMs + skewMsMax + totalTimeoutMs);
       }
-      const lateMs = after.atMs - latest;
+      const lateMs = after.at.getTime() - latest;
       if (isDeadlineFailure(step)) {
-        if (after.atMs < earliest)
-          yield `job ${serial} failed ${earliest - after.atMs} ms before its deadline`;
+        if (after.at.getTime() < earliest)
+          yield `job ${serial} failed ${earliest - after.at.getTime()} ms before its deadline`;
         if (isCalm && lateMs > lateMsMax)
           yield `job ${serial} failed ${lateMs} ms after its deadline`;
       } else if (after.state !== "delayed" && lateMs >= 0) {
@@ -56,6 +56,7 @@ export function* checkDeadlines(journal: Journal): Generator<string> {
 function startsClock({ before, after }: Step): boolean {
   if (before === undefined || before.state === "failed" || before.state === "cancelled")
     return true;
-  const isEarly = after !== undefined && after.state !== "cancelled" && after.atMs < before.atMs;
+  const isEarly =
+    after !== undefined && after.state !== "cancelled" && after.at.getTime() < before.at.getTime();
   return before.state === "delayed" && before.attempt === 0 && isEarly;
 }

@@ -180,7 +180,7 @@ export class WorkerProcess implements Program {
       token,
       idempotencyKey: run.idempotencyKey,
       maxAttempts: run.maxAttempts,
-      addedAtMs: run.addedAtMs,
+      addedAtMs: run.addedAt.getTime(),
       startedMs: sim.now,
       abortedMs: undefined,
       abortCode: undefined,

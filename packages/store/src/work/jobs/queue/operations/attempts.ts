@@ -8,7 +8,7 @@ import type { QueueHead } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import { readProfile } from "./worker-profiles.ts";
 
-/** An attempt of a job, as {@link Queue.attempts} lists it. Times are in milliseconds since 1970. */
+/** An attempt of a job, as {@link Queue.attempts} lists it. */
 export interface JobAttempt {
   /** Its number, from 1. If the job has failed between two attempts, this is the number of the earlier one, or 0. */
   readonly attempt: number;
@@ -20,15 +20,21 @@ export interface JobAttempt {
   /** The name of the node that has run it last. It is missing if the job has failed without a run, such as at its deadline. */
   readonly worker?: string | undefined;
   /** When it was first given to a worker. It is missing in the same case. */
-  readonly startedAtMs?: number | undefined;
+  readonly startedAt?: Date | undefined;
   /** It is missing while the attempt is unfinished. */
-  readonly endedAtMs?: number | undefined;
+  readonly endedAt?: Date | undefined;
   /** What was thrown, with its stack, its causes and the members of an `AggregateError`, cut to 4,096 characters. */
   readonly error?: string | undefined;
 }
 
-/** The layout of a {@link JobAttempt}. */
-export const jobAttemptLayout: Layout<JobAttempt> = layout.struct({
+/** A {@link JobAttempt} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawJobAttempt extends Omit<JobAttempt, "startedAt" | "endedAt"> {
+  readonly startedAtMs?: number | undefined;
+  readonly endedAtMs?: number | undefined;
+}
+
+/** The layout of a {@link RawJobAttempt}. */
+export const jobAttemptLayout: Layout<RawJobAttempt> = layout.struct({
   attempt: counterLayout,
   outcome: layout.oneOf(["unfinished", "completed", "failed", "lost", "cancelled", "aborted"]),
   worker: layout.optional(layout.text()),
@@ -63,7 +69,7 @@ export function noteRetry(head: QueueHead, job: JobRecord, now: number): void {
 export function storeAttempt(
   table: Table,
   job: JobRecord,
-  end: Pick<JobAttempt, "outcome" | "error" | "endedAtMs">,
+  end: Pick<RawJobAttempt, "outcome" | "error" | "endedAtMs">,
 ): JobRecord {
   // A consumer group may have thousands of events that fail together, and shows only the last error of each.
   if (job.settings?.event !== undefined) return { ...job, startedMs: 0 };
@@ -79,13 +85,13 @@ export function storeAttempt(
 export function storeAbortedRun(table: Table, job: JobRecord, endedAtMs: number): JobRecord {
   if (job.settings?.event !== undefined) return job;
   const { abortedRuns = 0 } = job;
-  const run: JobAttempt = { ...presentAttempt(table, job), outcome: "aborted", endedAtMs };
+  const run: RawJobAttempt = { ...presentAttempt(table, job), outcome: "aborted", endedAtMs };
   table.put(abortedKey(job, abortedRuns), layout.encode(jobAttemptLayout, run));
   return { ...job, startedMs: 0, abortedRuns: abortedRuns + 1 };
 }
 
 /** Reads the attempts of a job, oldest first. The last may lie in its record, so a job that succeeds at once needs no entry. */
-export function readAttempts(table: ReadonlyTable, job: JobRecord): JobAttempt[] {
+export function readAttempts(table: ReadonlyTable, job: JobRecord): RawJobAttempt[] {
   const stored = readStored(table, job);
   const { state, atMs: endedAtMs } = job;
   if (job.startedMs === 0) {
@@ -110,12 +116,12 @@ export function deleteAttempts(table: Table, job: JobRecord): void {
   if (job.abortedRuns !== undefined) for (const key of abortedKeys(job)) table.delete(key);
 }
 
-function readStored(table: ReadonlyTable, job: JobRecord): JobAttempt[] {
-  const read = (key: Key): JobAttempt[] => {
+function readStored(table: ReadonlyTable, job: JobRecord): RawJobAttempt[] {
+  const read = (key: Key): RawJobAttempt[] => {
     const entry = table.get(key);
     return entry ? [layout.decode(jobAttemptLayout, entry.value)] : [];
   };
-  const endOf = (attempt: JobAttempt | undefined): number => attempt?.endedAtMs ?? 0;
+  const endOf = (attempt: RawJobAttempt | undefined): number => attempt?.endedAtMs ?? 0;
   const attempts = attemptKeys(job).flatMap(read);
   // An aborted run from before the oldest attempt would hide that earlier attempts are missing.
   const sinceMs = job.storedAttempts > attempts.length ? endOf(attempts[0]) : 0;
@@ -138,7 +144,7 @@ function abortedKeys(job: JobRecord): Key[] {
 function presentAttempt(
   table: ReadonlyTable,
   { attempt, startedMs, ranOn }: JobRecord,
-): Pick<JobAttempt, "attempt" | "worker" | "startedAtMs"> {
+): Pick<RawJobAttempt, "attempt" | "worker" | "startedAtMs"> {
   if (startedMs === 0) return { attempt };
   return { attempt, worker: readProfile(table, ranOn)?.name, startedAtMs: startedMs };
 }

@@ -28,11 +28,16 @@ export interface FailureGroup {
   readonly cause?: string | undefined;
   /** The number of its dead letters. */
   readonly jobs: number;
-  /** When a job last joined it, in milliseconds since 1970. */
+  /** When a job last joined it. */
+  readonly lastAt: Date;
+}
+
+/** A {@link FailureGroup} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawFailureGroup extends Omit<FailureGroup, "lastAt"> {
   readonly lastAtMs: number;
 }
 
-type GroupRecord = Omit<FailureGroup, "id">;
+type GroupRecord = Omit<RawFailureGroup, "id">;
 
 const groupFields = {
   error: layout.text(),
@@ -43,8 +48,8 @@ const groupFields = {
 
 const groupLayout: Layout<GroupRecord> = layout.struct(groupFields);
 
-/** The layout of a {@link FailureGroup}. */
-export const failureGroupLayout: Layout<FailureGroup> = layout.struct({
+/** The layout of a {@link RawFailureGroup}. */
+export const failureGroupLayout: Layout<RawFailureGroup> = layout.struct({
   id: layout.text(),
   ...groupFields,
 });
@@ -90,8 +95,8 @@ export function leaveGroup({ table, head, index }: GroupsHost, id: Key, job: Job
 }
 
 /** Reads all groups, the largest first. */
-export function readFailureGroups(table: ReadonlyTable): FailureGroup[] {
-  const groups: FailureGroup[] = [];
+export function readFailureGroups(table: ReadonlyTable): RawFailureGroup[] {
+  const groups: RawFailureGroup[] = [];
   for (const [key, { value }] of table.scan(prefixRange(queueKeys.failureGroup))) {
     const number = readCounter(key, 1);
     const id = number === otherGroup ? "other" : number.toString(36);
@@ -112,7 +117,7 @@ export function membersPrefix(group: number): Key {
 }
 
 /** The texts by which an error is grouped. */
-function summarizeError(text: string): Pick<FailureGroup, "error" | "cause"> {
+function summarizeError(text: string): Pick<RawFailureGroup, "error" | "cause"> {
   const { error, cause } = errorTitles(text);
   return { error: patternOf(error), cause: cause === undefined ? undefined : patternOf(cause) };
 }

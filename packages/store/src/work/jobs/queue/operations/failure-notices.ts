@@ -1,4 +1,5 @@
 import { superjsonCodec } from "@mosaik/primitives";
+import { createDate } from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../../engine/encoding/key-format.ts";
 import { encodeValue } from "../../../../engine/encoding/value-format.ts";
 import type { Key } from "../../../../engine/table.ts";
@@ -20,7 +21,7 @@ export function sendFailureNotices({ table, relay, deadLetters }: QueueWrite): v
       id: String(decodeKey(id)),
       ...(job.key !== null && { key: String(decodeKey(job.key)) }),
       error: job.error,
-      failedAtMs: job.atMs,
+      failedAt: createDate(job.atMs),
     };
     const value = encodeValue(superjsonCodec, notice);
     const content = {

@@ -19,13 +19,18 @@ import { readOldestAge } from "./waiting-ages.ts";
 
 /** A minute in the life of a queue. The fields of {@link QueueTotals} count what has happened within that minute. */
 export interface QueueMinute extends QueueTotals {
-  /** When the minute began, in milliseconds since 1970. */
-  readonly atMs: number;
+  /** When the minute began. */
+  readonly at: Date;
   /** The numbers of waiting and of running jobs at its end. */
   readonly waiting: number;
   readonly running: number;
   /** How long the oldest waiting job had been waiting at its end, in milliseconds. */
   readonly oldestWaitingMs: number;
+}
+
+/** A {@link QueueMinute} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawQueueMinute extends Omit<QueueMinute, "at"> {
+  readonly atMs: number;
 }
 
 /** The counters of a queue at the start of each minute after `afterMinute`, up to and including `minute`. */
@@ -41,8 +46,8 @@ interface Sample extends QueueTotals {
 const minuteMs = 60_000;
 const sharedFields = { ...totalsFields, waiting: counterLayout, running: counterLayout };
 
-/** The layout of a {@link QueueMinute}. */
-export const queueMinuteLayout: Layout<QueueMinute> = layout.struct({
+/** The layout of a {@link RawQueueMinute}. */
+export const queueMinuteLayout: Layout<RawQueueMinute> = layout.struct({
   atMs: counterLayout,
   ...sharedFields,
   oldestWaitingMs: counterLayout,
@@ -78,7 +83,7 @@ export function sampleQueue(
 }
 
 /** Reads the latest minutes, oldest first. The last of them has not ended yet. */
-export function readHistory(table: ReadonlyTable, minutes: number, now: number): QueueMinute[] {
+export function readHistory(table: ReadonlyTable, minutes: number, now: number): RawQueueMinute[] {
   const present = Math.floor(now / minuteMs);
   const first = Math.max(0, present - minutes + 1);
   const samples = [sampleOf(table, readQueueHead(table), present + 1, now)];

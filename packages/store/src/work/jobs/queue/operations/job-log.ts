@@ -10,12 +10,17 @@ import { queueKeys } from "./queue-keys.ts";
 
 /** A line that a handler has passed to `run.log`. */
 export interface JobLogLine {
-  /** When it was logged, in milliseconds since 1970. */
-  readonly atMs: number;
+  /** When it was logged. */
+  readonly at: Date;
   /** The attempt that has logged it. */
   readonly attempt: number;
   /** At most 1,000 characters. */
   readonly text: string;
+}
+
+/** A {@link JobLogLine} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawJobLogLine extends Omit<JobLogLine, "at"> {
+  readonly atMs: number;
 }
 
 /** The log of a job, as {@link Queue.logs} returns it. */
@@ -26,6 +31,11 @@ export interface JobLog {
   readonly dropped: number;
 }
 
+/** A {@link JobLog} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawJobLog extends Omit<JobLog, "lines"> {
+  readonly lines: readonly RawJobLogLine[];
+}
+
 /** Lines that a run sends until they are confirmed. */
 export interface LogReport {
   readonly id: Key;
@@ -34,11 +44,11 @@ export interface LogReport {
   readonly call: number;
   /** The number of lines that this call has logged before these. */
   readonly first: number;
-  readonly lines: readonly JobLogLine[];
+  readonly lines: readonly RawJobLogLine[];
 }
 
 interface LogPage {
-  readonly lines: readonly JobLogLine[];
+  readonly lines: readonly RawJobLogLine[];
   /** The number of lines that the job has logged up to the end of this page, including those that were dropped. */
   readonly total: number;
   /** The call that has logged the last line, and the number of its lines so far. A repeated report is known by them. */
@@ -51,7 +61,7 @@ export const logLinesMax: number = queueLimits.logPages * queueLimits.logPageLin
 /** The most bytes that those lines have together. */
 export const logBytesMax: number = queueLimits.logPages * queueLimits.logPageBytes;
 
-const linesLayout: Layout<readonly JobLogLine[]> = layout.list(
+const linesLayout: Layout<readonly RawJobLogLine[]> = layout.list(
   layout.struct({
     atMs: counterLayout,
     attempt: counterLayout,
@@ -60,8 +70,8 @@ const linesLayout: Layout<readonly JobLogLine[]> = layout.list(
   logLinesMax,
 );
 
-/** The layout of a {@link JobLog}. */
-export const jobLogLayout: Layout<JobLog> = layout.struct({
+/** The layout of a {@link RawJobLog}. */
+export const jobLogLayout: Layout<RawJobLog> = layout.struct({
   lines: linesLayout,
   dropped: counterLayout,
 });
@@ -85,7 +95,7 @@ const pageLayout: Layout<LogPage> = layout.struct({
 });
 
 /** What a line counts against the limits: its text, and 16 bytes for the rest. */
-export function bytesOfLine({ text }: JobLogLine): number {
+export function bytesOfLine({ text }: RawJobLogLine): number {
   return encodeUtf8(text).length + 16;
 }
 
@@ -123,7 +133,7 @@ export function appendLines(table: Table, job: JobRecord, report: LogReport): nu
 }
 
 /** Reads the lines that a job keeps. */
-export function readLog(table: ReadonlyTable, job: JobRecord): JobLog {
+export function readLog(table: ReadonlyTable, job: JobRecord): RawJobLog {
   const pages = keptPages(job).flatMap((number) => readPage(table, job, number) ?? []);
   const lines = pages.flatMap((page) => page.lines);
   return { lines, dropped: Math.max(0, (pages.at(-1)?.total ?? 0) - lines.length) };

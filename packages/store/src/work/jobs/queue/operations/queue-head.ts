@@ -30,9 +30,9 @@ export interface QueueStatus {
   readonly mode: QueueMode;
   /**
    * Set while a `RetryLaterError` with `pauseQueue` holds back all jobs, whatever the `mode` is. It is the time at which
-   * that pause ends, in milliseconds since 1970.
+   * that pause ends.
    */
-  readonly pausedUntilMs?: number | undefined;
+  readonly pausedUntil?: Date | undefined;
   /** The name of the queue that gets its failure notices, if {@link Queue.sendFailuresTo} has set one. */
   readonly sendsFailuresTo?: string | undefined;
   /** The number of workers that hold a lease. */
@@ -47,6 +47,11 @@ export interface QueueStatus {
    * second too high. A job that was delayed or has run before counts from the time at which it could start again.
    */
   readonly oldestWaitingMs: number;
+}
+
+/** A {@link QueueStatus} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawQueueStatus extends Omit<QueueStatus, "pausedUntil"> {
+  readonly pausedUntilMs?: number | undefined;
 }
 
 /** The rules that hold for a queue as a whole. Workers store them, because data nodes have no definitions. */
@@ -199,8 +204,8 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   feed: layout.nullable(feedLayout),
 });
 
-/** The layout of a {@link QueueStatus}. */
-export const queueStatusLayout: Layout<QueueStatus> = layout.struct({
+/** The layout of a {@link RawQueueStatus}. */
+export const queueStatusLayout: Layout<RawQueueStatus> = layout.struct({
   mode: queueModeLayout,
   sendsFailuresTo: layout.optional(layout.text()),
   pausedUntilMs: layout.optional(counterLayout),
@@ -252,7 +257,7 @@ export function decodeMode(bytes: Uint8Array | undefined): QueueMode {
 }
 
 /** Reads the status of a queue at a time. Its cost does not depend on the size of the queue. */
-export function readQueueStatus(table: ReadonlyTable, now: number): QueueStatus {
+export function readQueueStatus(table: ReadonlyTable, now: number): RawQueueStatus {
   const { counts, totals, workers, stuck, pausedUntil } = readQueueHead(table);
   const mode = decodeMode(table.get(queueKeys.mode)?.value);
   const pause = pausedUntil > now && { pausedUntilMs: pausedUntil };

@@ -17,7 +17,7 @@
  * | `i` id | the `WindowRecord` of an id that a client has chosen; it expires when the duplicate window ends |
  * | `I` id, or `D` … | the ids of the signals that were sent to a job; see duplicates.ts |
  * | `u` name, order | the id of an unfinished job with that `unique` name |
- * | `e` order, number | an earlier `JobAttempt` of the job with that order |
+ * | `e` order, number | an earlier `RawJobAttempt` of the job with that order |
  * | `y` order, number | a page of the log of that job; see job-log.ts |
  * | `H` group | a group of dead letters; see failure-groups.ts |
  * | `F` group, … | a page of the index of that group's jobs |

@@ -6,13 +6,13 @@ import {
   type ReadOperation,
 } from "../../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../../engine/table.ts";
-import { type JobAttempt, jobAttemptLayout, readAttempts } from "./attempts.ts";
+import { jobAttemptLayout, type RawJobAttempt, readAttempts } from "./attempts.ts";
 import { readWindow } from "./duplicates.ts";
-import { type FailureGroup, failureGroupLayout, readFailureGroups } from "./failure-groups.ts";
+import { failureGroupLayout, type RawFailureGroup, readFailureGroups } from "./failure-groups.ts";
 import { readFailureRoute } from "./failure-routes.ts";
 import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
-import { type QueueMinute, queueMinuteLayout, readHistory } from "./history.ts";
-import { type JobLog, jobLogLayout, readLog } from "./job-log.ts";
+import { queueMinuteLayout, type RawQueueMinute, readHistory } from "./history.ts";
+import { jobLogLayout, type RawJobLog, readLog } from "./job-log.ts";
 import { readOutput } from "./job-output.ts";
 import {
   decodeJob,
@@ -25,9 +25,9 @@ import {
 } from "./job-record.ts";
 import { queueLimits } from "./limits.ts";
 import { readLink } from "./parent-link.ts";
-import { type QueueStatus, queueStatusLayout, readQueueStatus } from "./queue-head.ts";
+import { queueStatusLayout, type RawQueueStatus, readQueueStatus } from "./queue-head.ts";
 import { profileFields } from "./worker-profiles.ts";
-import { heldJob, readWorkers, type WorkerInfo } from "./workers.ts";
+import { heldJob, type RawWorkerInfo, readWorkers } from "./workers.ts";
 
 /** A job as it travels to a client. */
 export interface StoredJob {
@@ -94,7 +94,7 @@ export const getRunValue: ReadOperation<{ readonly id: Key; readonly token: numb
   });
 
 /** Reads the attempts of a job, oldest first. A job that does not exist has none. */
-export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineRead({
+export const getJobAttempts: ReadOperation<Key, readonly RawJobAttempt[]> = defineRead({
   name: "queue.attempts",
   keysOf: (id) => [id],
   needs: "read",
@@ -107,7 +107,7 @@ export const getJobAttempts: ReadOperation<Key, readonly JobAttempt[]> = defineR
 });
 
 /** Reads the log of a job. That of a job that does not exist is empty. */
-export const getJobLog: ReadOperation<Key, JobLog> = defineRead({
+export const getJobLog: ReadOperation<Key, RawJobLog> = defineRead({
   name: "queue.log",
   keysOf: (id) => [id],
   needs: "read",
@@ -120,7 +120,7 @@ export const getJobLog: ReadOperation<Key, JobLog> = defineRead({
 });
 
 /** Reads the mode and the counts. */
-export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
+export const getQueueStatus: ReadOperation<null, RawQueueStatus> = defineRead({
   name: "queue.status",
   needs: "read",
   input: noInput,
@@ -132,7 +132,7 @@ export const getQueueStatus: ReadOperation<null, QueueStatus> = defineRead({
 });
 
 /** Reads the latest minutes of the history. */
-export const getQueueHistory: ReadOperation<number, readonly QueueMinute[]> = defineRead({
+export const getQueueHistory: ReadOperation<number, readonly RawQueueMinute[]> = defineRead({
   name: "queue.history",
   needs: "read",
   input: layout.uint(1, queueLimits.historyMinutes),
@@ -141,7 +141,7 @@ export const getQueueHistory: ReadOperation<number, readonly QueueMinute[]> = de
 });
 
 /** Reads the groups of dead letters. */
-export const getFailureGroups: ReadOperation<null, readonly FailureGroup[]> = defineRead({
+export const getFailureGroups: ReadOperation<null, readonly RawFailureGroup[]> = defineRead({
   name: "queue.failures",
   needs: "read",
   input: noInput,
@@ -150,7 +150,7 @@ export const getFailureGroups: ReadOperation<null, readonly FailureGroup[]> = de
 });
 
 /** Reads the registered workers. */
-export const getQueueWorkers: ReadOperation<null, readonly WorkerInfo[]> = defineRead({
+export const getQueueWorkers: ReadOperation<null, readonly RawWorkerInfo[]> = defineRead({
   name: "queue.workers",
   needs: "read",
   input: noInput,

@@ -91,11 +91,18 @@ export interface WorkerRecord {
 }
 
 /** A worker of a queue, as {@link Queue.workers} lists it. */
-export interface WorkerInfo extends WorkerProfile {
+export interface WorkerInfo extends Omit<WorkerProfile, "sinceMs"> {
+  /** When it registered. */
+  readonly since: Date;
   /** The number of jobs that it has been given, and has not reported on. */
   readonly running: number;
   /** The number of its handlers that have not returned since their signal aborted. */
   readonly stuck: number;
+}
+
+/** A {@link WorkerInfo} as the data nodes have it, with times in milliseconds since 1970. */
+export interface RawWorkerInfo extends Omit<WorkerInfo, "since"> {
+  readonly sinceMs: number;
 }
 
 /** The layout of a {@link WorkerState}. */
@@ -338,7 +345,7 @@ export class QueueWorkers {
 }
 
 /** The first workers of a queue, in the order in which they have joined. */
-export function readWorkers(table: ReadonlyTable): WorkerInfo[] {
+export function readWorkers(table: ReadonlyTable): RawWorkerInfo[] {
   const entries = take(table, prefixRange(queueKeys.worker), queueLimits.listedWorkers);
   return entries.flatMap(([key, { value }]) => {
     const { assigned, stuck } = layout.decode(workerLayout, value);

@@ -91,7 +91,7 @@ class NodeThread implements HandlerThread {
     {
       id,
       idempotencyKey,
-      addedAtMs,
+      addedAt,
       attempt,
       maxAttempts,
       token,
@@ -100,7 +100,7 @@ class NodeThread implements HandlerThread {
       log,
     }: ThreadRun,
   ): Promise<ThreadOutcome> {
-    const run = { id, idempotencyKey, addedAtMs, attempt, maxAttempts, token, scheduledAt };
+    const run = { id, idempotencyKey, addedAt, attempt, maxAttempts, token, scheduledAt };
     this.#send({ kind: "run", value: serialize(value), run });
     this.#job = { ...Promise.withResolvers(), progress, log };
     return this.#job.promise;
