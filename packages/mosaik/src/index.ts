@@ -264,6 +264,7 @@ export {
   type JobLog,
   type JobLogLine,
   type JobOptions,
+  type JobOrId,
   type JobRate,
   type JobRetention,
   type JobRetry,

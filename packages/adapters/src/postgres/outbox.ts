@@ -19,6 +19,7 @@ import {
 } from "@mosaik/store/internal";
 import type {
   JobOptions,
+  JobOrId,
   QueueDefinition,
   SendSignalOptions,
   SignalDefinition,
@@ -113,7 +114,7 @@ export interface Outbox {
    * unless a replacement is waiting for the id. In that case, and if the queue knows no such job, the
    * row is held for the new job.
    *
-   * @param id - the id of the job.
+   * @param job - the job or its id.
    * @param value - at most 256 KiB when encoded.
    * @param options - as in `queue.signal`, an `id` makes it safe to repeat the whole transaction.
    * @example
@@ -130,7 +131,7 @@ export interface Outbox {
   signal<Value, Result, Input, Returned, SignalValue, SignalInput>(
     transaction: Queryable,
     queue: QueueDefinition<Value, Result, Input, Returned>,
-    id: string,
+    job: JobOrId,
     signal: SignalDefinition<SignalValue, SignalInput>,
     value: NoInfer<SignalInput>,
     options?: Pick<SendSignalOptions, "id">,
@@ -273,8 +274,8 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
       const prepare = () => prepareEvent(client, log, event, eventOptions);
       await insert("append()", transaction, log, prepare);
     },
-    async signal(transaction, queue, id, signal, value, signalOptions) {
-      const prepare = () => prepareSignal(queue, id, signal, value, signalOptions);
+    async signal(transaction, queue, job, signal, value, signalOptions) {
+      const prepare = () => prepareSignal(queue, job, signal, value, signalOptions);
       await insert("signal()", transaction, queue, prepare);
     },
     async createTable(database) {

@@ -30,6 +30,7 @@ export type {
   AddResult,
   Job,
   JobOptions,
+  JobOrId,
   JobRetention,
   JobRetry,
   JobStatus,

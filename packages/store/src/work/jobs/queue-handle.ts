@@ -14,8 +14,14 @@ import type { Key } from "../../engine/table.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
-import type { AddResult, JobOptions } from "./queue/job.ts";
-import { commonJobOptions, encodeJobId, type JobFormat, queueFormats } from "./queue/job-format.ts";
+import type { AddResult, JobOptions, JobOrId } from "./queue/job.ts";
+import {
+  commonJobOptions,
+  encodeJobId,
+  idOfJob,
+  type JobFormat,
+  queueFormats,
+} from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
 import { routeFailures } from "./queue/operations/failure-routes.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
@@ -191,9 +197,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * }
    * ```
    */
-  async steps(id: string, options?: ListStepsOptions): Promise<JobStep[]> {
+  async steps(job: JobOrId, options?: ListStepsOptions): Promise<JobStep[]> {
     checkOptions("steps()", options, { earlier: "boolean", ...waitOptions });
-    return readTimeline(this.#client, this.#queue, id, options?.earlier ?? false, options?.signal);
+    return readTimeline(
+      this.#client,
+      this.#queue,
+      idOfJob(job),
+      options?.earlier ?? false,
+      options?.signal,
+    );
   }
 
   /**
@@ -217,12 +229,13 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * ```
    */
   async signal<SignalValue = unknown, SignalInput = unknown>(
-    id: string,
+    job: JobOrId,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: NoInfer<SignalInput>,
     options?: SendSignalOptions,
   ): Promise<boolean> {
     checkOptions("signal()", options, signalOptions);
+    const id = idOfJob(job);
     const encoded = encodeSignal("signal()", this.name, id, signal, value, options);
     try {
       await this.#run(signalJob, { id: encodeJobId(id), ...encoded }, options);
@@ -257,14 +270,14 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * ```
    */
   async signalOrAdd<SignalValue = unknown, SignalInput = unknown>(
-    id: string,
+    target: JobOrId,
     signal: SignalDefinition<SignalValue, SignalInput> | string,
     value: NoInfer<SignalInput>,
     job: Omit<JobOptions, "id" | "replace" | "maxDelayMs" | "unique"> & { readonly value: Input },
     options?: SendSignalOptions,
   ): Promise<AddResult & { readonly version: number }> {
     checkOptions("signalOrAdd()", options, signalOptions);
-    checkType("the id of a job", "a string", id, typeof id === "string");
+    const id = idOfJob(target);
     checkType("the job of signalOrAdd()", "an object such as { value }", job, job !== undefined);
     checkOptions("the job of signalOrAdd()", job, signalledJob);
     const encoded = encodeSignal("signalOrAdd()", this.name, id, signal, value, options);
@@ -295,15 +308,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
    * ```
    */
-  async restart(id: string, options?: RestartOptions): Promise<Restarted | undefined> {
+  async restart(job: JobOrId, options?: RestartOptions): Promise<Restarted | undefined> {
     checkOptions("restart()", options, { fromStep: true, ...waitOptions });
     if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
     const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
-    const job = { id: encodeJobId(id), fromStep, capacity: this.#format.capacity };
+    const input = { id: encodeJobId(idOfJob(job)), fromStep, capacity: this.#format.capacity };
     const discarded: RestartPage["discarded"][number][] = [];
-    const exists = await this.#client.runSteps("write", this.#queue, [job.id], async (turn) => {
+    const exists = await this.#client.runSteps("write", this.#queue, [input.id], async (turn) => {
       for (let start: Key | undefined = ""; start !== undefined; ) {
-        const step: Call<RestartPage | null> = call(this.#queue, restartJob, { ...job, start });
+        const step: Call<RestartPage | null> = call(this.#queue, restartJob, { ...input, start });
         const page = await this.#client.run(step, { signal: options?.signal, turn });
         if (page === null) return false;
         discarded.push(...page.discarded);

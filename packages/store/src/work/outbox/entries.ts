@@ -16,8 +16,14 @@ import {
   newEventLayout,
 } from "../event-log/operations/log-operations.ts";
 import { thrownMessage } from "../jobs/failure.ts";
-import type { JobOptions } from "../jobs/queue/job.ts";
-import { decodeJobId, encodeJobId, jobOptions, queueFormats } from "../jobs/queue/job-format.ts";
+import type { JobOptions, JobOrId } from "../jobs/queue/job.ts";
+import {
+  decodeJobId,
+  encodeJobId,
+  idOfJob,
+  jobOptions,
+  queueFormats,
+} from "../jobs/queue/job-format.ts";
 import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
 import { encodedText, type SentSignal, signalFields } from "../jobs/queue/operations/fields.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
@@ -131,11 +137,12 @@ export function prepareEvent(
 /** Checks and encodes a signal as `queue.signal` does, and throws the same errors. */
 export function prepareSignal<Value, Input>(
   queue: CollectionRef,
-  id: string,
+  job: JobOrId,
   signal: SignalDefinition<Value, Input>,
   value: unknown,
   options: { readonly id?: string | undefined } | undefined,
 ): PreparedEntry {
+  const id = idOfJob(job);
   if (!queueFormats.has(queue))
     throw new TypeError("the queue of signal() must be a definition made by defineQueue()");
   checkOptions("signal()", options, { id: true });

@@ -640,3 +640,29 @@ it("the highest priority starts first, however many jobs are due together", () =
     await cluster.until(() => ran.length === 3, 4_000);
     expect(ran).toEqual([-1, 0, 1]);
   }));
+
+it("every method that takes an id also takes the job or its run", () =>
+  withQueue({}, async (queue) => {
+    const job = await queue.add(1, { delayMs: 60_000 });
+    expect(await queue.promote(job)).toBe(true);
+    expect(await queue.cancel(job)).toBe(true);
+    expect(await queue.retry(job)).toBe(true);
+    expect(await queue.cancelMany([job, "unknown"])).toBe(1);
+    expect(await queue.restart(job)).toEqual({ discarded: [] });
+    expect(await queue.signal(job, "go", 1)).toBe(true);
+    queue.work(async (_, run) => {
+      run.log((await queue.get(run))?.state);
+      return run.step("count", () => 1);
+    });
+    await queue.waitFor(job);
+    const date = expect.any(Date);
+    expect((await queue.logs(job)).lines).toMatchObject([{ text: "running", at: date }]);
+    expect(await queue.attempts(job)).toMatchObject([{ outcome: "completed", endedAt: date }]);
+    expect(await queue.steps(job)).toMatchObject([
+      { name: "go" },
+      { name: "count", endedAt: date },
+    ]);
+    expect(await queue.remove(job)).toMatchObject({ id: job.id });
+    expect(await queue.signalOrAdd(job, "go", 1, { value: 2 })).toMatchObject({ id: job.id });
+    await expect(queue.cancel({} as never)).rejects.toThrow("the id of a job must be a string");
+  }));

@@ -32,6 +32,7 @@ import type {
   AddResult,
   Job,
   JobOptions,
+  JobOrId,
   JobStatus,
   JobsPage,
   QueueSettings,
@@ -49,6 +50,7 @@ import {
   checkPriority,
   decodeJobId,
   encodeJobId,
+  idOfJob,
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
@@ -284,13 +286,10 @@ export class BaseQueue<Value, Result, Input> {
    * }
    * ```
    */
-  follow(
-    job: string | Pick<JobStatus, "id">,
-    options?: WaitOptions,
-  ): ChangeStream<JobStatus<Result> | undefined> {
+  follow(job: JobOrId, options?: WaitOptions): ChangeStream<JobStatus<Result> | undefined> {
     checkOptions("follow()", options, waitOptions);
     const mayComeLater = typeof job === "string";
-    const target = { id: encodeJobId(mayComeLater ? job : job?.id), mayComeLater };
+    const target = { id: encodeJobId(idOfJob(job)), mayComeLater };
     return changeStream(
       (ended) => followJob(this.#client, this.#queue, this.#format, target, ended),
       options?.signal,
@@ -307,9 +306,9 @@ export class BaseQueue<Value, Result, Input> {
    * if (job?.state === "running") console.log(job.progress);
    * ```
    */
-  async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
+  async get(job: JobOrId, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
     checkOptions("get()", options, waitOptions);
-    const stored = await this.#run(getJob, encodeJobId(id), options);
+    const stored = await this.#run(getJob, encodeJobId(idOfJob(job)), options);
     return stored && this.#format.job(stored);
   }
 
@@ -325,9 +324,9 @@ export class BaseQueue<Value, Result, Input> {
    * }
    * ```
    */
-  async attempts(id: string, options?: WaitOptions): Promise<JobAttempt[]> {
+  async attempts(job: JobOrId, options?: WaitOptions): Promise<JobAttempt[]> {
     checkOptions("attempts()", options, waitOptions);
-    const attempts = await this.#run(getJobAttempts, encodeJobId(id), options);
+    const attempts = await this.#run(getJobAttempts, encodeJobId(idOfJob(job)), options);
     return attempts.map(({ startedAtMs, endedAtMs, ...attempt }) => ({
       ...attempt,
       ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
@@ -345,9 +344,9 @@ export class BaseQueue<Value, Result, Input> {
    * for (const { attempt, text } of lines) console.log(`attempt ${attempt}: ${text}`);
    * ```
    */
-  async logs(id: string, options?: WaitOptions): Promise<JobLog> {
+  async logs(job: JobOrId, options?: WaitOptions): Promise<JobLog> {
     checkOptions("logs()", options, waitOptions);
-    const { lines, dropped } = await this.#run(getJobLog, encodeJobId(id), options);
+    const { lines, dropped } = await this.#run(getJobLog, encodeJobId(idOfJob(job)), options);
     return {
       lines: lines.map(({ atMs, ...line }) => ({ at: clampedDate(atMs), ...line })),
       dropped,
@@ -502,7 +501,7 @@ export class BaseQueue<Value, Result, Input> {
    * @example
    * ```ts
    * for await (const job of mails.jobs("failed")) {
-   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job.id);
+   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job);
    * }
    * ```
    */
@@ -559,10 +558,10 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retry("welcome:ann");
    * ```
    */
-  async retry(id: string, options?: RetryOptions): Promise<boolean> {
+  async retry(job: JobOrId, options?: RetryOptions): Promise<boolean> {
     checkOptions("retry()", options, { includeCaught: "boolean", ...waitOptions });
     const selection = {
-      ids: [encodeJobId(id)],
+      ids: [encodeJobId(idOfJob(job))],
       capacity: this.#format.capacity,
       isStrict: true,
       includeCaught: options?.includeCaught,
@@ -573,7 +572,7 @@ export class BaseQueue<Value, Result, Input> {
   /**
    * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
    * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
    * undone.
@@ -582,7 +581,7 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retryMany({ state: "failed", key: "customer-7" });
    * ```
    */
-  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+  retryMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, jobs, options).then(sumOf);
   }
 
@@ -600,8 +599,8 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.promote("reminder:ann");
    * ```
    */
-  async promote(id: string, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+  async promote(job: JobOrId, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("promote()", promoteJobs, [job], options)) === 1;
   }
 
   /**
@@ -614,7 +613,7 @@ export class BaseQueue<Value, Result, Input> {
    * `cancelled` only afterwards. A replacement that waits for the job is deleted.
    *
    * A workflow can undo itself without becoming a dead letter, by calling this in a step:
-   * `await run.step("cancel", () => orders.cancel(run.id))`. No later step runs.
+   * `await run.step("cancel", () => orders.cancel(run))`. No later step runs.
    *
    * @returns False if there was nothing to cancel, because the job has already ended, is
    * `compensating`, or does not exist.
@@ -625,22 +624,22 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.cancel("abandoned-cart:ann");
    * ```
    */
-  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+  async cancel(job: JobOrId, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [job], options)) === 1;
   }
 
   /**
    * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are cancelled last, so that none of the others starts in their place.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were cancelled.
    * @example
    * ```ts
    * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
    * ```
    */
-  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+  cancelMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("cancelMany()", cancelJobs, jobs, options).then(sumOf);
   }
 
@@ -656,15 +655,15 @@ export class BaseQueue<Value, Result, Input> {
    * if (removed?.state === "waiting") console.log("Ann gets no mail");
    * ```
    */
-  async remove(id: string, options?: WaitOptions): Promise<RemovedJob | undefined> {
-    return removedJobs(await this.#changeJobs("remove()", removeJobs, [id], options))[0];
+  async remove(job: JobOrId, options?: WaitOptions): Promise<RemovedJob | undefined> {
+    return removedJobs(await this.#changeJobs("remove()", removeJobs, [job], options))[0];
   }
 
   /**
    * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are removed last, so that none of the others starts in their place.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
    * write. Use it with ids that you have listed earlier.
    * @returns What was discarded, with one entry for each job that was deleted.
@@ -675,7 +674,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   async removeMany(
-    jobs: Iterable<string> | JobFilter,
+    jobs: Iterable<JobOrId> | JobFilter,
     options?: WaitOptions & { readonly ifState?: JobState | undefined },
   ): Promise<RemovedJob[]> {
     checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
@@ -862,7 +861,7 @@ export class BaseQueue<Value, Result, Input> {
   async #changeJobs<Output>(
     owner: string,
     operation: Operation<JobSelection, Output>,
-    jobs: Iterable<string> | JobFilter,
+    jobs: Iterable<JobOrId> | JobFilter,
     options: WaitOptions | undefined,
     ifState?: JobState,
   ): Promise<Output[]> {
@@ -873,7 +872,7 @@ export class BaseQueue<Value, Result, Input> {
     let ids: Key[];
     let state = ifState;
     let key: Key | undefined;
-    if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
+    if (Symbol.iterator in jobs) ids = [...jobs].map(idOfJob).map(encodeJobId);
     else {
       const source = sourceOf(owner, jobs);
       // An empty prefix is more likely an empty search field than the wish to change every job.

@@ -11,7 +11,7 @@ import { Values } from "../../../engine/encoding/values.ts";
 import type { Key } from "../../../engine/table.ts";
 import { describeFailure, firstLine, thrownMessage } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
-import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+import type { AddedJob, Job, JobOptions, JobOrId, JobStatus } from "./job.ts";
 import { type IdSources, newJobId } from "./job-ids.ts";
 import type { AddReceipt, NewJob } from "./operations/adding.ts";
 import { isCompensating, mustRestart } from "./operations/job-record.ts";
@@ -269,6 +269,13 @@ function parentOf({ parent }: StoredJob): Pick<Job<unknown>, "parent"> | undefin
 /** @throws `RangeError` if a number cannot be a priority. */
 export function checkPriority(priority: number): void {
   checkInteger("priority", priority, -queueLimits.priority, queueLimits.priority);
+}
+
+/** @throws `TypeError` if a value is neither a job nor a string. */
+export function idOfJob(job: JobOrId): string {
+  const id = typeof job === "object" && job !== null ? job.id : job;
+  checkType("the id of a job", "a string", id, typeof id === "string");
+  return id;
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */

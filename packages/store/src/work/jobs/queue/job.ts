@@ -97,6 +97,12 @@ export interface JobsPage<Value, Result = unknown> {
   readonly cursor: string | undefined;
 }
 
+/**
+ * The id of a job, or an object with that id, such as a {@link Job} or a {@link JobRun}. Both mean
+ * the job that has the id now, which may be a replacement.
+ */
+export type JobOrId = string | { readonly id: string };
+
 /** Says whether a call has added a job. */
 export interface AddResult {
   /** The id of the new job, or of the job that was there first. */
