@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { Deadline, validate } from "@mosaik/primitives/internal";
+import { Deadline, durationMsMax, validate } from "@mosaik/primitives/internal";
 import { jobStates, queueLimits } from "@mosaik/store/internal";
 import type { AddResult, Job, QueueDefinition } from "@mosaik/store/jobs";
 import * as v from "valibot";
@@ -18,7 +18,7 @@ import {
 } from "../route.ts";
 import type { RouteContext } from "../route-context.ts";
 
-const { idLength, keyLength, priority: priorityMax, durationMs } = queueLimits;
+const { idLength, keyLength, priority: priorityMax } = queueLimits;
 
 const JobId = v.pipe(v.string(), v.minLength(1), v.maxLength(idLength));
 const NewJob = v.strictObject({
@@ -38,7 +38,7 @@ const NewJob = v.strictObject({
   priority: v.optional(
     v.pipe(v.number(), v.integer(), v.minValue(-priorityMax), v.maxValue(priorityMax)),
   ),
-  delayMs: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(durationMs))),
+  delayMs: v.optional(v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(durationMsMax))),
 });
 
 const idSchema: JsonSchema = {
@@ -91,7 +91,7 @@ function newJobSchema(value: JsonSchema, needsValue: boolean): JsonSchema {
       delayMs: {
         type: "integer",
         minimum: 0,
-        maximum: durationMs,
+        maximum: durationMsMax,
         description: "How long the job waits before it may start.",
       },
     },
@@ -113,18 +113,19 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
       priority: { type: "integer" },
       attempt: { type: "integer", description: "How often the job has been given to a worker." },
       failures: { type: "integer" },
-      atMs: {
-        type: "number",
-        description: "When the job entered its state or is due, in milliseconds since 1970.",
+      at: {
+        type: "string",
+        format: "date-time",
+        description: "When the job entered its state or is due.",
       },
     },
-    required: ["id", "state", "value", "priority", "attempt", "failures", "atMs"],
+    required: ["id", "state", "value", "priority", "attempt", "failures", "at"],
   };
 }
 
 /** The job's error is left out. It has a stack and may hold secrets, like the undeclared error of a function. */
 function jobReply(status: number, job: Job<unknown>): HttpReply {
-  const { id, state, key, value, result, progress, priority, attempt, failures, atMs } = job;
+  const { id, state, key, value, result, progress, priority, attempt, failures, at } = job;
   return jsonReply(status, {
     id,
     state,
@@ -135,7 +136,7 @@ function jobReply(status: number, job: Job<unknown>): HttpReply {
     priority,
     attempt,
     failures,
-    atMs,
+    at,
   });
 }
 

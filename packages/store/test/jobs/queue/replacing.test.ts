@@ -57,9 +57,9 @@ describe("a replacement", () => {
       queue.work(() => cluster.sleep(1_000));
       const first = await queue.add(1, same);
       await until(queue, cluster, "running");
-      const { atMs } = await queue.add(2, { ...same, delayMs: 5_000 });
+      const { at } = await queue.add(2, { ...same, delayMs: 5_000 });
       await queue.waitFor(first);
-      expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", atMs });
+      expect(await queue.get("same")).toMatchObject({ value: 2, state: "delayed", at });
     }));
 
   it("is postponed by at most maxDelayMs, and then keeps its place in a backlog", () =>
@@ -68,7 +68,9 @@ describe("a replacement", () => {
       const first = await queue.add(0, debounced);
       for (const value of [1, 2, 3]) {
         await cluster.sleep(600);
-        expect((await queue.add(value, debounced)).atMs).toBeLessThanOrEqual(first.atMs + 1_000);
+        expect((await queue.add(value, debounced)).at.getTime()).toBeLessThanOrEqual(
+          first.at.getTime() + 1_000,
+        );
       }
       await cluster.sleep(600);
       const later = await queue.add(-1);
@@ -80,12 +82,12 @@ describe("a replacement", () => {
       expect(await queue.add(5, debounced)).toMatchObject({ state: "delayed" });
     }));
 
-  it("has its whole deadlineMs, although it keeps the place of a job that has waited for longer", () =>
+  it("has its whole totalTimeoutMs, although it keeps the place of a job that has waited for longer", () =>
     withQueue({}, async (queue, cluster) => {
       const debounced = { ...same, delayMs: 100, maxDelayMs: 200 };
       await queue.add(1, debounced);
       await cluster.sleep(5_000);
-      await queue.add(2, { ...debounced, deadlineMs: 1_000 });
+      await queue.add(2, { ...debounced, totalTimeoutMs: 1_000 });
       await cluster.sleep(900);
       expect(await queue.get("same")).toMatchObject({ value: 2, state: "waiting" });
       await cluster.sleep(200);

@@ -4,6 +4,7 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  clampedDate,
   inBatches,
   inSpan,
   waitOptions,
@@ -31,6 +32,7 @@ import type {
   AddResult,
   Job,
   JobOptions,
+  JobOrId,
   JobStatus,
   JobsPage,
   QueueSettings,
@@ -48,6 +50,7 @@ import {
   checkPriority,
   decodeJobId,
   encodeJobId,
+  idOfJob,
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
@@ -283,13 +286,10 @@ export class BaseQueue<Value, Result, Input> {
    * }
    * ```
    */
-  follow(
-    job: string | Pick<JobStatus, "id">,
-    options?: WaitOptions,
-  ): ChangeStream<JobStatus<Result> | undefined> {
+  follow(job: JobOrId, options?: WaitOptions): ChangeStream<JobStatus<Result> | undefined> {
     checkOptions("follow()", options, waitOptions);
     const mayComeLater = typeof job === "string";
-    const target = { id: encodeJobId(mayComeLater ? job : job?.id), mayComeLater };
+    const target = { id: encodeJobId(idOfJob(job)), mayComeLater };
     return changeStream(
       (ended) => followJob(this.#client, this.#queue, this.#format, target, ended),
       options?.signal,
@@ -306,9 +306,9 @@ export class BaseQueue<Value, Result, Input> {
    * if (job?.state === "running") console.log(job.progress);
    * ```
    */
-  async get(id: string, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
+  async get(job: JobOrId, options?: WaitOptions): Promise<Job<Value, Result> | undefined> {
     checkOptions("get()", options, waitOptions);
-    const stored = await this.#run(getJob, encodeJobId(id), options);
+    const stored = await this.#run(getJob, encodeJobId(idOfJob(job)), options);
     return stored && this.#format.job(stored);
   }
 
@@ -324,9 +324,14 @@ export class BaseQueue<Value, Result, Input> {
    * }
    * ```
    */
-  async attempts(id: string, options?: WaitOptions): Promise<JobAttempt[]> {
+  async attempts(job: JobOrId, options?: WaitOptions): Promise<JobAttempt[]> {
     checkOptions("attempts()", options, waitOptions);
-    return [...(await this.#run(getJobAttempts, encodeJobId(id), options))];
+    const attempts = await this.#run(getJobAttempts, encodeJobId(idOfJob(job)), options);
+    return attempts.map(({ startedAtMs, endedAtMs, ...attempt }) => ({
+      ...attempt,
+      ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
+      ...(endedAtMs !== undefined && { endedAt: new Date(endedAtMs) }),
+    }));
   }
 
   /**
@@ -339,9 +344,13 @@ export class BaseQueue<Value, Result, Input> {
    * for (const { attempt, text } of lines) console.log(`attempt ${attempt}: ${text}`);
    * ```
    */
-  async logs(id: string, options?: WaitOptions): Promise<JobLog> {
+  async logs(job: JobOrId, options?: WaitOptions): Promise<JobLog> {
     checkOptions("logs()", options, waitOptions);
-    return this.#run(getJobLog, encodeJobId(id), options);
+    const { lines, dropped } = await this.#run(getJobLog, encodeJobId(idOfJob(job)), options);
+    return {
+      lines: lines.map(({ atMs, ...line }) => ({ at: clampedDate(atMs), ...line })),
+      dropped,
+    };
   }
 
   /**
@@ -370,7 +379,10 @@ export class BaseQueue<Value, Result, Input> {
    */
   async status(options?: WaitOptions): Promise<QueueStatus> {
     checkOptions("status()", options, waitOptions);
-    return this.#run(getQueueStatus, null, options);
+    const { pausedUntilMs, ...status } = await this.#run(getQueueStatus, null, options);
+    return pausedUntilMs === undefined
+      ? status
+      : { ...status, pausedUntil: new Date(pausedUntilMs) };
   }
 
   /**
@@ -381,8 +393,8 @@ export class BaseQueue<Value, Result, Input> {
    * @throws `RangeError` for a bad `minutes`.
    * @example
    * ```ts
-   * for (const { atMs, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
-   *   console.log(new Date(atMs), { completed, failed, waiting });
+   * for (const { at, completed, failed, waiting } of await mails.history({ minutes: 5 })) {
+   *   console.log(at, { completed, failed, waiting });
    * }
    * ```
    */
@@ -390,7 +402,8 @@ export class BaseQueue<Value, Result, Input> {
     checkOptions("history()", options, { minutes: true, ...waitOptions });
     const minutes = options?.minutes ?? historyMinutesDefault;
     checkInteger("minutes", minutes, 1, queueLimits.historyMinutes);
-    return [...(await this.#run(getQueueHistory, minutes, options))];
+    const history = await this.#run(getQueueHistory, minutes, options);
+    return history.map(({ atMs, ...minute }) => ({ at: new Date(atMs), ...minute }));
   }
 
   /**
@@ -405,7 +418,8 @@ export class BaseQueue<Value, Result, Input> {
    */
   async workers(options?: WaitOptions): Promise<WorkerInfo[]> {
     checkOptions("workers()", options, waitOptions);
-    return [...(await this.#run(getQueueWorkers, null, options))];
+    const workers = await this.#run(getQueueWorkers, null, options);
+    return workers.map(({ sinceMs, ...worker }) => ({ ...worker, since: new Date(sinceMs) }));
   }
 
   /**
@@ -425,7 +439,8 @@ export class BaseQueue<Value, Result, Input> {
    */
   async failures(options?: WaitOptions): Promise<FailureGroup[]> {
     checkOptions("failures()", options, waitOptions);
-    return [...(await this.#run(getFailureGroups, null, options))];
+    const groups = await this.#run(getFailureGroups, null, options);
+    return groups.map(({ lastAtMs, ...group }) => ({ ...group, lastAt: new Date(lastAtMs) }));
   }
 
   /**
@@ -476,7 +491,7 @@ export class BaseQueue<Value, Result, Input> {
    *
    * Waiting jobs are listed in the order in which they will start, except that jobs with a `key`
    * come last, grouped by key. Running jobs are grouped by worker, sleeping jobs are sorted by the
-   * time at which they wake, declined jobs by their first decline, and all other jobs by `atMs`.
+   * time at which they wake, declined jobs by their first decline, and all other jobs by `at`.
    *
    * Each page, of up to 256 jobs or 256 KiB, is one consistent read across its states. A job that
    * changes between two pages may be missed or appear twice. If this node cannot read the value of
@@ -486,7 +501,7 @@ export class BaseQueue<Value, Result, Input> {
    * @example
    * ```ts
    * for await (const job of mails.jobs("failed")) {
-   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job.id);
+   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job);
    * }
    * ```
    */
@@ -543,10 +558,10 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retry("welcome:ann");
    * ```
    */
-  async retry(id: string, options?: RetryOptions): Promise<boolean> {
+  async retry(job: JobOrId, options?: RetryOptions): Promise<boolean> {
     checkOptions("retry()", options, { includeCaught: "boolean", ...waitOptions });
     const selection = {
-      ids: [encodeJobId(id)],
+      ids: [encodeJobId(idOfJob(job))],
       capacity: this.#format.capacity,
       isStrict: true,
       includeCaught: options?.includeCaught,
@@ -557,7 +572,7 @@ export class BaseQueue<Value, Result, Input> {
   /**
    * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
    * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
    * undone.
@@ -566,7 +581,7 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retryMany({ state: "failed", key: "customer-7" });
    * ```
    */
-  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+  retryMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, jobs, options).then(sumOf);
   }
 
@@ -584,8 +599,8 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.promote("reminder:ann");
    * ```
    */
-  async promote(id: string, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
+  async promote(job: JobOrId, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("promote()", promoteJobs, [job], options)) === 1;
   }
 
   /**
@@ -598,7 +613,7 @@ export class BaseQueue<Value, Result, Input> {
    * `cancelled` only afterwards. A replacement that waits for the job is deleted.
    *
    * A workflow can undo itself without becoming a dead letter, by calling this in a step:
-   * `await run.step("cancel", () => orders.cancel(run.id))`. No later step runs.
+   * `await run.step("cancel", () => orders.cancel(run))`. No later step runs.
    *
    * @returns False if there was nothing to cancel, because the job has already ended, is
    * `compensating`, or does not exist.
@@ -609,22 +624,22 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.cancel("abandoned-cart:ann");
    * ```
    */
-  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
+  async cancel(job: JobOrId, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [job], options)) === 1;
   }
 
   /**
    * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are cancelled last, so that none of the others starts in their place.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were cancelled.
    * @example
    * ```ts
    * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
    * ```
    */
-  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
+  cancelMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("cancelMany()", cancelJobs, jobs, options).then(sumOf);
   }
 
@@ -640,15 +655,15 @@ export class BaseQueue<Value, Result, Input> {
    * if (removed?.state === "waiting") console.log("Ann gets no mail");
    * ```
    */
-  async remove(id: string, options?: WaitOptions): Promise<RemovedJob | undefined> {
-    return removedJobs(await this.#changeJobs("remove()", removeJobs, [id], options))[0];
+  async remove(job: JobOrId, options?: WaitOptions): Promise<RemovedJob | undefined> {
+    return removedJobs(await this.#changeJobs("remove()", removeJobs, [job], options))[0];
   }
 
   /**
    * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are removed last, so that none of the others starts in their place.
    *
-   * @param jobs - Their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
    * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
    * write. Use it with ids that you have listed earlier.
    * @returns What was discarded, with one entry for each job that was deleted.
@@ -659,7 +674,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   async removeMany(
-    jobs: Iterable<string> | JobFilter,
+    jobs: Iterable<JobOrId> | JobFilter,
     options?: WaitOptions & { readonly ifState?: JobState | undefined },
   ): Promise<RemovedJob[]> {
     checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
@@ -741,7 +756,7 @@ export class BaseQueue<Value, Result, Input> {
    *
    * @example
    * ```ts
-   * for await (const { name, next } of reports.schedules()) console.log(name, next);
+   * for await (const { name, nextAt } of reports.schedules()) console.log(name, nextAt);
    * ```
    */
   schedules(options?: WaitOptions): AsyncIterableIterator<ScheduleInfo> {
@@ -846,7 +861,7 @@ export class BaseQueue<Value, Result, Input> {
   async #changeJobs<Output>(
     owner: string,
     operation: Operation<JobSelection, Output>,
-    jobs: Iterable<string> | JobFilter,
+    jobs: Iterable<JobOrId> | JobFilter,
     options: WaitOptions | undefined,
     ifState?: JobState,
   ): Promise<Output[]> {
@@ -857,7 +872,7 @@ export class BaseQueue<Value, Result, Input> {
     let ids: Key[];
     let state = ifState;
     let key: Key | undefined;
-    if (Symbol.iterator in jobs) ids = [...jobs].map(encodeJobId);
+    if (Symbol.iterator in jobs) ids = [...jobs].map(idOfJob).map(encodeJobId);
     else {
       const source = sourceOf(owner, jobs);
       // An empty prefix is more likely an empty search field than the wish to change every job.

@@ -1,12 +1,17 @@
 import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
-import { checkInteger, checkType, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkInteger,
+  checkType,
+  clampedDate,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import { encodeNothing, encodeUnstored, isNothing } from "../../../engine/encoding/value-format.ts";
 import { Values } from "../../../engine/encoding/values.ts";
 import type { Key } from "../../../engine/table.ts";
 import { describeFailure, firstLine, thrownMessage } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
-import type { AddedJob, Job, JobOptions, JobStatus } from "./job.ts";
+import type { AddedJob, Job, JobOptions, JobOrId, JobStatus } from "./job.ts";
 import { type IdSources, newJobId } from "./job-ids.ts";
 import type { AddReceipt, NewJob } from "./operations/adding.ts";
 import { isCompensating, mustRestart } from "./operations/job-record.ts";
@@ -26,7 +31,7 @@ export const commonJobOptions: OptionNames<
   retry: true,
   interrupted: true,
   timeoutMs: true,
-  deadlineMs: true,
+  totalTimeoutMs: true,
 };
 
 /** The names of {@link JobOptions}. */
@@ -56,7 +61,7 @@ export class JobFormat<Value, Result> {
   readonly codecId: string;
   /** The `capacity` of the definition, which travels with each new job. */
   readonly capacity: number | undefined;
-  /** The `deadlineMs` of the definition, which does too. It is `null` if the definition states `Infinity`. */
+  /** The `totalTimeoutMs` of the definition, which does too. It is `null` if the definition states `Infinity`. */
   readonly deadlineMs: number | null | undefined;
   /** The `interrupted` of the definition. Only `"fail"` goes with each job. */
   readonly interrupted: JobOptions["interrupted"];
@@ -111,7 +116,7 @@ export class JobFormat<Value, Result> {
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
       atMs: at?.getTime(),
       settings,
-      deadlineMs: readDeadlineMs(options?.deadlineMs ?? this.deadlineMs ?? undefined),
+      deadlineMs: readDeadlineMs(options?.totalTimeoutMs ?? this.deadlineMs ?? undefined),
       replace,
       maxDelayMs,
       unique:
@@ -187,8 +192,8 @@ export class JobFormat<Value, Result> {
       ...(state === "declined" && job.decline !== null && { declineReason: job.decline.reason }),
       progress: undefined,
       result: undefined,
-      addedAtMs: job.addedAtMs,
-      atMs,
+      addedAt: new Date(job.addedAtMs),
+      at: clampedDate(atMs),
       version,
     };
     try {
@@ -222,8 +227,8 @@ export class JobFormat<Value, Result> {
       error: undefined,
       progress: undefined,
       result: undefined,
-      addedAtMs,
-      atMs,
+      addedAt: new Date(addedAtMs),
+      at: clampedDate(atMs),
       version,
       value: this.decodeValue(job.value, id),
       isNew: true,
@@ -264,6 +269,13 @@ function parentOf({ parent }: StoredJob): Pick<Job<unknown>, "parent"> | undefin
 /** @throws `RangeError` if a number cannot be a priority. */
 export function checkPriority(priority: number): void {
   checkInteger("priority", priority, -queueLimits.priority, queueLimits.priority);
+}
+
+/** @throws `TypeError` if a value is neither a job nor a string. */
+export function idOfJob(job: JobOrId): string {
+  const id = typeof job === "object" && job !== null ? job.id : job;
+  checkType("the id of a job", "a string", id, typeof id === "string");
+  return id;
 }
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */

@@ -65,13 +65,13 @@ export interface JobStatus<Result = unknown> {
   readonly progress: unknown;
   /** What the handler returned. It is set once the job is completed. */
   readonly result: Result | undefined;
-  /** When the job was added, in milliseconds since 1970. A replacement has its own time. */
-  readonly addedAtMs: number;
+  /** When the job was added. A replacement has its own time. */
+  readonly addedAt: Date;
   /**
-   * When the job entered its state, in milliseconds since 1970. For a delayed job, this is when the
+   * When the job entered its state. For a delayed job, this is when the
    * job is due.
    */
-  readonly atMs: number;
+  readonly at: Date;
   /** The version of the key space at which the job last changed. */
   readonly version: number;
   /**
@@ -96,6 +96,12 @@ export interface JobsPage<Value, Result = unknown> {
   /** Leads to the next page, and is safe in a URL. It is `undefined` on the last page. */
   readonly cursor: string | undefined;
 }
+
+/**
+ * The id of a job, or an object with that id, such as a {@link Job} or a {@link JobRun}. Both mean
+ * the job that has the id now, which may be a replacement.
+ */
+export type JobOrId = string | { readonly id: string };
 
 /** Says whether a call has added a job. */
 export interface AddResult {
@@ -161,7 +167,7 @@ export interface JobOptions {
    * 0.
    */
   readonly priority?: number | undefined;
-  /** How long the job waits before it may start, in milliseconds. Default: 0. */
+  /** How long the job waits before it may start, in milliseconds, up to 30 years. Default: 0. */
   readonly delayMs?: number | undefined;
   /**
    * The earliest time at which the job may start, by the clocks of the data nodes. Pass either `at`
@@ -181,10 +187,10 @@ export interface JobOptions {
    */
   readonly timeoutMs?: number | undefined;
   /**
-   * How long this job may take in all, in milliseconds, counted from when it is first due. It may be
-   * `Infinity`. Default: the `deadlineMs` of the queue's definition.
+   * How long this job may take in all, in milliseconds, counted from when it is first due. It is at
+   * most 30 years, or `Infinity`. Default: the `totalTimeoutMs` of the queue's definition.
    */
-  readonly deadlineMs?: number | undefined;
+  readonly totalTimeoutMs?: number | undefined;
   /**
    * If true, this job replaces the job with the same `id`, and is never a duplicate. Together with
    * `delayMs`, this **debounces**: each call restarts the delay, and the last value always runs.

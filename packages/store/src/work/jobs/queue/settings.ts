@@ -1,5 +1,12 @@
 import type { Random } from "@mosaik/primitives";
-import { backoffMs, checkInteger, checkOptions, checkType } from "@mosaik/primitives/internal";
+import {
+  backoffMs,
+  checkDate,
+  checkDuration,
+  checkInteger,
+  checkOptions,
+  checkType,
+} from "@mosaik/primitives/internal";
 import { retryDefaults, retryJitter } from "../config.ts";
 import type { JobOptions } from "./job.ts";
 import type { JobSettings } from "./operations/job-record.ts";
@@ -31,14 +38,15 @@ export function readSettings({
 }
 
 /**
- * Checks a `deadlineMs`, and returns `undefined` if it sets no deadline.
+ * Checks a `totalTimeoutMs`, and returns `undefined` if it sets no deadline.
  *
  * @throws `RangeError` if it is out of range.
  */
-export function readDeadlineMs(deadlineMs: number | undefined): number | undefined {
-  if (deadlineMs === undefined || deadlineMs === Number.POSITIVE_INFINITY) return undefined;
-  checkInteger("deadlineMs", deadlineMs, 1, queueLimits.durationMs);
-  return deadlineMs;
+export function readDeadlineMs(totalTimeoutMs: number | undefined): number | undefined {
+  if (totalTimeoutMs === undefined || totalTimeoutMs === Number.POSITIVE_INFINITY) return undefined;
+  checkDuration("totalTimeoutMs", totalTimeoutMs, "pass Infinity for a job that never times out");
+  checkInteger("totalTimeoutMs", totalTimeoutMs, 1);
+  return totalTimeoutMs;
 }
 
 /**
@@ -76,12 +84,17 @@ export function retryDelayMs(
  * invalid.
  */
 export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">): void {
-  if (delayMs !== undefined && !(Number.isFinite(delayMs) && delayMs <= queueLimits.durationMs)) {
-    throw new RangeError(`delayMs must be a number of at most 100 years, got ${delayMs}`);
+  if (delayMs !== undefined) {
+    checkDuration(
+      "delayMs",
+      delayMs,
+      'pass a time as at, such as at: new Date("9999-01-01") for never',
+    );
+    if (!Number.isFinite(delayMs))
+      throw new RangeError(`delayMs must be a finite number, got ${delayMs}`);
   }
   if (at === undefined) return;
-  checkType("at", "a Date", at, at instanceof Date);
-  if (Number.isNaN(at.getTime())) throw new RangeError("at must be a valid Date");
+  checkDate("at", at);
   if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
 }
 

@@ -18,8 +18,8 @@ export interface JobRun extends JobSteps {
    * for all other jobs.
    */
   readonly scheduledAt: Date | undefined;
-  /** When the job was added, in milliseconds since 1970. */
-  readonly addedAtMs: number;
+  /** When the job was added. */
+  readonly addedAt: Date;
   /**
    * The number of this attempt, starting at 1. A workflow that resumes after a wait continues the
    * same attempt, and so does a job that was postponed, or that a closing worker has given back.
@@ -41,7 +41,7 @@ export interface JobRun extends JobSteps {
    * Aborts when the handler should stop. Whatever the handler returns or throws after that is
    * ignored. The reason is a `MosaikError` with one of these codes:
    *
-   * - `TIMEOUT`: the run took longer than `timeoutMs`, or the job has reached its `deadlineMs`.
+   * - `TIMEOUT`: the run took longer than `timeoutMs`, or the job has reached its `totalTimeoutMs`.
    * - `JOB_CANCELLED`: the job was cancelled, replaced or removed.
    * - `LEASE_LOST`: the job may be running elsewhere.
    * - `CLOSED`: the worker or its node is closing.
