@@ -30,6 +30,31 @@ describe("a full cache", () => {
     });
   });
 
+  it("keeps a run that has taken a lock after it was parked", () => {
+    lowerLimits(queueLimits, { cachedHandlers: 2 });
+    return withQueue({ retry }, async (queue, cluster) => {
+      const node = await cluster.client();
+      const parked = Promise.withResolvers<void>();
+      const handedOver: number[] = [];
+      let isLocked = false;
+      (await node.open(numbers({ retry }))).work(async (n, run) => {
+        run.signal.addEventListener("abort", () => handedOver.push(n));
+        const calling = run.step("call", failOnce);
+        if (n !== 1) return calling;
+        await Promise.race([calling, parked.promise]);
+        await using _lock = await node.lock("account");
+        isLocked = true;
+        return await calling;
+      });
+      const holder = await queue.add(1);
+      await untilState(queue, cluster, holder.id, "sleeping");
+      parked.resolve();
+      await cluster.until(() => isLocked);
+      for (const job of [holder, await queue.add(2), await queue.add(3)]) await queue.waitFor(job);
+      expect(handedOver).toEqual([2]);
+    });
+  });
+
   it("lets a handler go on whose failing step has lost a race", () => {
     lowerLimits(queueLimits, { cachedHandlers: 1 });
     return withQueue({ retry }, async (queue, cluster) => {
