@@ -44,19 +44,19 @@ export const latestRunWeight = 1 / 16;
 /** The shortest time between two warnings of a worker about the jobs that it declines, in milliseconds. */
 export const declineLogMs = 60_000;
 /**
- * How long a handler that may be busy, although it has open waits, stays in memory before it is dropped, in milliseconds.
+ * How long a run whose handler may be busy, although it has open waits, stays parked before it is dropped, in milliseconds.
  * The time grows with the records of its job, so that replays take only a small share of the life of a large workflow.
  * A sleep counts as short if it ends within this time.
  */
-export const lingerMs = { least: 10_000, perRecord: 10 } as const;
+export const keepSuspendedMs = { least: 10_000, perRecord: 10 } as const;
 /**
- * A woken job prefers the worker that may have its handler only if that worker has made a request in the last `lasts`
+ * A job that wakes prefers the worker that may have retained its run only if that worker has made a request in the last `lasts`
  * milliseconds, so that it is not drawn to a worker that was lost while it slept. The worker makes one `ahead` of the end
  * of a short sleep, unless its latest request is `fresh`.
  */
 export const expectationMs = { lasts: 100, ahead: 50, fresh: 25 } as const;
 /**
- * When a job wakes whose open waits may all have lost their races, in case its handler was busy for longer than the linger period
+ * When a job wakes whose open waits may all have lost their races, in case its handler was busy for longer than `keepSuspendedMs`
  * and then lost its worker: after at least five minutes, and after four times the age of its latest outcome.
  */
 export const recheck = { leastMs: 300_000, factor: 4 } as const;
@@ -89,7 +89,7 @@ export const closeTimeoutMsDefault = 25_000;
 /** How long a closing worker waits at least, and at most, for its last outcomes to be stored, in milliseconds. */
 export const closeReportsMs = { least: 1_000, most: 10_000 } as const;
 /** The part of {@link closeReleaseMs} in which a closing worker may wait for jobs that are on their way to it. */
-export const closeHearingMs = 250;
+export const closeInFlightMs = 250;
 /** How long a closing worker then waits for the release of its lease, in milliseconds. */
 export const closeReleaseMs = 1_000;
 

@@ -10,19 +10,19 @@ import { Approval, failOnce, untilState } from "./handlers.ts";
 const retry = { attempts: 2, backoffMs: 5_000 };
 
 describe("a full cache", () => {
-  it("hands runs back without costing an attempt or a backoff, and keeps the holder of a lock", () => {
+  it("hands runs over without costing an attempt or a backoff, and keeps the holder of a lock", () => {
     lowerLimits(queueLimits, { cachedHandlers: 2 });
     return withQueue({ retry }, async (queue, cluster) => {
       const node = await cluster.client();
-      const unwound: number[] = [];
+      const settled: number[] = [];
       (await node.open(numbers({ retry }))).work(async (n, run) => {
         await using _lock = n === 1 ? await node.lock("account") : undefined;
-        return await run.step("call", failOnce).finally(() => unwound.push(n));
+        return await run.step("call", failOnce).finally(() => settled.push(n));
       });
       const jobs = await Promise.all([1, 2, 3, 4].map((n) => queue.add(n)));
       await cluster.sleep(3_000);
       expect(await queue.counts()).toMatchObject({ sleeping: 4 });
-      expect(unwound).toEqual([2, 3]);
+      expect(settled).toEqual([2, 3]);
       for (const job of jobs) {
         expect(await queue.waitFor(job)).toBe(2);
         expect(await queue.get(job.id)).toMatchObject({ attempt: 1, failures: 0, losses: 0 });
@@ -96,8 +96,8 @@ describe("a full cache", () => {
     });
   });
 
-  it("drops sleepers whose values and results do not fit, until there is room again", () => {
-    lowerLimits(queueLimits, { cachedSleeperBytes: 300_000 });
+  it("drops runs in short sleeps whose values and results do not fit, until there is room again", () => {
+    lowerLimits(queueLimits, { retainedRunBytes: 300_000 });
     return inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const node = await cluster.client();

@@ -105,7 +105,7 @@ describe("parking", () => {
   );
 
   it(
-    "a handler that is busy for longer than the linger period survives a deploy",
+    "a handler that is busy for longer than its run stays parked survives a deploy",
     { tags: "slow" },
     () =>
       withQueue({}, async (queue, cluster) => {
@@ -124,7 +124,7 @@ describe("parking", () => {
       }),
   );
 
-  it("a step that nobody awaits runs, even if the run was lingering", () =>
+  it("a step that nobody awaits runs, even if the run was parked", () =>
     withQueue({}, async (queue, cluster) => {
       let calls = 0;
       queue.work(async (_, run) => {

@@ -321,11 +321,13 @@ describe("a handler that has to be changed", () => {
 describe("a wait", () => {
   it("holds no slot, runs no catch or finally, and counts against the capacity", () =>
     withQueue({ capacity: 3 }, async (queue, cluster) => {
-      let unwound = 0;
-      const worker = queue.work((_, run) => run.sleep("long", 60_000).finally(() => unwound++));
+      let finallyCalls = 0;
+      const worker = queue.work((_, run) =>
+        run.sleep("long", 60_000).finally(() => finallyCalls++),
+      );
       await queue.addMany([1, 2, 3].map((value) => ({ value, id: `${value}` })));
       await untilState(queue, cluster, "3", "sleeping");
-      expect([worker.running, worker.stuck, unwound]).toEqual([0, 0, 0]);
+      expect([worker.running, worker.stuck, finallyCalls]).toEqual([0, 0, 0]);
       expect(await collect(queue.jobs("sleeping"))).toHaveLength(3);
       await expect(queue.add(4)).rejects.toMatchObject({ code: "REJECTED" });
       await queue.cancel("2");

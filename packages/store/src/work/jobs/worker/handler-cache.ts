@@ -39,7 +39,7 @@ export class HandlerCache<Value> {
     return this.#lockHolders.size;
   }
 
-  get hasSleepers(): boolean {
+  get hasRetainedRuns(): boolean {
     return this.#sleepers.size > 0;
   }
 
@@ -78,7 +78,7 @@ export class HandlerCache<Value> {
   keepSleeper(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void {
     if (this.#sleepers.size >= queueLimits.cachedHandlers) return;
     const { bytes } = run;
-    if (this.#sleeperBytes + bytes > queueLimits.cachedSleeperBytes) return;
+    if (this.#sleeperBytes + bytes > queueLimits.retainedRunBytes) return;
     this.#sleeperBytes += bytes;
     const timers = [this.#clock.after(dueInMs + graceMs, () => this.takeSleeper(token))];
     if (dueInMs > expectationMs.ahead)

@@ -32,6 +32,7 @@ import { leftoversIn, stepLogsOf } from "../workflow/operations/workflow-extensi
  */
 export const reportRuns: WriteOperation<
   {
+    /** The id of the registration under which the runs were assigned. */
     readonly worker: number;
     readonly state: WorkerState;
     readonly started: readonly StartedRun[];
@@ -40,10 +41,10 @@ export const reportRuns: WriteOperation<
     readonly logs?: readonly LogReport[] | undefined;
     /** The tokens of all its runs whose aborted handlers or timed-out steps have not returned. */
     readonly stopping?: readonly number[] | undefined;
-    /** Whether it has aborted all its runs, and will start no more under this number. */
+    /** Whether it has aborted all its runs, and will start no more under this registration. */
     readonly hasLeft?: boolean | undefined;
-    /** Whether the worker keeps handlers that are in short sleeps. */
-    readonly hasSleepers?: boolean | undefined;
+    /** Whether the worker retains runs whose jobs are in short sleeps. */
+    readonly hasRetainedRuns?: boolean | undefined;
   },
   {
     readonly isRegistered: boolean;
@@ -66,7 +67,7 @@ export const reportRuns: WriteOperation<
     logs: layout.optional(batchOf(logReportLayout)),
     stopping: layout.optional(layout.list(counterLayout, queueLimits.concurrency)),
     hasLeft: layout.optional(layout.flag),
-    hasSleepers: layout.optional(layout.flag),
+    hasRetainedRuns: layout.optional(layout.flag),
   }),
   output: layout.struct({
     isRegistered: layout.flag,
@@ -88,8 +89,8 @@ export const reportRuns: WriteOperation<
       const due =
         deferred.size === 0 ? reports : reports.filter(({ token }) => !deferred.has(token));
       const refused = applyReports(queue, worker, due, stopping);
-      if (input.hasSleepers)
-        queue.workers.expectSleepers(worker, context.now + expectationMs.lasts);
+      if (input.hasRetainedRuns)
+        queue.workers.noteRetainedRuns(worker, context.now + expectationMs.lasts);
       if (hasLeft) leaveRuns(queue, worker, stopping);
       reviewHolds(queue, worker, (token, isExpiring) => {
         if (stopping.has(token)) return "stopping";

@@ -11,7 +11,7 @@ import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import {
   compensationAttemptsMin,
-  lingerMs,
+  keepSuspendedMs,
   recheck,
   replayWaitMs,
   retryDefaults,
@@ -411,7 +411,8 @@ export class Run<Value> {
       attempt: this.#assignment.attempt,
     });
     const stepLog = this.#workflow?.stepLog;
-    const forMs = lingerMs.least + lingerMs.perRecord * (stepLog?.records().size ?? 0);
+    const forMs =
+      keepSuspendedMs.least + keepSuspendedMs.perRecord * (stepLog?.records().size ?? 0);
     if (pause === "linger" && this.#listener.mayPark(pause)) {
       // If the worker is lost during the linger period, nobody knows whether the handler was waiting, so the job wakes after it.
       this.#reportPause(pause, 2 * forMs);

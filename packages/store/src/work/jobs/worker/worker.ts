@@ -19,7 +19,7 @@ import { currentCaller } from "../../../client/run-scope.ts";
 import { call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import {
-  closeHearingMs,
+  closeInFlightMs,
   closeReleaseMs,
   closeReportsMs,
   closeTimeoutMsDefault,
@@ -361,12 +361,12 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       this.#reports.size + this.#steps.size + this.#logs.size + this.#held.size === 0 &&
       !(this.#hasGivenUp && this.#unreportedStops.size > 0);
     // It stays for long only if such a run would count against a rate limit.
-    const hearingMs = rateJobs + keyRateJobs > 0 ? reportsMs : closeHearingMs;
+    const hearingMs = rateJobs + keyRateJobs > 0 ? reportsMs : closeInFlightMs;
     const hearing = until(hearingMs, () => hasReportedAll() && hasHeardAll());
     await until(reportsMs, hasReportedAll);
     const reportedMs = clock.monotonic();
     await hearing;
-    const releaseMs = closeReleaseMs - Math.min(clock.monotonic() - reportedMs, closeHearingMs);
+    const releaseMs = closeReleaseMs - Math.min(clock.monotonic() - reportedMs, closeInFlightMs);
     if (this.#reports.size > 0) {
       const jobs = this.#reports.size;
       log.warn(
@@ -649,14 +649,14 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     this.#confirmed = undefined;
     for (const pending of batch) pending.sends++;
     const stops = this.#stopsOf(worker);
-    const { hasSleepers } = this.#cache;
-    if (hasSleepers) this.#sleepersReportedMs = client.context.clock.monotonic();
+    const { hasRetainedRuns } = this.#cache;
+    if (hasRetainedRuns) this.#sleepersReportedMs = client.context.clock.monotonic();
     this.#isSleeperDue = false;
     const input = {
       worker,
       state,
       started,
-      hasSleepers,
+      hasRetainedRuns,
       reports,
       steps,
       logs: [...logs.values()],

@@ -6,7 +6,7 @@ import {
   readCounter,
   valueLength,
 } from "../../../../engine/table.ts";
-import { mayGetJobs, workerForSleeper, workerForSuspect } from "./choosing-workers.ts";
+import { mayGetJobs, workerForSuspect, workerWithRetainedRun } from "./choosing-workers.ts";
 import { DeclinedJobOffers } from "./declining.ts";
 import type { FreeSlots, Supply } from "./extension.ts";
 import { idInIndex, indexPrefixes, rankOf, ranks } from "./job-index.ts";
@@ -100,7 +100,7 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       const isSuspect = rank < ranks.firstPriority;
       const number = isSuspect
         ? workerForSuspect(queue, job)
-        : (workerForSleeper(queue, job) ?? free);
+        : (workerWithRetainedRun(queue, job) ?? free);
       const { lastWorker } = head;
       // Suspects that no worker can take must not hold up the other jobs.
       if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);

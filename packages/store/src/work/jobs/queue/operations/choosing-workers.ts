@@ -22,8 +22,8 @@ export function mayGetJobs({ isSupplied, workers, context }: QueueWrite, number:
   return notice === undefined;
 }
 
-/** The worker that may still have the handler of a woken job, if it was alive a moment ago and can take the job now. */
-export function workerForSleeper(queue: QueueWrite, job: JobRecord): number | undefined {
+/** The worker that may have retained the run of a job that has woken, if it was alive a moment ago and can take the job now. */
+export function workerWithRetainedRun(queue: QueueWrite, job: JobRecord): number | undefined {
   const { workers, context } = queue;
   // A job that was promoted before its time may need another release.
   if (job.flow === null || job.token === 0 || job.flow.wakeAt > context.now) return undefined;

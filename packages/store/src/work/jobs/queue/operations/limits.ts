@@ -57,9 +57,9 @@ export const queueLimits = {
   concurrency: 1_000,
   /** The most handlers that one worker keeps in memory for each kind of wait; see handler-cache.ts. */
   cachedHandlers: 1_000,
-  /** The most bytes that the values and records of those in short sleeps have together. */
-  cachedSleeperBytes: (64 * 1_024 * KiB) as number,
-  /** How long a parked handler whose job has woken waits for a slot, in milliseconds. The jobs in the slots may be waiting for it. */
+  /** The most bytes that the values and records of a worker's retained runs have together. */
+  retainedRunBytes: (64 * 1_024 * KiB) as number,
+  /** How long a parked run whose job has woken waits for a slot, in milliseconds. The jobs in the slots may be waiting for it. */
   slotWaitMs: 5_000,
   /** The most jobs that one operation adds, changes, starts, wakes or removes. A timer continues with the rest. */
   batchJobs: 256,

@@ -272,7 +272,7 @@ export class QueueWorkers {
     });
   }
 
-  expectSleepers(number: number, untilMs: number): void {
+  noteRetainedRuns(number: number, untilMs: number): void {
     if (this.find(number) === undefined) return;
     this.#change(number, (worker) => {
       worker.expectsUntil = untilMs;
