@@ -18,10 +18,10 @@ import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
 import type { EventFacts } from "../jobs/queue/operations/feed-record.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
-import { type RunFormat, unlessAborted } from "../jobs/worker/run.ts";
-import { lateWrite, RunWrites } from "../jobs/worker/run-writes.ts";
-import { readWorkOptions, Worker } from "../jobs/worker/worker.ts";
+import { lateWrite, RunWrites, unlessAborted } from "../jobs/worker/run-writes.ts";
+import { Worker } from "../jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
+import { type RunFormat, readWorkOptions } from "../jobs/worker/worker-init.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, gapOf, readStart } from "./event-format.ts";
 import { acknowledgeEvent, createGroup, findBlockingEvent } from "./operations/group-operations.ts";
@@ -71,7 +71,7 @@ export function startEventWorker<Value>(
   const ended = new AbortController();
   // The error can be ignored: if its cause persists, the worker reports it when it fails to register.
   if (start.kind === "latest") createAtLatest(client, names, ended.signal).catch(() => {});
-  return new Worker<EventJob<Value>, Value | undefined>({
+  return Worker.start<EventJob<Value>, Value | undefined>({
     client,
     queue: names.queue,
     format: runFormat(names, format),

@@ -27,8 +27,9 @@ import { routeFailures } from "./queue/operations/failure-routes.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
 import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";
-import { readWorkOptions, Worker, type WorkerInit } from "./worker/worker.ts";
+import { Worker } from "./worker/worker.ts";
 import type { JobHandler, JobWorker, WorkOptions } from "./worker/worker-api.ts";
+import { readWorkOptions, type WorkerInit } from "./worker/worker-init.ts";
 import { checkStepName, encodeSignal, type SignalDefinition } from "./workflow/define-signal.ts";
 import { type RestartPage, restartJob } from "./workflow/operations/restarting.ts";
 import { signalOrAddJob } from "./workflow/operations/signal-or-add.ts";
@@ -103,7 +104,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     const expected = "a function (workInThreads() takes a module)";
     checkType("the handler of work()", expected, handler, typeof handler === "function");
     checkOptions("work()", options, { ...workOptions, replayEveryStep: "boolean" });
-    return new Worker<Value>({ ...this.#workerInit(options), handler, threads: undefined });
+    return Worker.start<Value>({ ...this.#workerInit(options), handler, threads: undefined });
   }
 
   /**
@@ -138,7 +139,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
       heapBytesMax,
       loadAdapter: () => import("#threads"),
     });
-    return new Worker<Value>({
+    return Worker.start<Value>({
       ...init,
       handler: (value, run) => threads.handle(value, run),
       threads,

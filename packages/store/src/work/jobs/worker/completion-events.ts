@@ -3,19 +3,8 @@ import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import type { Report } from "../queue/operations/completing.ts";
 import { type Leftovers, tookNoSignalMessage } from "../workflow/operations/leftovers.ts";
+import type { PendingReport } from "./pending-reports.ts";
 import type { WorkerEvent } from "./worker-api.ts";
-
-/** A report that the data nodes have not confirmed, with the number of the worker that was given the run. */
-export interface PendingReport {
-  readonly worker: number;
-  readonly report: Report;
-  readonly attempt: number;
-  /** The value of the job, and what a failed run has thrown, for the event that follows the answer. */
-  readonly value?: unknown;
-  readonly thrown?: unknown;
-  /** The number of requests that have carried it. */
-  sends: number;
-}
 
 /** Whether the event that ends a run waits until the data nodes have answered this report. */
 export function isOutcome({ kind }: Report): boolean {

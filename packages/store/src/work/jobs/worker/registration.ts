@@ -19,7 +19,7 @@ import type { WorkerLease } from "./worker-lease.ts";
 /** What a {@link Registration} tells its worker. */
 export interface RegistrationListener {
   /** Jobs were assigned. It is called once for each delivery. */
-  delivered(delivery: JobDelivery): void;
+  delivered(registration: Registration, delivery: JobDelivery): void;
   /** The job of an earlier assignment was cancelled, replaced or removed, or has reached its deadline. */
   revoked(token: number, reason: MosaikError): void;
   /** The job of a parked run has ended, or has gone on without that run. */
@@ -32,8 +32,8 @@ export interface RegistrationListener {
 
 /** A worker's place in its queue under one lease. It follows the worker's mailbox until the lease ends. */
 export class Registration {
-  /** The number of the worker in the queue. */
-  readonly number: number;
+  /** Identifies the worker in the queue. It is the version of the write that has registered the worker. */
+  readonly id: number;
   readonly lease: WorkerLease;
   /** Whether it ends because its queue is being moved to another space. */
   isMoving = false;
@@ -50,22 +50,26 @@ export class Registration {
     client: KeyspaceClient,
     queue: CollectionRef,
     lease: WorkerLease,
-    number: number,
+    id: number,
     listener: RegistrationListener,
   ) {
     this.#client = client;
     this.#queue = queue;
     this.lease = lease;
-    this.number = number;
+    this.id = id;
     this.#listener = listener;
-    const usage = client.usage.of(queue);
-    if (!lease.signal.aborted) usage.workers += 1;
-    lease.signal.addEventListener("abort", () => {
+  }
+
+  start(): void {
+    const { signal } = this.lease;
+    const usage = this.#client.usage.of(this.#queue);
+    if (!signal.aborted) usage.workers += 1;
+    signal.addEventListener("abort", () => {
       usage.workers -= 1;
       this.#subscription?.[Symbol.dispose]();
     });
-    // The number is the version of the write that registered the worker, which may have assigned jobs already.
-    this.#follow(number - 1);
+    // The write that registered the worker may have assigned jobs already.
+    this.#follow(this.id - 1);
   }
 
   #follow(after: number): void {
@@ -74,7 +78,7 @@ export class Registration {
     try {
       this.#subscription = this.#client.subscribe(
         this.#queue,
-        { prefix: mailboxPrefix(this.number), after },
+        { prefix: mailboxPrefix(this.id), after },
         {
           changes: (changes) => {
             this.#receive(changes.flatMap((change) => (change.kind === "put" ? change.entry : [])));
@@ -82,7 +86,7 @@ export class Registration {
               if (change.kind === "cleared") {
                 this.lease.lose("its queue was dropped");
                 removeWorkerMetrics(this.#client.context.meter, this.#queue.name);
-              } else if (change.kind !== "put" && change.key === mailboxPrefix(this.number))
+              } else if (change.kind !== "put" && change.key === mailboxPrefix(this.id))
                 this.lease.lose("the data nodes have ended it");
             }
           },
@@ -99,7 +103,7 @@ export class Registration {
   async #resync(): Promise<void> {
     this.#subscription?.[Symbol.dispose]();
     const { signal } = this.lease;
-    let range = prefixRange(mailboxPrefix(this.number));
+    let range = prefixRange(mailboxPrefix(this.id));
     let after: number | undefined;
     const mails: Entry[] = [];
     while (!signal.aborted) {
@@ -205,7 +209,7 @@ export class Registration {
         if (last.token <= this.#lastToken) return;
         this.#lastToken = last.token;
         this.#client.usage.of(this.#queue).taken += mail.assignments.length;
-        this.#listener.delivered(mail);
+        this.#listener.delivered(this, mail);
         // These runs have lost their jobs. Their notices may still be on their way, and their handlers must not start.
         for (const { token } of mail.assignments.filter(isOmitted))
           this.#see({ kind: "revoked", token });

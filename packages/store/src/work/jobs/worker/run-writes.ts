@@ -1,5 +1,6 @@
 import { type Clock, MosaikError } from "@mosaik/primitives";
 import { CallFailures } from "../../../client/transaction/call-failures.ts";
+import type { Transaction } from "../../../client/transaction/transaction.ts";
 
 /**
  * The transactions of one call of a handler, or of the function of a step. That call is over only when they are, whether
@@ -61,4 +62,18 @@ export function lateWrite(method: string, owner: "handler" | "step"): MosaikErro
     `${method} was called after its ${owner} had ended, so nothing was written; ` +
     `await the code that calls it before the ${owner} returns`;
   return new MosaikError("LEASE_LOST", message);
+}
+
+/** Wraps the callback of a transaction, so that nothing is committed once the signal of its run has aborted. */
+export function unlessAborted<Value>(
+  signal: AbortSignal,
+  callback: (tx: Transaction) => Value | PromiseLike<Value>,
+): (tx: Transaction) => Promise<Value> {
+  return async (tx) => {
+    signal.throwIfAborted();
+    const value = await callback(tx);
+    // After a timeout the fence still passes, until the data nodes have heard of the failure.
+    signal.throwIfAborted();
+    return value;
+  };
 }

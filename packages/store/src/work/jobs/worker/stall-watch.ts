@@ -24,7 +24,7 @@ export class StallWatch {
   readonly #queue: CollectionRef;
   readonly #held: HeldJobs;
   readonly #findBlocking: BlockingRead;
-  readonly #stop: () => void;
+  #stop: (() => void) | undefined;
   /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
   #quietSince = new Map<number, number>();
   /** From when on a worker that still has no job asks whether there is a backlog. */
@@ -46,7 +46,10 @@ export class StallWatch {
     this.#held = held;
     this.#findBlocking = findBlocking;
     this.#idleCheckAt = client.context.clock.now() + stallMs;
-    this.#stop = every(client.context.clock, stallCheckMs, () => this.#check());
+  }
+
+  start(): void {
+    this.#stop = every(this.#client.context.clock, stallCheckMs, () => this.#check());
   }
 
   progressed(token: number): void {
@@ -55,7 +58,7 @@ export class StallWatch {
 
   close(): void {
     this.#state = "closed";
-    this.#stop();
+    this.#stop?.();
     this.#show(undefined);
   }
 

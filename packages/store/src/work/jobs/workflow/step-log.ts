@@ -25,15 +25,14 @@ import { never } from "./step-promise.ts";
 /**
  * Why a run gives up its slot.
  *
- * - `wait`: the handler has begun to sleep, and can be dropped from memory.
- * - `linger`: the handler waits for a signal or a child, or has received an outcome since it began its waits. It stays
- *   in memory for a while, because it may be busy with work outside of steps, or be needed again soon.
- * - `backoff`: a step waits for its next attempt. The handler may hold something around it, so it stays in memory or
- *   is unwound.
- * - `wake`: the handler of a suspended run has gone on. It stays in memory, since a replay would get no further.
- * - `hand-over`: the handler is unwound while no step is running, and another run is to continue.
+ * - `sleep`: the handler has begun to sleep. The run is retained if the sleep is short, and dropped otherwise.
+ * - `wait`: the handler waits for a signal or a child, or has received an outcome since it began its waits. The run is
+ *   parked for a while, because the handler may be busy with work outside of steps, or be needed again soon.
+ * - `backoff`: a step waits for its next attempt. The handler may hold something around it, so the run is parked or
+ *   handed over, but never dropped.
+ * - `hand-over`: no step is running, and another run is to replay the job.
  */
-export type Pause = "wait" | "linger" | "backoff" | "wake" | "hand-over";
+export type SuspendReason = "sleep" | "wait" | "backoff" | "hand-over";
 
 /** Stands for the sequence of a record that has not ended. */
 const unended = Number.MAX_SAFE_INTEGER;
@@ -48,11 +47,11 @@ export interface StepLogInit {
   readonly replayWaitMs: number;
   /** Whether the end of a sleep is left to another run, so that a test finds code that is unsafe to replay. */
   readonly replaysEveryStep: boolean;
-  /** The token of the run. It changes whenever the run continues after a suspension. */
+  /** The token of the run. It changes whenever the run resumes. */
   token(): number;
   /** Sends a change with the worker's next write. It may never be confirmed if the run loses its job. */
   send(change: StepLogChange | undefined, confirmed: (receipt: StepReceipt) => void): void;
-  suspend(pause: Pause): void;
+  suspend(reason: SuspendReason): void;
   /** The handler of a suspended run has gone on, and needs its job back. */
   wake(): void;
   /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
@@ -118,7 +117,7 @@ export class StepLog {
   #staysAwake = false;
   #reading: Promise<void> | undefined;
   #needsRead: "all" | "news" | undefined;
-  /** Defined while the run is suspended. It has a promise once somebody waits for the run to continue. */
+  /** Defined while the run is suspended. It has a promise once somebody waits for the run to resume. */
   #suspension: { over?: PromiseWithResolvers<void> } | undefined;
   #isLeaving = false;
   #isAtBoundary = false;
@@ -412,7 +411,7 @@ export class StepLog {
     return suspension.over.promise;
   }
 
-  /** Continues a suspended run, which has a new token. */
+  /** Resumes a suspended run, which has a new token. */
   resume(): void {
     const over = this.#suspension?.over;
     this.#suspension = undefined;
@@ -572,7 +571,7 @@ export class StepLog {
       this.deliveredSequence = Math.max(this.deliveredSequence, next.sequence);
       this.#outcomes.deliverNext();
       this.#turn.schedule();
-    } else if (!isIdle || this.#staysAwake || !this.#pause()) this.#setTimer();
+    } else if (!isIdle || this.#staysAwake || !this.#suspendIfWaiting()) this.#setTimer();
   }
 
   /**
@@ -602,7 +601,7 @@ export class StepLog {
   }
 
   /** Suspends a run that is idle, and returns false if the handler does not wait or cannot be dropped. */
-  #pause(): boolean {
+  #suspendIfWaiting(): boolean {
     const { scope } = this.#init;
     if (this.#outcomes.isAsked("step")) this.#suspend("backoff");
     else if (!this.#outcomes.isAsked("wait")) return false;
@@ -611,7 +610,7 @@ export class StepLog {
       scope.onUnlock = () => this.#turn.schedule();
       return false;
     } else
-      this.#suspend(this.#hasAwaitedEvents || this.unsureForMs !== undefined ? "linger" : "wait");
+      this.#suspend(this.#hasAwaitedEvents || this.unsureForMs !== undefined ? "wait" : "sleep");
     return true;
   }
 
@@ -619,9 +618,9 @@ export class StepLog {
     return this.#init.client.at(this.#init.queue).time().wallMs;
   }
 
-  #suspend(pause: Pause): void {
+  #suspend(reason: SuspendReason): void {
     this.#suspension = {};
-    this.#init.suspend(pause);
+    this.#init.suspend(reason);
   }
 
   /** The data nodes wake only sleeping jobs. A run that keeps working during a wait has to ask them once it is due. */
@@ -642,7 +641,7 @@ export class StepLog {
 
   #readUntilCurrent(what: "all" | "news"): Promise<void> {
     if (this.#needsRead !== "all") this.#needsRead = what;
-    // A suspended run has no right to read. It catches up when it continues.
+    // A suspended run has no right to read. It catches up when it resumes.
     if (this.#suspension !== undefined || this.#end !== undefined) return Promise.resolve();
     this.#reading ??= this.#keepReading();
     return this.#reading;

@@ -55,7 +55,7 @@ export const queueLimits = {
   durationMs: (100 * 365 * 86_400_000) as number,
   /** The most jobs that one worker runs at a time. */
   concurrency: 1_000,
-  /** The most handlers that one worker keeps in memory for each kind of wait; see handler-cache.ts. */
+  /** The most handlers that one worker keeps in memory for each kind of wait; see parked-runs.ts and retained-runs.ts. */
   cachedHandlers: 1_000,
   /** The most bytes that the values and records of a worker's retained runs have together. */
   retainedRunBytes: (64 * 1_024 * KiB) as number,
