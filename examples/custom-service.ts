@@ -6,7 +6,7 @@ import * as v from "valibot";
 
 const EchoProtocol = defineProtocol("example/echo", {
   version: 1,
-  message: defineMessage("example/echo", { bytesMax: 1024, schema: v.string() }),
+  message: defineMessage("example/echo", { maxBytes: 1024, schema: v.string() }),
 });
 
 interface Echo extends Service {

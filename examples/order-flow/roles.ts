@@ -10,7 +10,7 @@ import { Blocks, publish } from "./publish.ts";
 export async function runSource(node: Node, zone: Zone): Promise<void> {
   const producer = zone.produce(Orders, {
     onlineWhen: { tags: ["simulator"] },
-    lag: { policy: "wait", itemsMax: 100 },
+    lag: { policy: "wait", maxItems: 100 },
   });
   const prefix = randomUUID();
   let sent = 0;

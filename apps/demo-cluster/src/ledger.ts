@@ -1,4 +1,4 @@
-import type { Preference } from "mosaik";
+import type { Participation } from "mosaik";
 import { defineMachine, type Group, type GroupKey, lanTimings, type Node } from "mosaik";
 import { z } from "zod";
 import { add, count, type Ranges } from "./ranges.ts";
@@ -47,11 +47,11 @@ export const founders = 3;
 export function joinLedger(
   node: Node,
   key: GroupKey,
-  preference: Preference,
+  participation: Participation,
 ): Promise<LedgerGroup> {
   return node.groups.join(Ledger, {
     key,
-    preference,
+    participation,
     founders,
     timings: lanTimings,
   });

@@ -71,7 +71,7 @@ export const running: Scenario[] = [
   }),
   differs("Fixed `backoff`", {
     outcomes: { bullmq: "exact", mosaik: "up to a fifth shorter" },
-    options: { retry: { attempts: 9, backoffMs: hourMs, backoffMaxMs: hourMs } },
+    options: { retry: { attempts: 9, backoffMs: hourMs, maxBackoffMs: hourMs } },
     bullmq: async (side) => describeWaits(await bullWaits(side, "fixed"), 1),
     mosaik: async (queue) => describeWaits(await ourWaits(queue), 1),
   }),

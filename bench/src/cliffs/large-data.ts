@@ -96,11 +96,11 @@ async function startBank(site: Site<Calls>, founders: number, accounts: number) 
   return { members, leader, timeCommand };
 }
 
-/** `mosaik groups snapshot` of a machine with 100,000 accounts. */
+/** `mosaik groups backup` of a machine with 100,000 accounts. */
 export async function machineBackup(site: Site<Calls>, scale: number): Promise<Figures> {
   const { timeCommand } = await startBank(site, 1, 100_000 * scale);
   const file = join(site.folder, "snapshot");
-  const words = ["groups", "snapshot", "bank", "--out", file, "--timeout", "60s"];
+  const words = ["groups", "backup", "bank", file, "--timeout", "60s"];
   return { commandSeconds: await timeCommand(...words), dataMegabytes: await megabytesOf(file) };
 }
 

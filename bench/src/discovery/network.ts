@@ -357,7 +357,7 @@ export class Host {
 
   /** True where it can take another connection, for which it ends the one that has been without links for longest. */
   #hasRoom(nowMs: number): boolean {
-    if (this.connectionCount < transport.connectionsMax) return true;
+    if (this.connectionCount < transport.maxConnections) return true;
     const unused = [...this.#wires].filter(([, { links }]) => links.size === 0);
     const [longest] = unused.sort(([, a], [, b]) => a.emptySinceMs - b.emptySinceMs);
     if (longest === undefined || nowMs - longest[1].emptySinceMs < spareMs) return false;

@@ -3,7 +3,7 @@ import type { Fault } from "./faults.ts";
 export const sideNames = ["ours", "etcd"] as const;
 
 /** The defaults of etcd, which draws each timeout between its setting and twice that. Both sides use them. */
-export const timings = { heartbeatMs: 100, electionMinMs: 1_000, electionMaxMs: 2_000 } as const;
+export const timings = { heartbeatMs: 100, minElectionMs: 1_000, maxElectionMs: 2_000 } as const;
 
 /** A trial ends this long after its fault began, in milliseconds. */
 export const capMs = 10_000;

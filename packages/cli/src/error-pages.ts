@@ -58,15 +58,15 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   JOB_FAILED: {
     meaning: "All attempts of a job have failed. The queue keeps it as a dead letter.",
-    hint: "read the error, fix its cause, then retry the job: mosaik queue retry QUEUE JOB",
+    hint: "read the error, fix its cause, then retry the job: mosaik queues retry QUEUE JOB",
   },
   STEP_FAILED: {
     meaning: "A workflow step has failed on all of its attempts.",
-    hint: "fix the cause, then resume the workflow at that step: mosaik queue retry QUEUE JOB",
+    hint: "fix the cause, then resume the workflow at that step: mosaik queues retry QUEUE JOB",
   },
   JOB_CANCELLED: {
     meaning: "The job was cancelled, or it was replaced or removed while it was running.",
-    hint: "if a cancelled job should run after all, retry it: mosaik queue retry QUEUE JOB",
+    hint: "if a cancelled job should run after all, retry it: mosaik queues retry QUEUE JOB",
   },
   LEASE_LOST: {
     meaning: "This node lost its leadership, lock or job, and another node may have taken over.",
@@ -93,7 +93,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   NOT_FOUND: {
     meaning:
       "Nothing with this name exists in the network, or this node has not learned of it yet.",
-    hint: "list what exists with an ls command, such as mosaik queue ls",
+    hint: "list what exists with an ls command, such as mosaik queues ls",
   },
   ALREADY_EXISTS: {
     meaning:
@@ -142,7 +142,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   CORRUPT_DATA: {
     meaning: "A snapshot is damaged or belongs to something else, and was not used.",
-    hint: "create a new snapshot: mosaik groups snapshot GROUP --out FILE",
+    hint: "create a new snapshot: mosaik groups backup GROUP FILE",
   },
   HALTED: {
     meaning:
@@ -175,7 +175,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "handshake-timeout": "retry; if it persists, check the load of that machine",
   "connection-lost": "retry: the node may have been restarted",
   "limited-relay":
-    "wait for a direct connection, or run a relay without bytesMax and durationMaxMs",
+    "wait for a direct connection, or run a relay without maxBytes and maxDurationMs",
   "no-capacity": "retry later, or raise the limits of the node",
   settings: "start and upgrade the members that the message names, then retry",
   "async-schema": "use a synchronous schema",
@@ -210,7 +210,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   unusable:
     "read the message: it names the path and the reason; choose a folder on a local disk that this user can write",
   removed:
-    "back up any group that has no other members: mosaik groups snapshot GROUP --out FILE; then restart the node",
+    "back up any group that has no other members: mosaik groups backup GROUP FILE; then restart the node",
 };
 
 /** The explanations of all error codes. The types ensure that none is missing. */

@@ -47,7 +47,7 @@ describe("continuous commands", () => {
 
   test("a snapshot that SIGTERM interrupts is not a success", async () => {
     const signal = AbortSignal.abort(new Interrupted("SIGTERM", 143));
-    const args = ["groups", "snapshot", "counter", "--out", "interrupted.state", ...cluster.join];
+    const args = ["groups", "backup", "counter", "interrupted.state", ...cluster.join];
     expect(await invoke(args, { signal })).toMatchObject({ exitCode: 143, out: "" });
   });
 
@@ -146,7 +146,7 @@ describe("commands that change something", () => {
   });
 
   test("an invite is enough to join the network", async () => {
-    const made = await invoke(["ticket", "invite", ...cluster.join]);
+    const made = await invoke(["tickets", "invite", ...cluster.join]);
     const args = ["peers", "ls", "--network", made.out.trim(), "-o", "table"];
     const { exitCode, out } = await invoke(args);
     expect(exitCode).toBe(0);
@@ -172,15 +172,15 @@ describe("commands that change something", () => {
       return JSON.parse(out);
     };
     const before = await settings();
-    expect(before).toMatchObject({ minVoters: 2, votersMax: 3 });
-    const changed = { ...before, minVoters: 1, votersMax: 5 };
+    expect(before).toMatchObject({ minVoters: 2, maxVoters: 3 });
+    const changed = { ...before, minVoters: 1, maxVoters: 5 };
     const wanted = ["--min-voters", "1", "--voters", "5"];
     expect((await invoke([...args, ...wanted, "--yes"])).exitCode).toBe(6);
     expect(await settings(...wanted, "--yes", ...writing)).toEqual(changed);
     expect(await settings()).toEqual(changed);
     const impossible = await invoke([...args, "--voters", "9", "--yes", ...writing]);
     expect(impossible.exitCode).not.toBe(0);
-    expect(impossible.err).toContain("votersMax must be from 1 to 7");
+    expect(impossible.err).toContain("maxVoters must be from 1 to 7");
     const { out } = await invoke([...args, "-o", "table"]);
     expect(out).toContain("voters      5, at least 1\n");
   });

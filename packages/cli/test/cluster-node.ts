@@ -19,7 +19,7 @@ const Quote = defineFunction("pricing.quote", {
 });
 const Prices = defineMap("prices", { schema: z.number() });
 // founders elect at once; on a busy machine, another election would change the log or the leader
-const timings = { ...groupTimings, electionMinMs: 60_000, electionMaxMs: 90_000 };
+const timings = { ...groupTimings, minElectionMs: 60_000, maxElectionMs: 90_000 };
 
 const node = await createNode({
   network: "golden",
@@ -34,12 +34,12 @@ const node = await createNode({
 });
 const key = parseGroupKey(groupKey);
 // the others lead only if the first cannot, so that the leader is always the same
-const preference = name === "member-1" ? "normal" : "reluctant";
+const participation = name === "member-1" ? "normal" : "reluctant";
 const joined = {
   key,
   storage: memoryStorage(),
   founders: 3,
-  preference,
+  participation,
   timings,
 } as const;
 const group = await node.groups.join(Counter, joined);

@@ -234,13 +234,13 @@ describe("groups", () => {
   test("snapshot", async () => {
     const cwd = join(emptyFolder, "snapshots");
     mkdirSync(cwd);
-    const snapshot = ["groups", "snapshot", "counter", "--out"];
+    const snapshot = ["groups", "backup", "counter"];
     await golden(
       "groups-snapshot",
       { args: [...snapshot, "counter.state"], cwd },
       { args: [...snapshot, "counter.state"], cwd },
       { args: [...snapshot, "nowhere/counter.state"], cwd },
-      { args: ["groups", "snapshot", "x", "--out", "x.state"], cwd },
+      { args: ["groups", "backup", "x", "x.state"], cwd },
       { args: [...snapshot, "again.state", "--json"], cwd },
     );
     expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);

@@ -38,33 +38,33 @@ test("logs, their groups and their events are listed, and a group is no queue in
   await expect.poll(() => billing.status()).toMatchObject({ lag: 0, deadLetters: 1 });
   await golden(
     "ls",
-    ["log", "ls"],
-    ["log", "ls", "--timeout", "1ms"],
+    ["event-logs", "ls"],
+    ["event-logs", "ls", "--timeout", "1ms"],
     ["collections", "ls"],
-    ["queue", "ls"],
+    ["queues", "ls"],
     ["collections", "keys", "orders"],
   );
-  await golden("show", ["log", "show", "orders"], ["log", "show", "order"]);
+  await golden("show", ["event-logs", "show", "orders"], ["event-logs", "show", "order"]);
   await golden(
     "read",
-    ["log", "read", "orders"],
-    ...["1", "latest", "3", "last"].map((from) => ["log", "read", "orders", "--from", from]),
-    ["queue", "jobs", "orders#billing"],
+    ["event-logs", "read", "orders"],
+    ...["1", "latest", "3", "last"].map((from) => ["event-logs", "read", "orders", "--from", from]),
+    ["queues", "jobs", "orders#billing"],
   );
 });
 
 test("events are appended, and a group is moved and deleted", async () => {
-  const move = ["log", "move", "orders", "billing"];
-  const remove = ["log", "delete-group", "orders", "billing", ...acting];
+  const move = ["event-logs", "seek", "orders", "billing"];
+  const remove = ["event-logs", "delete-group", "orders", "billing", ...acting];
   await golden(
     "refusals",
     remove,
     [...move, "9", ...acting],
-    ["log", "append", "order", "1", ...acting],
+    ["event-logs", "append", "order", "1", ...acting],
   );
   await worker.close();
   await golden("append", [
-    "log",
+    "event-logs",
     "append",
     "orders",
     '"sofa"',
@@ -90,10 +90,13 @@ test("with --follow, events are printed as they are appended", async () => {
   const orders = await node.open(defineEventLog("ticks", { schema: z.number() }));
   await orders.append(1);
   const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
-  const { out } = await invoke(["log", "read", "ticks", "--follow", "-o", "value", ...join], {
-    onOut: (text) => void (/^[12]/.test(text) && orders.append(Number(text) + 1)),
-    until: /3/,
-  });
+  const { out } = await invoke(
+    ["event-logs", "read", "ticks", "--follow", "-o", "value", ...join],
+    {
+      onOut: (text) => void (/^[12]/.test(text) && orders.append(Number(text) + 1)),
+      until: /3/,
+    },
+  );
   expect(out).toBe("1\n2\n3\n");
 });
 

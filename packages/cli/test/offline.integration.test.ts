@@ -54,11 +54,20 @@ describe("keys and ids", () => {
 });
 
 describe("tickets", () => {
-  const issue = ["ticket", "issue", "-n", "shop", "--issuer-key", "key", "--class", "inspect:read"];
+  const issue = [
+    "tickets",
+    "issue",
+    "-n",
+    "shop",
+    "--issuer-key",
+    "key",
+    "--class",
+    "inspect:read",
+  ];
 
   test("a ticket is valid for its peer and class until it expires", async () => {
     const ticket = (await output([...issue, "--sub", peer, "--claims", '{"room":"a"}'])).trim();
-    const check = ["ticket", "verify", ticket, "--key", peer];
+    const check = ["tickets", "verify", ticket, "--key", peer];
     const shown = JSON.parse(await output([...check, "--peer", peer, "--class", "inspect:read"]));
     expect(shown).toMatchObject({ valid: true, claims: { iss: peer, sub: peer, room: "a" } });
     for (const more of [
@@ -73,7 +82,7 @@ describe("tickets", () => {
   test("a ticket carries a quota, a rate and a longest lease", async () => {
     const limits = ["--quota", "4096", "--rate", "200", "--max-lease", "30s"];
     const ticket = (await output([...issue, "--sub", peer, ...limits])).trim();
-    const { claims } = JSON.parse(await output(["ticket", "inspect", ticket]));
+    const { claims } = JSON.parse(await output(["tickets", "inspect", ticket]));
     expect(claims.limits).toEqual({
       quotaBytes: 4_096,
       requestsPerSecond: 200,
@@ -87,10 +96,10 @@ describe("tickets", () => {
     const claims = Buffer.from(JSON.stringify({ iss: peer, class: "x", exp: 9e9 }));
     const altered = [head, claims.toString("base64url"), signature].join(".");
     const expired = (await output([...issue, "--any", "--ttl", "0s"])).trim();
-    const other = ["ticket", "verify", ticket, "--key", `${"0".repeat(62)}01`];
+    const other = ["tickets", "verify", ticket, "--key", `${"0".repeat(62)}01`];
     for (const [args, reason] of [
-      [["ticket", "verify", altered, "--key", peer], "the signature does not match the key"],
-      [["ticket", "verify", expired, "--key", peer], "the ticket has expired"],
+      [["tickets", "verify", altered, "--key", peer], "the signature does not match the key"],
+      [["tickets", "verify", expired, "--key", peer], "the ticket has expired"],
       [other, ""],
     ] as const) {
       const { exitCode, err } = await invoke(args, { cwd });
@@ -107,7 +116,7 @@ describe("tickets", () => {
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const { port } = server.address() as AddressInfo; // it listens on one
-    const verify = ["ticket", "verify", ticket, "--jwks"];
+    const verify = ["tickets", "verify", ticket, "--jwks"];
     const url = `http://127.0.0.1:${port}`;
     expect(JSON.parse(await output([...verify, `${url}/keys`]))).toMatchObject({ valid: true });
     const slow = await invoke([...verify, `${url}/slow`, "--timeout", "50ms"]);
@@ -129,8 +138,8 @@ describe("tickets", () => {
     writeFileSync(join(cwd, "secret"), "deb3e3d654352ca367fc7ee43e5d0e17");
     const args = ["-n", "weather", "-s", "192.0.2.1:4180", "--secret-file", "secret"];
     const carrying = ["--with-secret", "--with-read-key", "--read-key-file", "secret"];
-    const invite = (await output(["ticket", "invite", ...carrying, ...args])).trim();
-    const shown = await output(["ticket", "inspect", "-"], { input: invite });
+    const invite = (await output(["tickets", "invite", ...carrying, ...args])).trim();
+    const shown = await output(["tickets", "inspect", "-"], { input: invite });
     expect(JSON.parse(shown)).toEqual({
       v: 1,
       kind: "invite",
@@ -150,7 +159,7 @@ describe("contexts", () => {
     const { fields } = JSON.parse(await output(add, { env, cwd: env.XDG_CONFIG_HOME }));
     const secretFile = join(env.XDG_CONFIG_HOME, "keys/secret");
     expect(fields).toEqual({ secretFile, readKeyFile: "-" });
-    await output(["context", "rm", "keys", "--yes"], at);
+    await output(["context", "remove", "keys", "--yes"], at);
   });
 
   test("a context can be added, selected, used, validated and deleted", async () => {
@@ -167,7 +176,7 @@ describe("contexts", () => {
     const unsound = await invoke(["context", "validate"], at);
     expect(unsound).toMatchObject({ exitCode: 2, out: "" });
     expect(unsound.err).toContain("unknown field 'colour'");
-    await output(["context", "rm", "field", "--yes"], at);
+    await output(["context", "remove", "field", "--yes"], at);
     expect(await output(["context", "ls"], at)).toBe('{"v":1,"contexts":[]}\n');
   });
 });

@@ -42,7 +42,7 @@ describe("a confirmation", () => {
   const env = { XDG_CONFIG_HOME: folder() };
   const cwd = folder();
   const kept = join(env.XDG_CONFIG_HOME, "mosaik", "contexts", "field.json");
-  const remove = () => openTerminal(["context", "rm", "field"], { cwd, env });
+  const remove = () => openTerminal(["context", "remove", "field"], { cwd, env });
 
   test("accepts only yes, not no, an empty answer or Ctrl-C", async () => {
     const add = ["context", "add", "field", "-n", "weather", "-s", "192.0.2.1:1"];

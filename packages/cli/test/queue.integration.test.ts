@@ -32,7 +32,7 @@ const withoutStacks = (out: string): string => out.replaceAll(/^ +at .*\n/gm, ""
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {
   const acting = ["ls", "jobs", "show"].includes(name) ? [] : [...asAuthority, "--yes"];
-  const all = runs.map((args) => ({ args: ["queue", name, ...args, ...acting] }));
+  const all = runs.map((args) => ({ args: ["queues", name, ...args, ...acting] }));
   return goldenAt(site(), `queue-${name}`, ...all);
 };
 
@@ -101,7 +101,7 @@ test("a workflow is shown with its timeline, and gets a signal", async () => {
     .toMatchObject({ state: "sleeping" });
   await orders.signal("7", "aproval", true);
   await golden("show", ["orders", "7"], ["orders", "8"]);
-  const sleeping = ["queue", "jobs", "orders", "--state", "sleeping"];
+  const sleeping = ["queues", "jobs", "orders", "--state", "sleeping"];
   await goldenAt(site(), "queue-jobs-sleeping", sleeping);
   await golden(
     "signal",
@@ -126,17 +126,17 @@ test("a workflow is restarted, and one whose steps were undone is not retried", 
   for (const city of ["rome", "oslo", "bern"])
     await trips.waitFor(await trips.add(city, { id: city })).catch(String);
   await booking.close();
-  const run = (...args: string[]) => ({ args: ["queue", ...args, ...asAuthority, "--yes"] });
+  const run = (...args: string[]) => ({ args: ["queues", ...args, ...asAuthority, "--yes"] });
   await goldenAt(
     site(),
     "queue-restart",
     run("restart", "trips", "oslo", "--from-step", "hostel"),
     run("restart", "trips", "oslo", "--from-step", "hotel"),
-    { args: ["queue", "show", "trips", "oslo", "--earlier"], show: withoutStacks },
+    { args: ["queues", "show", "trips", "oslo", "--earlier"], show: withoutStacks },
     run("retry", "trips", "rome"),
     run("retry", "trips"),
     run("restart", "trips", "rome", "--from-step", "car"),
-    { args: ["queue", "restart", "trips", "rome", ...asAuthority] },
+    { args: ["queues", "restart", "trips", "rome", ...asAuthority] },
     run("restart", "trips", "rome"),
   );
   await node.data.drop("trips");
@@ -155,7 +155,7 @@ test("declined jobs are listed with their reasons", async () => {
   const sizes = await node.open(defineQueue("sizes", { schema: z.string() }));
   await sizes.add("large", { id: "7" });
   await expect.poll(() => sizes.counts(), { timeout: 30_000 }).toMatchObject({ declined: 1 });
-  await goldenAt(site(), "queue-jobs-declined", ["queue", "jobs", "sizes", "--state", "declined"]);
+  await goldenAt(site(), "queue-jobs-declined", ["queues", "jobs", "sizes", "--state", "declined"]);
 });
 
 test("a failed job is shown with the cause of its error, however narrow the terminal is", async () => {
@@ -168,7 +168,7 @@ test("a failed job is shown with the cause of its error, however narrow the term
     throw Object.assign(new TypeError("fetch failed", { cause }), { stack: "" });
   });
   await hooks.waitFor(await hooks.add("https://example.com/", { id: "hook" })).catch(String);
-  const args = ["queue", "show", "hooks", "hook"];
+  const args = ["queues", "show", "hooks", "hook"];
   const narrow = { args, columns: 30, show: (out: string) => out.slice(out.indexOf("LAST")) };
   await goldenAt(site(), "queue-show-failed", args, narrow);
 });
@@ -176,7 +176,7 @@ test("a failed job is shown with the cause of its error, however narrow the term
 test("a large value is cut, unless the job is printed as JSON", async () => {
   const files = await node.open(defineQueue("files", { schema: z.string() }));
   await files.add("x".repeat(100_000), { id: "big" });
-  const args = ["queue", "show", "files", "big"];
+  const args = ["queues", "show", "files", "big"];
   const show = (out: string) => `${/x{10,}/.exec(out)?.[0].length} characters of the value\n`;
   const runs = [args, [...args, "--json"]].map((args) => ({ args, show, columns: 1_000_000 }));
   await goldenAt(site(), "queue-show-large", ...runs);
@@ -196,11 +196,11 @@ test("the jobs of one key are listed, retried, cancelled and removed", async () 
   await goldenAt(
     site(),
     "queue-by-key",
-    ["queue", "jobs", ...ofAnn],
-    ["queue", "jobs", ...ofAnn, "--state", "failed"],
-    ["queue", "remove", "callbacks", ...acting],
-    ["queue", "remove", ...ofAnn, "paid:bob", ...acting],
-    ...["retry", "cancel", "remove"].map((change) => ["queue", change, ...ofAnn, ...acting]),
+    ["queues", "jobs", ...ofAnn],
+    ["queues", "jobs", ...ofAnn, "--state", "failed"],
+    ["queues", "remove", "callbacks", ...acting],
+    ["queues", "remove", ...ofAnn, "paid:bob", ...acting],
+    ...["retry", "cancel", "remove"].map((change) => ["queues", change, ...ofAnn, ...acting]),
   );
   expect((await hooks.page({ idPrefix: "" })).jobs).toMatchObject([
     { key: "bob", state: "failed" },

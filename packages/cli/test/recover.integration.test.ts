@@ -42,7 +42,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   };
   const acting = [...asAuthority, "--yes"];
   const snapshot = join(folder, "counter.state");
-  const saved = await invoke(["groups", "snapshot", "counter", "--out", snapshot, ...site.join]);
+  const saved = await invoke(["groups", "backup", "counter", snapshot, ...site.join]);
   expect(saved.exitCode).toBe(0);
   await group.execute("add", 1);
 
@@ -82,7 +82,7 @@ test("a group continues after most disks were lost, and from a snapshot", async 
     listen: ["127.0.0.1:0"],
     seeds: [seed],
   });
-  const observer = await screen.groups.join(Counter, { key, preference: "observer" });
+  const observer = await screen.groups.join(Counter, { key, participation: "observer" });
   await observer.when.online();
 
   // The command runs twice, as text and as JSON, and the file of the first run must not block the second.

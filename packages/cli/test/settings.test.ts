@@ -66,9 +66,9 @@ describe("sources of settings", () => {
   test("a required option can come from the environment", async () => {
     writeFileSync(join(cwd, "key"), "1".repeat(64));
     const env = { MOSAIK_ISSUER_KEY: "key", MOSAIK_CLASS: "inspect:read" };
-    const issued = await invoke(["ticket", "issue", "-n", "shop", "--any"], { cwd, env });
+    const issued = await invoke(["tickets", "issue", "-n", "shop", "--any"], { cwd, env });
     expect(issued).toMatchObject({ exitCode: 0, err: "" });
-    const missing = await invoke(["ticket", "issue", "--any", "--class", "a"], { cwd });
+    const missing = await invoke(["tickets", "issue", "--any", "--class", "a"], { cwd });
     expect(missing.err).toContain("error[USAGE]: missing required option --issuer-key");
   });
 
@@ -117,7 +117,7 @@ describe("sources of settings", () => {
 
   test("a secret in an invite works, with a warning", async () => {
     writeFileSync(join(cwd, "secret"), "hush hush hush hush");
-    const make = ["ticket", "invite", "-n", "weather", "-s", "192.0.2.1:1"];
+    const make = ["tickets", "invite", "-n", "weather", "-s", "192.0.2.1:1"];
     const plain = (await invoke(make, { cwd })).out.trim();
     const secret = ["--with-secret", "--secret-file", "secret"];
     const carrying = (await invoke([...make, ...secret], { cwd })).out.trim();
@@ -125,7 +125,7 @@ describe("sources of settings", () => {
     expect(await invoke(["config", "show", "-n", plain])).toMatchObject({ exitCode: 0, err: "" });
     for (const args of [
       ["config", "show", "-n", carrying],
-      ["ticket", "inspect", carrying],
+      ["tickets", "inspect", carrying],
     ]) {
       const { exitCode, err } = await invoke(args);
       expect({ exitCode, err }).toEqual({ exitCode: 0, err: expect.stringContaining(warning) });

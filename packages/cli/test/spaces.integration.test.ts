@@ -124,15 +124,17 @@ test("listings name the space of each row, and names are found in every space", 
     "clicks in events",
     "reports in jobs",
   ]);
-  expect((await mosaik("queue ls", onTerminal)).out).toMatch(
+  expect((await mosaik("queues ls", onTerminal)).out).toMatch(
     /^NAME +SPACE +MODE.*\nemails +default.*\nreports +jobs/,
   );
-  expect(placesIn((await json("queue ls --space jobs")).queues)).toEqual(["reports in jobs"]);
-  expect((await mosaik("log ls --space evnets")).err).toContain("only 'default', 'events', 'jobs'");
+  expect(placesIn((await json("queues ls --space jobs")).queues)).toEqual(["reports in jobs"]);
+  expect((await mosaik("event-logs ls --space evnets")).err).toContain(
+    "only 'default', 'events', 'jobs'",
+  );
 
-  await json('queue add reports "weekly" --id second');
-  expect((await json("queue jobs reports --state waiting")).jobs).toHaveLength(2);
-  await json('log append clicks "cart"');
+  await json('queues add reports "weekly" --id second');
+  expect((await json("queues jobs reports --state waiting")).jobs).toHaveLength(2);
+  await json('event-logs append clicks "cart"');
   expect(await (await client.open(Clicks)).status()).toMatchObject({ nextOffset: 2 });
   expect((await mosaik("collections get nothing key")).exitCode).toBe(3);
 });
@@ -368,7 +370,7 @@ test("a space is not forgotten if its data node leaves the catalog during a comm
   const [dying, slow] = [running.get("events"), running.get("jobs")];
   for (const child of [dying, slow]) child?.kill("SIGSTOP");
   // The command waits for the slow data node for longer than it takes to notice the death of the other.
-  const listing = mosaik("log ls");
+  const listing = mosaik("event-logs ls");
   try {
     const peers = () => [...client.discovery.catalog.value.peers.values()];
     const hasJoined = () => peers().some(({ tags }) => tags.has("cli"));
@@ -385,13 +387,13 @@ test("a space is not forgotten if its data node leaves the catalog during a comm
 
 test("while a space is down, the others are listed and used, and no backup leaves it out in silence", async () => {
   await kill(running.get("default"));
-  const { exitCode, out, err } = await mosaik("queue ls");
+  const { exitCode, out, err } = await mosaik("queues ls");
   expect(placesIn(JSON.parse(out).queues)).toEqual(["emails in jobs", "reports in jobs"]);
   expect([exitCode, err]).toEqual([
     5,
     expect.stringContaining("the space 'default' does not answer"),
   ]);
-  expect((await json("queue jobs reports --state waiting")).jobs).toHaveLength(2);
+  expect((await json("queues jobs reports --state waiting")).jobs).toHaveLength(2);
   expect((await mosaik("data status --check")).exitCode).toBe(7);
 
   expect((await mosaik("data backup partial.backup")).err).toContain("add --space events,jobs");

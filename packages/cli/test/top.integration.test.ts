@@ -32,7 +32,7 @@ beforeAll(async () => {
         key,
         founders: 2,
         storage: memoryStorage(),
-        preference: at === 0 ? "normal" : "reluctant", // so that the leader is always the same
+        participation: at === 0 ? "normal" : "reluctant", // so that the leader is always the same
       }),
     ),
   );

@@ -34,7 +34,16 @@ describe("keys and ids", () => {
 });
 
 describe("ticket", () => {
-  const issue = ["ticket", "issue", "-n", "shop", "--issuer-key", "key", "--class", "inspect:read"];
+  const issue = [
+    "tickets",
+    "issue",
+    "-n",
+    "shop",
+    "--issuer-key",
+    "key",
+    "--class",
+    "inspect:read",
+  ];
   test("issue", () =>
     golden("ticket-issue", [...issue, "--any"], issue, [
       ...issue,
@@ -44,22 +53,22 @@ describe("ticket", () => {
     ]));
   test("verify", async () => {
     const [peer, ticket] = [await out("id", "peer", "key"), await out(...issue, "--any")];
-    const verify = ["ticket", "verify", ticket, "--key", peer];
+    const verify = ["tickets", "verify", ticket, "--key", peer];
     await golden("ticket-verify", verify, [...verify, "--class", "inspect:write"]);
   });
   test("invite", () =>
     golden(
       "ticket-invite",
-      ["ticket", "invite", "--network", "weather", "--seed", "192.0.2.1:4180"],
-      ["ticket", "invite", "--network", "weather"],
+      ["tickets", "invite", "--network", "weather", "--seed", "192.0.2.1:4180"],
+      ["tickets", "invite", "--network", "weather"],
     ));
   test("inspect", async () => {
-    const invite = await out("ticket", "invite", "--network", "weather", "--seed", "192.0.2.1:1");
+    const invite = await out("tickets", "invite", "--network", "weather", "--seed", "192.0.2.1:1");
     await golden(
       "ticket-inspect",
-      ["ticket", "inspect", invite],
-      ["ticket", "inspect", await out(...issue, "--any")],
-      ["ticket", "inspect", "rubbish"],
+      ["tickets", "inspect", invite],
+      ["tickets", "inspect", await out(...issue, "--any")],
+      ["tickets", "inspect", "rubbish"],
     );
   });
 });
@@ -81,15 +90,15 @@ describe("settings", () => {
       ["context", "edit", "field"],
       ["context", "validate"],
       ["context", "validate", "sea"],
-      ["context", "rm", "field"],
-      ["context", "rm", "field", "--yes"],
+      ["context", "remove", "field"],
+      ["context", "remove", "field", "--yes"],
       ["context", "add", "field", "--network", "weather", "--json"],
       ["context", "ls", "--json"],
       ["context", "show", "field", "--json"],
       ["context", "validate", "field", "--json"],
       ["context", "select", "field", "--json"],
       { args: ["context", "edit", "field", "--json"], env },
-      ["context", "rm", "field", "--yes", "--json"],
+      ["context", "remove", "field", "--yes", "--json"],
     ));
   test("config show", () =>
     golden(

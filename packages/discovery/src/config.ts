@@ -21,7 +21,7 @@ export interface DiscoveryTuning {
    * The maximum number of other peers in the catalog. Each takes about 1 KiB of memory. Default:
    * 10,000.
    */
-  readonly catalogPeersMax?: number;
+  readonly maxCatalogPeers?: number;
   /**
    * How often the catalog is compared with the catalog of a random peer, in milliseconds. This
    * repairs whatever gossip has missed. Default: 30,000.
@@ -32,7 +32,7 @@ export interface DiscoveryTuning {
    * How many events may wait for a slow reader of `events()`. Beyond that, the oldest are dropped
    * and counted. Default: 1,024.
    */
-  readonly eventBacklogMax?: number;
+  readonly maxEventBacklog?: number;
 }
 
 /** The defaults of {@link DiscoveryTuning}. */
@@ -40,9 +40,9 @@ export const discoveryDefaults: Required<DiscoveryTuning> = {
   announceIntervalMs: 15_000,
   purgeMs: 300_000,
   driftMs: 10_000,
-  catalogPeersMax: 10_000,
+  maxCatalogPeers: 10_000,
   syncIntervalMs: 30_000,
-  eventBacklogMax: 1_024,
+  maxEventBacklog: 1_024,
 };
 
 /**

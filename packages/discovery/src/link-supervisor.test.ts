@@ -7,7 +7,7 @@ import { LinkSupervisor, type SupervisorContext } from "./link-supervisor.ts";
 
 const protocol = defineProtocol("supervised", {
   version: 1,
-  message: defineMessage("supervised", { bytesMax: 64, schema: v.string() }),
+  message: defineMessage("supervised", { maxBytes: 64, schema: v.string() }),
 });
 
 /** A dial that the test completes. */

@@ -42,7 +42,7 @@ export const OffersProtocol = defineProtocol("discovery/offers", {
   version: 1,
   runOnLimitedConnection: true,
   message: defineMessage("discovery/offers", {
-    bytesMax: offerQueryLimits.idsMax * 32 + 256,
+    maxBytes: offerQueryLimits.idsMax * 32 + 256,
     schema: offersSchema,
   }),
 });

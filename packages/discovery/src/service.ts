@@ -346,7 +346,7 @@ class RunningDiscovery implements Discovery {
   events(options: { readonly signal?: AbortSignal } = {}): AsyncIterable<DiscoveryEvent> {
     checkOptions("events()", options, waitOptions);
     const events = new EventStream<DiscoveryEvent>({
-      backlogMax: this.#options.eventBacklogMax,
+      backlogMax: this.#options.maxEventBacklog,
       lagged: (missed) => ({ kind: "lagged", missed }),
       onEnd: (stream) => this.#streams.delete(stream),
       signal: options.signal,

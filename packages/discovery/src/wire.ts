@@ -121,7 +121,7 @@ export type WireEntry = Infer<typeof entrySchema>;
  * entry has exactly one encoding.
  */
 export const EntryMessage = defineMessage("mosaik/discovery/entry/1", {
-  bytesMax: entryLimits.bytesMax,
+  maxBytes: entryLimits.bytesMax,
   schema: entrySchema,
 });
 
@@ -186,7 +186,7 @@ export const GossipProtocol = defineProtocol("discovery/gossip", {
   version: 1,
   runOnLimitedConnection: true,
   message: defineMessage("discovery/gossip", {
-    bytesMax: gossipLimits.messageBytesMax,
+    maxBytes: gossipLimits.messageBytesMax,
     schema: gossipSchema,
   }),
   reasons: {
@@ -242,7 +242,7 @@ export const SyncProtocol = defineProtocol("discovery/sync", {
   version: 1,
   runOnLimitedConnection: true,
   message: defineMessage("discovery/sync", {
-    bytesMax: syncLimits.messageBytesMax,
+    maxBytes: syncLimits.messageBytesMax,
     schema: syncSchema,
   }),
   reasons: {
@@ -292,7 +292,7 @@ export const WatchProtocol = defineProtocol("discovery/watch", {
   version: 1,
   runOnLimitedConnection: true,
   message: defineMessage("discovery/watch", {
-    bytesMax: syncLimits.messageBytesMax,
+    maxBytes: syncLimits.messageBytesMax,
     schema: watchSchema,
   }),
   reasons: {

@@ -68,5 +68,5 @@ export function listen<Value>(
 /** The gossip protocol as one that checks nothing would speak it. */
 export const Unchecked = defineProtocol("discovery/gossip", {
   version: 1,
-  message: defineMessage("anything", { bytesMax: 1024 * 1024, schema: v.unknown() }),
+  message: defineMessage("anything", { maxBytes: 1024 * 1024, schema: v.unknown() }),
 });

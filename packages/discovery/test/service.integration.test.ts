@@ -112,7 +112,7 @@ test("a node with a bad tag does not start", async () => {
 
 test("a reader that is too slow is told how much it missed", async () => {
   const cluster = new Cluster({ seed: 1 });
-  const n0 = await cluster.start("n0", { options: { tuning: { eventBacklogMax: 2 } } });
+  const n0 = await cluster.start("n0", { options: { tuning: { maxEventBacklog: 2 } } });
   const slow = n0.discovery.events();
   const stop = new AbortController();
   n0.discovery.events({ signal: stop.signal });

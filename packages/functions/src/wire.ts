@@ -53,10 +53,10 @@ export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;
 export const FunctionProtocol = defineProtocol("functions", {
   version: 1,
   message: defineMessage<FunctionMessage>("mosaik/functions", {
-    bytesMax: 33 * 1024,
+    maxBytes: 33 * 1024,
     schema: FunctionMessage,
   }),
-  dataBytesMax: valueBytesMax + frameOverheadBytes,
+  maxDataBytes: valueBytesMax + frameOverheadBytes,
   /** `no-capacity` means that the handler has too many links, and runs no call from this link. */
   reasons: { "no-capacity": 200 },
 });

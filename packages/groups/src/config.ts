@@ -4,8 +4,8 @@ import { type GroupLimits, type RaftLimits, raftLimits } from "./raft/limits.ts"
 export type GroupTimings = Pick<
   GroupLimits,
   | "heartbeatMs"
-  | "electionMinMs"
-  | "electionMaxMs"
+  | "minElectionMs"
+  | "maxElectionMs"
   | "bootstrapDelayMs"
   | "demoteAfterMs"
   | "promoteAfterMs"
@@ -20,7 +20,7 @@ export interface GroupTuning
     Pick<
       GroupLimits,
       | "minVoters"
-      | "appendEntriesMax"
+      | "maxAppendEntries"
       | "snapshotEntries"
       | "snapshotLogBytes"
       | "snapshotTimeoutMs"
@@ -50,8 +50,8 @@ export interface GroupTuning
  */
 export const groupTimings: GroupTimings = {
   heartbeatMs: raftLimits.heartbeatMs,
-  electionMinMs: raftLimits.electionMinMs,
-  electionMaxMs: raftLimits.electionMaxMs,
+  minElectionMs: raftLimits.minElectionMs,
+  maxElectionMs: raftLimits.maxElectionMs,
   bootstrapDelayMs: raftLimits.bootstrapDelayMs,
   demoteAfterMs: raftLimits.demoteAfterMs,
   promoteAfterMs: raftLimits.promoteAfterMs,
@@ -68,22 +68,22 @@ export const groupTimings: GroupTimings = {
  */
 export const lanTimings: GroupTimings = {
   heartbeatMs: 50,
-  electionMinMs: 300,
-  electionMaxMs: 450,
+  minElectionMs: 300,
+  maxElectionMs: 450,
   bootstrapDelayMs: 500,
   demoteAfterMs: 3_000,
   promoteAfterMs: 300,
 };
 
-/** The factor on the election timeout of a member whose preference is `reluctant`. */
+/** The factor on the election timeout of a member whose participation is `reluctant`. */
 export const lowPriorityFactor = 3;
 
 /**
  * The time limit of a command or a strong query, in milliseconds. It is enough for one election that
  * fails and one that succeeds, and at least 5 seconds as in etcd, because a busy machine needs that long.
  */
-export function requestTimeoutMsOf({ electionMaxMs }: GroupTimings): number {
-  return Math.max(5_000, 4 * electionMaxMs);
+export function requestTimeoutMsOf({ maxElectionMs }: GroupTimings): number {
+  return Math.max(5_000, 4 * maxElectionMs);
 }
 
 /**

@@ -266,7 +266,7 @@ export function describeGroups(
   addAction(RecoverAction, async ({ group }) => {
     const member = memberOf(group);
     const instance = await member.operator.recover();
-    return { instance, position: member.status.value.lastIndex };
+    return { instance, position: member.status.value.lastPosition };
   });
   const snapshots = new SnapshotExport(context.clock, hash);
   diagnostics.addTransfer(
@@ -363,7 +363,7 @@ function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.va
   const entries = member
     .entries(from, entriesMax)
     .map((entry) => describeEntry(entry, member.definition));
-  return { entries, lastIndex: member.status.value.lastIndex };
+  return { entries, lastIndex: member.status.value.lastPosition };
 }
 
 function describeEntry(

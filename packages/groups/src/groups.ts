@@ -32,7 +32,7 @@ export interface Groups extends Service {
    * last handle is closed.
    *
    * @throws `NOT_ALLOWED` if this node lacks the `grant`, or the machine's `allow` refuses it.
-   * @throws `ALREADY_EXISTS` if this node has joined the group with another `storage`, `preference` or `readiness`.
+   * @throws `ALREADY_EXISTS` if this node has joined the group with another `storage`, `participation` or `readiness`.
    * @throws `INCOMPATIBLE` if this node holds a state that the machine cannot continue, because it
    * lacks a `previous` version or has other codecs. If only another member holds such a state, this
    * member halts when they meet, and its calls and conditions reject with that code.
@@ -42,7 +42,7 @@ export interface Groups extends Service {
    * machine lacks. A durable member loads its state before `join` resolves.
    * @throws `TypeError` if the initial state is not plain data, or `apply` is asynchronous.
    * @throws `CLOSED` if the node is closed.
-   * @throws `TypeError` if `preference` is `normal` or `reluctant`, and no storage was chosen.
+   * @throws `TypeError` if `participation` is `normal` or `reluctant`, and no storage was chosen.
    * @throws `TypeError` if the storage is durable and `founders` is missing, or `RangeError` if an
    * option is out of range.
    * @example
@@ -86,7 +86,7 @@ export interface Groups extends Service {
  *   election timeouts.
  * - `observer`: keeps the state, and never votes.
  */
-export type Preference = "normal" | "reluctant" | "observer";
+export type Participation = "normal" | "reluctant" | "observer";
 
 /**
  * Options of {@link Groups.join}. The key and the machine's name determine the group's id.
@@ -135,7 +135,7 @@ export interface JoinOptions {
    * Whether this member votes, leads and keeps the state. Default: `normal`, or `observer` in a
    * browser tab and on a node without a storage.
    */
-  readonly preference?: Preference;
+  readonly participation?: Participation;
   /**
    * Which members an observer receives the state from, such as the `nearest`. It switches if it
    * finds clearly better members. Only observers use this option. Default: `least-busy`.
@@ -399,7 +399,7 @@ export interface QueryOptions {
 }
 
 /** The result of a query. */
-export interface Answered<Answer> {
+export interface QueryResult<Answer> {
   /** What the machine's `query` returned. */
   readonly value: Answer;
   /** The log position of the state that was read. */
@@ -542,7 +542,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   query<Name extends QueryName<Machine>>(
     name: Name,
     ...call: CallArguments<QueryInput<Machine, Name>, QueryOptions>
-  ): Promise<Answered<QueryOutput<Machine, Name>>>;
+  ): Promise<QueryResult<QueryOutput<Machine, Name>>>;
   /**
    * Yields the answer of a weak query now, and again whenever its `value` differs. The query runs only while you wait
    * for the next answer, and at most once for each batch of applied commands, so a slow reader skips to the latest answer.
@@ -561,7 +561,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   watch<Name extends QueryName<Machine>>(
     name: Name,
     ...call: CallArguments<QueryInput<Machine, Name>, Wait>
-  ): ChangeStream<Answered<QueryOutput<Machine, Name>>>;
+  ): ChangeStream<QueryResult<QueryOutput<Machine, Name>>>;
   /**
    * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. The runs of
    * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
@@ -629,7 +629,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Changes the settings of all members at once, and resolves when the change is committed.
    * Settings that you leave out stay as they are.
    *
-   * You can change the timings, `minVoters` and `votersMax`. `votersMax` is the number of members
+   * You can change the timings, `minVoters` and `maxVoters`. `maxVoters` is the number of members
    * that vote. It starts at 3, or at the number of founders if that is higher.
    *
    * @throws `RangeError` if the group could not work with these settings.
@@ -637,7 +637,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * `signal`.
    * @example
    * ```ts
-   * await group.configure({ ...lanTimings, votersMax: 5 });
+   * await group.configure({ ...lanTimings, maxVoters: 5 });
    * ```
    */
   configure(

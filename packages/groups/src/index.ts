@@ -20,7 +20,6 @@ export {
   stretchGroupKey,
 } from "./group-key.ts";
 export type {
-  Answered,
   CatchUpProgress,
   Group,
   GroupAlarm,
@@ -30,8 +29,9 @@ export type {
   GroupStatus,
   Groups,
   JoinOptions,
-  Preference,
+  Participation,
   QueryOptions,
+  QueryResult,
 } from "./groups.ts";
 export type {
   GroupPolicy,

@@ -51,7 +51,7 @@ export const GroupMixedStorage = defineProblem<{ group: string; machine: string 
     title: ({ machine }, node) =>
       `${node} has met a member of ${machine} with another kind of storage`,
     remedy:
-      "to keep the group on disks, save its state with `mosaik groups snapshot`, stop all members in memory, and run `mosaik groups restore`; if the state may be lost, choose memory on all members",
+      "to keep the group on disks, save its state with `mosaik groups backup`, stop all members in memory, and run `mosaik groups restore`; if the state may be lost, choose memory on all members",
   },
 );
 
@@ -62,7 +62,7 @@ export const GroupDiverged = defineProblem<{ group: string; machine: string; sub
     severity: "error",
     title: ({ machine }) => `The members of ${machine} disagree`,
     remedy:
-      "fix the machine, and give all members one member's state with `mosaik groups snapshot` and `mosaik groups restore`",
+      "fix the machine, and give all members one member's state with `mosaik groups backup` and `mosaik groups restore`",
   },
 );
 

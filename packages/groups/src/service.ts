@@ -15,7 +15,7 @@ import { withFacts } from "@mosaik/transport/internal";
 import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, type GroupKey, groupIdentity } from "./group-key.ts";
-import type { Group, Groups, JoinOptions, MemberWiring, Preference } from "./groups.ts";
+import type { Group, Groups, JoinOptions, MemberWiring, Participation } from "./groups.ts";
 import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
 import type { UntypedGroup } from "./member/group-handle.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
@@ -82,9 +82,9 @@ export function groupsSpeaking(
 type MemberCode = typeof import("./member/index.ts");
 
 /** The options of `join` that depend on whether a storage was chosen. */
-interface Participation {
+interface StorageChoice {
   readonly storage: LogStorage;
-  readonly preference: Preference;
+  readonly participation: Participation;
   /** Replaces the caller's `founders`, if those are ignored. */
   readonly founders?: number | readonly string[];
   /** True if the node would be a member if it had a storage. */
@@ -164,17 +164,17 @@ class GroupsService implements Groups {
     checkType("the options of join", "an object with `key`", given, Object(given) === given);
     checkJoinOptions(given);
     checkRule("allow", given.allow);
-    const options = { ...given, machine: machine["~raw"], ...this.#participationOf(given) };
+    const options = { ...given, machine: machine["~raw"], ...this.#storageChoiceOf(given) };
     const limits = limitsOf(options);
     const { name, signature } = options.machine;
     const identity = groupIdentity({ key: options.key, name });
-    const { preference, storage } = options;
+    const { participation, storage } = options;
     const { gate, peer } = this.#context;
     const { grant } = options;
     if (grant !== undefined && gate.checksGrants && !(await gate.decide({ peer }, { grant }))) {
       throw missingGrant(grant);
     }
-    if (options.machine.allow) await this.#checkPolicy(options.machine, preference);
+    if (options.machine.allow) await this.#checkPolicy(options.machine, participation);
     this.#code ??= await this.#context.clock.load(import("./member/index.ts"));
     const code = this.#code;
     for (;;) {
@@ -187,8 +187,9 @@ class GroupsService implements Groups {
           throw cannotContinue(holder, present.signature, signature);
         checkOutlines(holder, present.outlines, outlinesOf(options.machine));
       }
-      if (present.storage !== storage || present.preference !== preference) {
-        const message = "this node has already joined the group with another storage or preference";
+      if (present.storage !== storage || present.participation !== participation) {
+        const message =
+          "this node has already joined the group with another storage or participation";
         throw new MosaikError("ALREADY_EXISTS", message);
       }
       if (present.readiness !== (options.readiness ?? true) && !present.isEnding) {
@@ -198,7 +199,7 @@ class GroupsService implements Groups {
       if (!present.isEnding) return this.#handle(code, present, options, identity, limits);
       await present.ended;
     }
-    const membership = this.#begin(code, options, identity, limits, preference, wiring);
+    const membership = this.#begin(code, options, identity, limits, participation, wiring);
     return this.#handle(code, membership, options, identity, limits);
   }
 
@@ -207,17 +208,17 @@ class GroupsService implements Groups {
   }
 
   /** A node without a chosen storage observes. As a founder, it would decide that the whole group lives in memory. */
-  #participationOf(given: JoinOptions): Participation {
-    const { storage: chosen = this.#chosenStorage, preference = usualPreference } = given;
+  #storageChoiceOf(given: JoinOptions): StorageChoice {
+    const { storage: chosen = this.#chosenStorage, participation = usualParticipation } = given;
     const storage = this.#storageOf(chosen);
-    if (chosen !== undefined) return { storage, preference, lacksStorage: false };
-    const lacksStorage = preference !== "observer";
-    if (lacksStorage && given.preference !== undefined) {
+    if (chosen !== undefined) return { storage, participation, lacksStorage: false };
+    const lacksStorage = participation !== "observer";
+    if (lacksStorage && given.participation !== undefined) {
       throw new TypeError(
-        `the preference "${preference}" needs a storage, and none was chosen: ${storageRemedy}`,
+        `the participation "${participation}" needs a storage, and none was chosen: ${storageRemedy}`,
       );
     }
-    return { storage, preference: "observer", founders: raftLimits.founders, lacksStorage };
+    return { storage, participation: "observer", founders: raftLimits.founders, lacksStorage };
   }
 
   close(): Promise<void> {
@@ -233,14 +234,14 @@ class GroupsService implements Groups {
   /** Others would refuse this node: it says so itself. */
   async #checkPolicy(
     { name, allow = {} }: Pick<RawDefinition, "name" | "allow">,
-    preference: Preference,
+    participation: Participation,
   ): Promise<void> {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
     for (const right of ["read", "write"] as const) {
       const rule = allow[right];
       if (rule === undefined || (await this.#context.gate.decide(me, { rule }))) continue;
       // An observer need not write. It has asked all the same, so that its commands can be refused at once.
-      if (right === "write" && preference === "observer") continue;
+      if (right === "write" && participation === "observer") continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";
       const message = `this node may not ${right} the group of "${name}": it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
       throw new MosaikError("NOT_ALLOWED", message);
@@ -249,10 +250,10 @@ class GroupsService implements Groups {
 
   #begin(
     code: MemberCode,
-    options: JoinOptions & { readonly machine: RawDefinition } & Participation,
+    options: JoinOptions & { readonly machine: RawDefinition } & StorageChoice,
     identity: GroupIdentity,
     limits: RaftLimits,
-    preference: Preference,
+    participation: Participation,
     { givesWay, placed, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine, allow, prefer } = options;
@@ -263,7 +264,7 @@ class GroupsService implements Groups {
     const membership: JoinedGroup = new code.JoinedGroup({
       context,
       storage,
-      preference,
+      participation,
       group: identity.id,
       machineName: definition.name,
       signature: definition.signature,
@@ -280,7 +281,7 @@ class GroupsService implements Groups {
           protocol: this.#protocol,
           identity,
           definition,
-          kind: kindOf(preference),
+          kind: kindOf(participation),
           named: this.#named(options.founders),
           isVolatile: !storage.durable,
           lacksStorage: options.lacksStorage,
@@ -354,7 +355,7 @@ const joinNames: OptionNames<JoinOptions> = {
   founders: true,
   timings: true,
   storage: true,
-  preference: true,
+  participation: true,
   prefer: true,
   allow: true,
   grant: true,
@@ -367,7 +368,7 @@ const joinNames: OptionNames<JoinOptions> = {
 const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
   minVoters: 1,
   membersMax: 1,
-  appendEntriesMax: 1,
+  maxAppendEntries: 1,
   inflightMessagesMax: 1,
   snapshotEntries: 1,
   snapshotTrailing: 0,
@@ -379,7 +380,7 @@ const tuningMinima: Readonly<Record<keyof GroupTuning, number>> = {
   snapshotTimeoutMs: 1,
   peerFetchEntries: 0,
 };
-const preferences: readonly Preference[] = ["normal", "reluctant", "observer"];
+const participations: readonly Participation[] = ["normal", "reluctant", "observer"];
 
 function checkStorage(storage: GroupsOptions["storage"]): void {
   if (storage === undefined || storage === "memory") return;
@@ -406,7 +407,7 @@ function checkJoinOptions(options: JoinOptions): void {
     const value = options.tuning?.[name as keyof GroupTuning]; // a key of the table
     if (value !== undefined && value !== Number.POSITIVE_INFINITY) checkInteger(name, value, min);
   }
-  const { preference, acceptChangedResults: code = "" } = options;
+  const { participation, acceptChangedResults: code = "" } = options;
   checkType(
     "acceptChangedResults",
     "the code from the error of `join`",
@@ -414,22 +415,24 @@ function checkJoinOptions(options: JoinOptions): void {
     typeof code === "string",
   );
   // A misspelt "observer" would otherwise vote.
-  if (preference !== undefined && !preferences.includes(preference)) {
-    throw new RangeError(`unknown preference "${preference}": expected ${preferences.join(", ")}`);
+  if (participation !== undefined && !participations.includes(participation)) {
+    throw new RangeError(
+      `unknown participation "${participation}": expected ${participations.join(", ")}`,
+    );
   }
 }
 
-function kindOf(preference: Preference): MemberKind {
-  return preference === "observer" ? preference : "data";
+function kindOf(participation: Participation): MemberKind {
+  return participation === "observer" ? participation : "data";
 }
 
-type Limiting = Pick<JoinOptions, "timings" | "tuning"> & Participation;
+type Limiting = Pick<JoinOptions, "timings" | "tuning"> & StorageChoice;
 
 /** Browser tabs come and go: by default they observe. */
-const usualPreference: Preference = "document" in globalThis ? "observer" : "normal";
+const usualParticipation: Participation = "document" in globalThis ? "observer" : "normal";
 
-function foundersOf({ founders, storage, preference }: Limiting): number {
-  if (founders === undefined && storage.durable && kindOf(preference) === "data") {
+function foundersOf({ founders, storage, participation }: Limiting): number {
+  if (founders === undefined && storage.durable && kindOf(participation) === "data") {
     throw new TypeError(
       "a group with durable storage needs `founders`: the number of members that bootstrap it " +
         "(3 for three machines), or their names (peer ids or tags)",
@@ -457,9 +460,9 @@ function limitsOf(options: Limiting): RaftLimits {
     ...definedOf(options.timings),
     ...definedOf(options.tuning),
     founders: foundersOf(options),
-    electionTimeoutFactor: options.preference === "reluctant" ? lowPriorityFactor : 1,
+    electionTimeoutFactor: options.participation === "reluctant" ? lowPriorityFactor : 1,
   };
-  checkInteger("appendEntriesMax", limits.appendEntriesMax, 1, raftLimits.fetchEntriesMax);
+  checkInteger("maxAppendEntries", limits.maxAppendEntries, 1, raftLimits.fetchEntriesMax);
   const { founders, minVoters } = limits;
   for (const count of [founders, minVoters]) {
     if (!Number.isInteger(count) || count < 1 || count > foundersMax) {
@@ -468,8 +471,8 @@ function limitsOf(options: Limiting): RaftLimits {
       );
     }
   }
-  const votersMax = Math.max(limits.votersMax, founders, minVoters);
-  const problem = settingsProblem({ ...limits, votersMax });
+  const maxVoters = Math.max(limits.maxVoters, founders, minVoters);
+  const problem = settingsProblem({ ...limits, maxVoters });
   if (problem !== undefined) throw new RangeError(problem);
-  return { ...limits, votersMax };
+  return { ...limits, maxVoters };
 }

@@ -197,7 +197,7 @@ export interface ReadSnapshot<Machine extends MachineDefinition> {
 }
 
 /**
- * Loads a file from {@link downloadSnapshot} or `mosaik groups snapshot` into a machine outside any
+ * Loads a file from {@link downloadSnapshot} or `mosaik groups backup` into a machine outside any
  * group. Use it to examine the state, or to copy the state into another group with commands.
  *
  * @param file - The file's bytes in parts of any size, such as a Node.js read stream.

@@ -68,10 +68,10 @@ export type BondMessage = v.InferOutput<typeof BondMessage>;
 export const GroupProtocol = defineProtocol("groups", {
   version: 1,
   message: defineMessage<BondMessage>("mosaik/groups", {
-    bytesMax: 16 * 1_024,
+    maxBytes: 16 * 1_024,
     schema: BondMessage,
   }),
-  dataBytesMax: frameBytesMax,
+  maxDataBytes: frameBytesMax,
   reasons: {
     /** The acceptor is not in this group, or has banned the dialler. */
     "not-found": 300,

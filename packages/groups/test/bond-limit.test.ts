@@ -38,7 +38,7 @@ it("a member reports that it has no room for another observer, until one leaves"
   return inCluster(async (cluster) => {
     const node = await cluster.node();
     await cluster.join(node);
-    const observer = await cluster.join(await cluster.node(), { preference: "observer" });
+    const observer = await cluster.join(await cluster.node(), { participation: "observer" });
     await cluster.within(30_000, observer.when.online());
     expect(node.status.value.problems).toMatchObject([{ name: "limit.reached" }]);
     await observer.close();

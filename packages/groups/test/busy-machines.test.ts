@@ -6,9 +6,9 @@ import { lanTimings } from "../src/index.ts";
 import { timeoutDecayElections } from "../src/raft/limits.ts";
 import { type Cluster, followersOf, inCluster, leaderOf, type Node, nodeOf } from "./cluster.ts";
 
-const { heartbeatMs, electionMinMs, electionMaxMs } = lanTimings;
+const { heartbeatMs, minElectionMs, maxElectionMs } = lanTimings;
 /** Longest time that an event loop is blocked: less than the shortest election timeout. */
-const longestMs = electionMinMs - 50;
+const longestMs = minElectionMs - 50;
 
 /** Blocks the event loop of a node: messages that arrive meanwhile wait. */
 async function pause(
@@ -47,7 +47,7 @@ it.each([1, 2, 3, 4].slice(0, inject("seedsMax")))(
         const leader = leaderOf(members);
         const { term } = leader.status.value;
         await beBusy(cluster, nodes);
-        await cluster.sleep(electionMaxMs);
+        await cluster.sleep(maxElectionMs);
         for (const { status } of members) {
           expect(status.value).toMatchObject({ term, leader: leader.me, online: true });
         }
@@ -79,10 +79,10 @@ it.each([
       const { nodes, members } = await cluster.group(3);
       await cluster.until(() => members.every(({ status }) => status.value.settled));
       const leader = leaderOf(members);
-      await cluster.sleep(electionMaxMs); // heartbeats tell the leader how its followers are
+      await cluster.sleep(maxElectionMs); // heartbeats tell the leader how its followers are
       const { term } = leader.status.value;
       const victims = isAlone ? [nodeOf(nodes, leader)] : nodes;
-      for (const pauseMs of [electionMinMs / 2, electionMinMs - 20]) {
+      for (const pauseMs of [minElectionMs / 2, minElectionMs - 20]) {
         await Promise.all(victims.map((node) => pause(cluster, nodes, node, pauseMs)));
         await cluster.sleep(runMs);
       }
@@ -99,14 +99,14 @@ it("a killed leader is replaced within an election timeout, also some time after
     const { nodes, members } = await cluster.group(5);
     for (const wasBusy of [false, true]) {
       if (wasBusy) await beBusy(cluster, nodes);
-      await cluster.sleep(timeoutDecayElections * electionMaxMs);
+      await cluster.sleep(timeoutDecayElections * maxElectionMs);
       const alive = members.filter(({ status }) => status.value.state === "running");
       const leader = leaderOf(alive);
       cluster.kill(nodeOf(nodes, leader));
       const others = followersOf(alive);
       await cluster.until(
         () => others.some(({ status }) => status.value.role === "leader"),
-        electionMaxMs + 50,
+        maxElectionMs + 50,
       );
     }
   }));

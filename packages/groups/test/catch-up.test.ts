@@ -6,7 +6,7 @@ import {
   type GroupStatus,
   type GroupTuning,
   lanTimings,
-  type Preference,
+  type Participation,
 } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, inCluster, testKey } from "./cluster.ts";
@@ -41,12 +41,12 @@ const tuning: GroupTuning = {
   heldLogBytes: 0,
 };
 
-async function join(cluster: Cluster, isDurable: boolean, preference: Preference = "normal") {
+async function join(cluster: Cluster, isDurable: boolean, participation: Participation = "normal") {
   const disk = new MemoryDisk();
   const node = await cluster.node();
   const storage = memoryStorage(isDurable ? { disk } : {});
   const options = { key: testKey(), timings: lanTimings, founders: 1 };
-  const group = await node.groups.join(Pages, { ...options, storage, preference, tuning });
+  const group = await node.groups.join(Pages, { ...options, storage, participation, tuning });
   let written = 0;
   return {
     group,
@@ -81,16 +81,16 @@ describe("a new member, while the writes take 40 % of the network", () => {
 
   // The first two cover both kinds of storage and both kinds of member.
   const cases = [
-    { isDurable: true, preference: "normal" },
-    { isDurable: false, preference: "observer" },
-    { isDurable: true, preference: "observer" },
-    { isDurable: false, preference: "normal" },
+    { isDurable: true, participation: "normal" },
+    { isDurable: false, participation: "observer" },
+    { isDurable: true, participation: "observer" },
+    { isDurable: false, participation: "normal" },
   ] as const;
 
   it.each(cases.slice(0, inject("casesMax")))(
-    "catches up with one snapshot, and is not online before (durable: $isDurable, $preference)",
+    "catches up with one snapshot, and is not online before (durable: $isDurable, $participation)",
     { tags: "slow" },
-    ({ isDurable, preference }) =>
+    ({ isDurable, participation }) =>
       inCluster(async (cluster) => {
         const first = await join(cluster, isDurable);
         for (let count = 0; count < 2 * pages; count++) await first.write(pages);
@@ -99,13 +99,13 @@ describe("a new member, while the writes take 40 % of the network", () => {
           while (!isOver) await Promise.all([first.write(pages), cluster.sleep(25)]);
         })();
 
-        const { group } = await join(cluster, isDurable, preference);
+        const { group } = await join(cluster, isDurable, participation);
         const seen: GroupStatus[] = [];
         let commitAfterDownload = 0;
         group.status.subscribe((status) => {
           seen.push(status);
           if (status.catchUp?.phase === "download")
-            commitAfterDownload = first.group.status.value.commit;
+            commitAfterDownload = first.group.status.value.committed;
         });
         await cluster.until(() => group.status.value.online, 20_000);
         expect(seen.find(({ online }) => online)?.applied).toBeGreaterThanOrEqual(
@@ -131,7 +131,7 @@ describe("a new member, while the writes take 40 % of the network", () => {
         }
         isOver = true;
         await writing;
-        await group.when.committed(first.group.status.value.commit);
+        await group.when.committed(first.group.status.value.committed);
         expect((await group.query("all")).value).toEqual((await first.group.query("all")).value);
         if (isDurable) expect(first.logBytesOnDisk()).toBeLessThan(1_200 * kibibyte);
       }, network),
@@ -151,7 +151,7 @@ describe("a new member that applies more slowly than the group writes", () => {
       logMemoryBytes: 2 * kibibyte,
       applyBacklogBytes: 8 * kibibyte,
       inflightMessagesMax: 2,
-      appendEntriesMax: 4,
+      maxAppendEntries: 4,
       throttledBytesPerSecondMin: 1,
       heldLogBytes: 1_000 * kibibyte,
     };

@@ -112,7 +112,7 @@ export class Cluster extends SimulatedNetwork {
       storage: memoryStorage(),
       timings: lanTimings,
       founders: 1,
-      preference: "normal", // also in a page, which observes by default
+      participation: "normal", // also in a page, which observes by default
       ...options,
     });
   }

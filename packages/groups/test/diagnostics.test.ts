@@ -36,7 +36,7 @@ test("an inspector sees members, positions, log and events, and can make the lea
       key,
       founders: 3,
       timings: lanTimings,
-      preference: "normal" as const,
+      participation: "normal" as const,
     };
     const members = await Promise.all(
       nodes.map((node) => node.groups.join(Counter, { ...options, storage: memoryStorage() })),

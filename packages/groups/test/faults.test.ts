@@ -90,7 +90,7 @@ describe("a machine that is not deterministic", () => {
         nodes.map((node) =>
           node.groups.join(Drifting, {
             key: testKey(),
-            preference: "normal",
+            participation: "normal",
             storage: memoryStorage(),
             timings: lanTimings,
             founders: 3,
@@ -174,13 +174,13 @@ describe("two instances of one group", () => {
 
   it("merge with the commands of an observer in its order, although it moves before the others", () =>
     inCluster(async (cluster) => {
-      const start = async (preference: "normal" | "observer", knows?: Node) => {
+      const start = async (participation: "normal" | "observer", knows?: Node) => {
         const node = await cluster.node({ seededWith: "none" });
         if (knows) node.discovery.addEntry(knows.discovery.signedEntry);
         const options = { key: testKey(), storage: memoryStorage() };
         const group = await node.groups.join(Registers, {
           ...options,
-          preference,
+          participation,
           timings: lanTimings,
           founders: 1,
         });
@@ -265,7 +265,7 @@ describe("under partitions, stalls, lost connections and slow links", () => {
             nodes.map((node) =>
               node.groups.join(Registers, {
                 key: testKey(),
-                preference: "normal",
+                participation: "normal",
                 storage: memoryStorage({ disk: new MemoryDisk() }),
                 timings: lanTimings,
                 founders: 5,

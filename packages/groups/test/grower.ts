@@ -80,7 +80,7 @@ export class Member<Node extends { readonly peer: PeerId; readonly groups: Group
       open: async (opening) => this.#watched(await storage.open(opening)),
     };
     this.#group = await this.node.groups.join(Grower, {
-      preference: "normal",
+      participation: "normal",
       key: testKey(),
       storage: watched,
       timings,

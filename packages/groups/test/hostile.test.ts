@@ -274,7 +274,7 @@ describe("a peer that may only read", () => {
     inCluster(async (cluster) => {
       const { machine } = await readOnly(cluster);
       const { groups } = await cluster.node();
-      const copy = await groups.join(machine, { key: testKey(), preference: "observer" });
+      const copy = await groups.join(machine, { key: testKey(), participation: "observer" });
       await expect(copy.execute("add", 1)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
       expect((await copy.query("total", undefined, { consistency: "strong" })).value).toBe(3);
     }));

@@ -169,7 +169,7 @@ it.each([true, false])(
         const { nodes, disks, members } = await settledRoom(cluster, 3, isDurable);
         const webServers = await cluster.nodes(4);
         const observers = await Promise.all(
-          webServers.map((node) => cluster.join(node, { preference: "observer" })),
+          webServers.map((node) => cluster.join(node, { participation: "observer" })),
         );
         for (const observer of observers) await observer.execute("add", 5);
         await leaveAll(members);

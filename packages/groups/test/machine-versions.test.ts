@@ -115,7 +115,7 @@ it("a node that was down at the switch accepts a new command as soon as it has r
     const [server, web] = [await cluster.node(), await cluster.node()];
     const onDisk = () => options(memoryStorage({ disk: new MemoryDisk() }));
     const alone = { ...onDisk(), founders: 1 };
-    const observing = { ...onDisk(), preference: "observer" as const };
+    const observing = { ...onDisk(), participation: "observer" as const };
     const old = await server.groups.join(First, alone);
     await old.execute("add", 1);
     const before = await web.groups.join(Second, observing);

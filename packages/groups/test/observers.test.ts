@@ -25,7 +25,7 @@ async function observe(cluster: Cluster, count: number): Promise<Observer[]> {
   }
   return Promise.all(
     nodes.map(async (node) => {
-      return { node, group: await cluster.join(node, { preference: "observer" }) };
+      return { node, group: await cluster.join(node, { participation: "observer" }) };
     }),
   );
 }
@@ -48,7 +48,7 @@ describe("an observer that prefers near members", () => {
         const { nodes } = await cluster.group(5, { timings: {} });
         for (const { peer } of nodes.slice(2)) distance.set(peer, 30);
         const node = await cluster.node();
-        const group = await cluster.join(node, { preference: "observer", prefer: "nearest" });
+        const group = await cluster.join(node, { participation: "observer", prefer: "nearest" });
         const near = nodes.slice(0, 2).map(({ peer }) => peer);
         const areNear = () => group.status.value.bonds.join() === [...near].sort().join();
         await cluster.until(areNear, 240_000);

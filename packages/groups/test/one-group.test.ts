@@ -1,6 +1,6 @@
 import { digest } from "@mosaik/primitives";
 import { describe, expect, inject, it } from "vitest";
-import { groupTimings, type Preference } from "../src/index.ts";
+import { groupTimings, type Participation } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, type CounterGroup, inCluster, leaderOf, type Node } from "./cluster.ts";
 
@@ -102,7 +102,7 @@ describe("a group is bootstrapped once", () => {
           await first.execute("add", 1);
           const second = await cluster.join(other, options());
           await cluster.until(() => second.status.value.instance !== "");
-          expect(second.status.value.lastIndex).toBe(0);
+          expect(second.status.value.lastPosition).toBe(0);
           const cut = cluster.memory.partition([other.peer]);
           const { catalog } = other.discovery;
           await cluster.until(() => !catalog.value.peers.has(one.peer), 60_000);
@@ -294,9 +294,9 @@ describe("voters", () => {
         if (!first) throw new Error("no member");
         for (let round = 0; round < 4; round++) {
           const guests: [Node, CounterGroup][] = [];
-          for (const preference of ["normal", "normal", "normal"] satisfies Preference[]) {
+          for (const participation of ["normal", "normal", "normal"] satisfies Participation[]) {
             const node = await cluster.node();
-            guests.push([node, await cluster.join(node, { preference, tuning })]);
+            guests.push([node, await cluster.join(node, { participation, tuning })]);
           }
           for (const [, guest] of guests) await cluster.within(20_000, guest.when.online());
           for (const [node] of guests) cluster.kill(node);

@@ -311,7 +311,7 @@ test.each([
       const place = members.findIndex(({ status }) => status.value.role === role);
       const [node, restoring] = [at(nodes, place), at(members, place)];
       const screen = await network.start(4, ["/memory/1"]);
-      const observer = { key: testKey(), preference: "observer" } as const;
+      const observer = { key: testKey(), participation: "observer" } as const;
       const all = [
         ...members,
         await screen.groups.join(Counter, { ...observer, timings: lanTimings }),

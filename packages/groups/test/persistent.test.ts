@@ -303,7 +303,7 @@ function recordCrashes(member: NotesMember, count: () => number): Crash[] {
 async function notesAfter(member: NotesMember, { at, disk }: Crash): Promise<string[]> {
   member.disk = disk;
   const { status } = await member.start("none");
-  await member.network.until(() => status.value.applied === status.value.commit);
+  await member.network.until(() => status.value.applied === status.value.committed);
   const notes = await member.notes(member.options.founders === 1 ? "strong" : "weak");
   await member.network.sleep(1);
   const left = { at, wasRepaired: member.wasRepaired, states: member.files("state-").length };

@@ -21,7 +21,7 @@ function joinPlaced({ groups }: Node, exists = false): Promise<CounterGroup> {
       storage,
       timings: lanTimings,
       founders: 3,
-      preference: "normal",
+      participation: "normal",
     },
     { placed: { exists: new WatchSource(exists) } },
   );

@@ -10,7 +10,7 @@ describe("proposals", () => {
       const { members } = await cluster.group(3);
       const { status } = leaderOf(members);
       for (const member of members) {
-        const before = status.value.commit;
+        const before = status.value.committed;
         const commands = [
           { name: "add", input: 2 },
           { name: "fail", input: "x" },
@@ -22,7 +22,7 @@ describe("proposals", () => {
           { reason: { code: "REJECTED" } },
           { value: 0 },
         ]);
-        expect(status.value.commit).toBe(before + 1);
+        expect(status.value.committed).toBe(before + 1);
       }
     }));
 

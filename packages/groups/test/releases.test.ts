@@ -9,9 +9,9 @@ import { at, type Cluster, type CounterGroup, inCluster, logInto } from "./clust
 
 /** The service of a made-up later release, which speaks the versions from `oldest` to `version`. */
 function groupsOf(version: number, oldest: number): ReturnType<typeof groups> {
-  const { message, dataBytesMax, reasons } = GroupProtocol;
+  const { message, maxDataBytes, reasons } = GroupProtocol;
   return groupsSpeaking(
-    defineProtocol("groups", { version, oldest, message, dataBytesMax, reasons }),
+    defineProtocol("groups", { version, oldest, message, maxDataBytes, reasons }),
   );
 }
 
@@ -138,7 +138,7 @@ it(
       }
       await cluster.until(() => statuses().every(({ version }) => version === 2));
       await cluster.sleep(1_000);
-      expect(pauses.longestMs).toBeLessThan(lanTimings.electionMaxMs);
+      expect(pauses.longestMs).toBeLessThan(lanTimings.maxElectionMs);
     }),
 );
 

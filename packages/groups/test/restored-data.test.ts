@@ -181,7 +181,7 @@ describe("a member whose folder was restored to an older state", () => {
       at(members.disks, 0).restore(backup);
       await members.start(0);
       const { id } = at(members.handles, 0);
-      const hasGivenUp = (): boolean => at(members.handles, 0).status.value.commit === 0;
+      const hasGivenUp = (): boolean => at(members.handles, 0).status.value.committed === 0;
       await cluster.until(hasGivenUp, 20_000);
       for (const place of [0, 1, 2]) members.kill(place);
       await members.start(0, []);

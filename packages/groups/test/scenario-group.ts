@@ -193,7 +193,7 @@ export class ScenarioGroup {
       if (!(key in raftLimits)) throw new RangeError(`a group has no option '${key}'`);
     }
     const limits = Object.fromEntries(overrides.map(([key, value]) => [key, Number(value)]));
-    const defaults = { founders: 64, votersMax: 7, peerFetchEntries: 0, demoteThirdAfterMs: 0 };
+    const defaults = { founders: 64, maxVoters: 7, peerFetchEntries: 0, demoteThirdAfterMs: 0 };
     this.#limits = { ...raftLimits, ...defaults, ...limits };
     if (options.has("founders")) return;
     for (const name of this.#founders) prepareLog(this.#actor(name).disk, this.#genesis(), [], 1);
@@ -247,7 +247,7 @@ export class ScenarioGroup {
   #elect(actor: Actor): void {
     const { node } = actor;
     if (!node) return;
-    this.#now += 2 * this.#limits.electionMaxMs;
+    this.#now += 2 * this.#limits.maxElectionMs;
     node.step({ kind: "tick" }, this.#now);
   }
 

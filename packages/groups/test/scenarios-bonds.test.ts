@@ -241,7 +241,7 @@ describe("joining", () => {
       expect([await sent, await unsent]).toEqual(["UNKNOWN_OUTCOME", "CLOSED"]);
     }));
 
-  it("with another storage or preference is refused while the first handle is open", () =>
+  it("with another storage or participation is refused while the first handle is open", () =>
     inCluster(async (cluster) => {
       const [node] = await cluster.nodes(1);
       if (!node) throw new Error("too few nodes");
@@ -253,11 +253,11 @@ describe("joining", () => {
     inCluster(async (cluster) => {
       const [node] = await cluster.nodes(1);
       if (!node) throw new Error("too few nodes");
-      const timings = { heartbeatMs: 100, electionMinMs: 200, electionMaxMs: 300 };
+      const timings = { heartbeatMs: 100, minElectionMs: 200, maxElectionMs: 300 };
       await expect(cluster.join(node, { timings })).rejects.toThrow(RangeError);
       await expect(cluster.join(node, { founders: 0 })).rejects.toThrow(RangeError);
       // More than the others would take.
-      const tuning = { appendEntriesMax: 4_096 };
+      const tuning = { maxAppendEntries: 4_096 };
       await expect(cluster.join(node, { tuning })).rejects.toThrow(RangeError);
     }));
 

@@ -36,7 +36,7 @@ describe("a leader", () => {
       );
       // As long as they do not know that the last promotion is committed, it takes the leader too.
       const isKnown = ({ status: { value } }: CounterGroup): boolean =>
-        value.commit === first.status.value.lastIndex;
+        value.committed === first.status.value.lastPosition;
       await cluster.until(() => isKnown(first) && later.every(isKnown));
       cluster.kill(at(nodes, 0));
       const [one, two] = [at(later, 0), at(later, 1)];
@@ -88,19 +88,19 @@ describe("a member that is behind", () => {
       for (const add of [0, 1, 2, 3]) await leader.execute("add", add);
       const joiner = await cluster.join(at(nodes, 1));
       await cluster.within(11_000, joiner.when.leaderIs(at(nodes, 0).peer));
-      await cluster.within(5_000, joiner.when.committed(leader.status.value.commit));
+      await cluster.within(5_000, joiner.when.committed(leader.status.value.committed));
       expect(await total(joiner)).toBe(6);
       await leader.executeMany([
         ["add", 1],
         ["add", 1],
       ]);
-      await cluster.within(1_000, joiner.when.committed(leader.status.value.commit));
+      await cluster.within(1_000, joiner.when.committed(leader.status.value.committed));
       expect(await total(joiner)).toBe(8);
     }));
 
   it.each([
     { how: "in one go", tuning: {} },
-    { how: "in many small appends", tuning: { appendEntriesMax: 7 } },
+    { how: "in many small appends", tuning: { maxAppendEntries: 7 } },
     { how: "from others, leader spared", tuning: { peerFetchEntries: 50 } },
     { how: "by a snapshot", tuning: { snapshotEntries: 100, snapshotTrailing: 10 } },
   ])("catches up with two hundred commands $how, and gives two hundred more", ({ tuning }) =>
@@ -110,12 +110,12 @@ describe("a member that is behind", () => {
       await cluster.within(11_000, leader.when.isLeader());
       await Promise.all(Array.from({ length: 200 }, (_, add) => leader.execute("add", add)));
       const one = await cluster.join(at(nodes, 1), { tuning });
-      await cluster.within(20_000, one.when.committed(leader.status.value.commit));
+      await cluster.within(20_000, one.when.committed(leader.status.value.committed));
       expect(await total(one)).toBe(19_900);
       await cluster.within(20_000, one.when.online());
       await Promise.all(Array.from({ length: 200 }, (_, add) => one.execute("add", add)));
       const two = await cluster.join(at(nodes, 2), { tuning });
-      await cluster.within(20_000, two.when.committed(leader.status.value.commit));
+      await cluster.within(20_000, two.when.committed(leader.status.value.committed));
       for (const member of [leader, one, two]) {
         expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(
           39_800,
@@ -129,7 +129,7 @@ describe("a member that is behind", () => {
     { tags: "slow" },
     () =>
       inCluster(async (cluster) => {
-        const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
+        const tuning = { maxAppendEntries: 10, inflightMessagesMax: 1 };
         const nodes = await cluster.nodes(5);
         const old = await Promise.all(
           nodes.slice(0, 4).map((node) => cluster.join(node, { founders: 4, tuning })),

@@ -6,7 +6,7 @@ describe("members that are not full voters", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(2);
       const leader = await cluster.join(at(nodes, 0));
-      const observer = await cluster.join(at(nodes, 1), { preference: "observer" });
+      const observer = await cluster.join(at(nodes, 1), { participation: "observer" });
       await cluster.within(15_000, observer.when.online());
       expect(await observer.execute("add", 2)).toBe(2);
       expect((await observer.query("total", undefined, { consistency: "strong" })).value).toBe(2);
@@ -27,7 +27,7 @@ describe("members that are not full voters", () => {
       const voters = await Promise.all(
         nodes.slice(1).map((node) => cluster.join(node, { founders: 3 })),
       );
-      const observer = await cluster.join(at(nodes, 0), { founders: 3, preference: "observer" });
+      const observer = await cluster.join(at(nodes, 0), { founders: 3, participation: "observer" });
       await cluster.until(
         () => [...voters, observer].every(({ status }) => status.value.online),
         20_000,
@@ -50,11 +50,11 @@ describe("members that are not full voters", () => {
       inCluster(
         async (cluster) => {
           const nodes = await cluster.nodes(3);
-          const preferenceOf = (index: number) =>
+          const participationOf = (index: number) =>
             reluctant.includes(index) ? ("reluctant" as const) : ("normal" as const);
           const members = await Promise.all(
             nodes.map((node, index) =>
-              cluster.join(node, { founders: 3, preference: preferenceOf(index) }),
+              cluster.join(node, { founders: 3, participation: participationOf(index) }),
             ),
           );
           await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
@@ -66,7 +66,7 @@ describe("members that are not full voters", () => {
           // The member with the longer log must lead, whatever its priority.
           const { lastIndex } = first.status.value;
           await cluster.until(() =>
-            rest.every(({ status: { value } }) => value.commit === lastIndex),
+            rest.every(({ status: { value } }) => value.committed === lastIndex),
           );
           cluster.kill(at(nodes, 0));
           await cluster.until(

@@ -84,12 +84,12 @@ describe("the status", () => {
       leader.status.subscribe(({ members: known }) => {
         lags.push(known.find(({ id }) => id === leader.me)?.lag);
       });
-      const last = leader.status.value.lastIndex;
+      const last = leader.status.value.lastPosition;
       for (let count = 0; count < 20; count++) {
         await leader.execute("add", 1);
         await cluster.sleep(500); // positions are updated
       }
-      expect(leader.status.value.lastIndex).toBe(last + 20);
+      expect(leader.status.value.lastPosition).toBe(last + 20);
       expect(new Set(lags)).toEqual(new Set([0]));
     }));
 
@@ -102,7 +102,7 @@ describe("the status", () => {
       const known = (of: { readonly me: string }) =>
         leader.status.value.members.find(({ id }) => id === of.me);
       await leader.execute("add", 1);
-      const last = (): number => leader.status.value.lastIndex;
+      const last = (): number => leader.status.value.lastPosition;
       await cluster.until(() => members.every((member) => known(member)?.lag === 0));
       for (const member of members) expect(known(member)?.position).toBe(last());
       for (const { position, lag } of near.status.value.members) {
@@ -125,7 +125,7 @@ describe("the status", () => {
       const nodes = await cluster.nodes(2);
       const [a, b] = nodes;
       if (!a || !b) throw new Error("too few nodes");
-      const tuning = { appendEntriesMax: 10, inflightMessagesMax: 1 };
+      const tuning = { maxAppendEntries: 10, inflightMessagesMax: 1 };
       const leader = await cluster.join(a, { tuning });
       await cluster.within(11_000, leader.when.isLeader());
       await Promise.all(Array.from({ length: 300 }, () => leader.execute("add", 1)));
@@ -134,7 +134,7 @@ describe("the status", () => {
       joiner.status.subscribe(({ lag }) => {
         most = Math.max(most, lag);
       });
-      await cluster.within(20_000, joiner.when.committed(leader.status.value.commit));
+      await cluster.within(20_000, joiner.when.committed(leader.status.value.committed));
       expect(most).toBeGreaterThan(200);
       await cluster.until(() => joiner.status.value.lag === 0);
     }));
@@ -157,7 +157,7 @@ describe("a member that cannot take snapshots", () => {
       const node = await cluster.node();
       const member = await node.groups.join(Fragile, {
         key: testKey(),
-        preference: "normal",
+        participation: "normal",
         storage: memoryStorage(),
         timings: lanTimings,
         tuning: { snapshotEntries: 10, snapshotTrailing: 0, minVoters: 1 },

@@ -3,7 +3,7 @@ import { type GroupSettings, groupTimings, lanTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { at, type Cluster, type CounterGroup, followersOf, inCluster, logInto } from "./cluster.ts";
 
-const lan = { ...lanTimings, minVoters: 2, votersMax: 3 };
+const lan = { ...lanTimings, minVoters: 2, maxVoters: 3 };
 
 const settingsOf = ({ status }: CounterGroup): GroupSettings | undefined => status.value.settings;
 const votersOf = ({ status }: CounterGroup): number =>
@@ -33,9 +33,9 @@ describe("the settings of a group", () => {
       expect(await other.execute("add", 1)).toBe(1);
       expect(lines.filter((line) => line.includes("settings"))).toEqual([
         "the settings of the group replace options of this member: heartbeatMs 50, not 500; " +
-          "electionMinMs 300, not 2000; electionMaxMs 450, not 2500; bootstrapDelayMs 500, not 3000; " +
+          "minElectionMs 300, not 2000; maxElectionMs 450, not 2500; bootstrapDelayMs 500, not 3000; " +
           "demoteAfterMs 3000, not 10000; promoteAfterMs 300, not 1000; minVoters 2, not 3; " +
-          "votersMax 3, not 5",
+          "maxVoters 3, not 5",
       ]);
     }));
 
@@ -82,7 +82,7 @@ describe("the settings of a group", () => {
       const others = members.filter((_, index) => index !== leader);
       const isLed = ({ status: { value } }: CounterGroup): boolean =>
         value.term > term && value.online;
-      await cluster.until(() => others.some(isLed), 4 * lanTimings.electionMaxMs);
+      await cluster.until(() => others.some(isLed), 4 * lanTimings.maxElectionMs);
     }));
 
   it("stay when all members restart with other options, which find their logs", () =>
@@ -115,9 +115,9 @@ describe("the settings of a group", () => {
       await agreed(cluster, members);
       const [first] = members as [CounterGroup];
       await cluster.until(() => votersOf(first) === 3);
-      await first.configure({ votersMax: 5 });
+      await first.configure({ maxVoters: 5 });
       await cluster.until(() => votersOf(first) === 5, 10_000);
-      await first.configure({ votersMax: 3 });
+      await first.configure({ maxVoters: 3 });
       await cluster.until(() => votersOf(first) === 3, 10_000);
       await cluster.until(() => members.every(({ status }) => status.value.settled), 10_000);
     }));
@@ -127,17 +127,17 @@ describe("the settings of a group", () => {
       const { members } = await cluster.group(1);
       const [member] = members as [CounterGroup];
       await expect(member.configure({ heartbeatMs: 200 })).rejects.toThrow(
-        "electionMinMs must be at least 3 heartbeats and below electionMaxMs: heartbeatMs, " +
-          "electionMinMs and electionMaxMs are 200, 300 and 450",
+        "minElectionMs must be at least 3 heartbeats and below maxElectionMs: heartbeatMs, " +
+          "minElectionMs and maxElectionMs are 200, 300 and 450",
       );
       await expect(member.configure({ minVoters: 4 })).rejects.toThrow(
-        "minVoters and votersMax must be from 1 to 7, minVoters the lower one: they are 4 and 3",
+        "minVoters and maxVoters must be from 1 to 7, minVoters the lower one: they are 4 and 3",
       );
       await expect(member.configure({ demoteAfterMs: 0.5 })).rejects.toThrow(
         "demoteAfterMs is 0.5: expected whole milliseconds, at most a day",
       );
-      await member.configure({ votersMax: 5, minVoters: 4 });
-      expect(settingsOf(member)).toEqual({ ...lan, votersMax: 5, minVoters: 4 });
+      await member.configure({ maxVoters: 5, minVoters: 4 });
+      expect(settingsOf(member)).toEqual({ ...lan, maxVoters: 5, minVoters: 4 });
     }));
 
   it("can be changed after two members asked for settings that do not fit each other", () =>
@@ -147,12 +147,12 @@ describe("the settings of a group", () => {
       const [first, second] = members as [CounterGroup, CounterGroup];
       const asked = [
         first.configure({ heartbeatMs: 90 }),
-        second.configure({ electionMinMs: 200 }),
+        second.configure({ minElectionMs: 200 }),
       ];
       const outcomes = await cluster.within(60_000, Promise.allSettled(asked));
       expect(outcomes.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
-      await cluster.within(10_000, first.configure({ votersMax: 5 }));
-      expect(settingsOf(first)?.votersMax).toBe(5);
+      await cluster.within(10_000, first.configure({ maxVoters: 5 }));
+      expect(settingsOf(first)?.maxVoters).toBe(5);
     }));
 
   it("are not changed without a leader", () =>

@@ -45,12 +45,12 @@ it.each([
   ["a durable newcomer", onDisk, "normal"],
   ["a newcomer in memory", memoryStorage, "normal"],
   ["an observer", memoryStorage, "observer"],
-] as const)("%s halts if it cannot continue the state of a member", (_, storageOf, preference) =>
+] as const)("%s halts if it cannot continue the state of a member", (_, storageOf, participation) =>
   inCluster(async (cluster) => {
     const [a, b] = [await cluster.node(), await cluster.node()];
     const holder = await cluster.join(a, { storage: storageOf() });
     await holder.execute("add", 5);
-    const options = { storage: storageOf(), preference };
+    const options = { storage: storageOf(), participation };
     const newcomer = await cluster.join(b, { ...options, founders: [b.peer], machine: Unchained });
     const pending = newcomer.execute("add", 1).catch((error: unknown) => error);
     await expect(newcomer.when.online()).rejects.toMatchObject(refusal);
@@ -119,7 +119,7 @@ it("the copy of an observer stops no member", () =>
   inCluster(async (cluster) => {
     const [a, b] = [await cluster.node(), await cluster.node()];
     const old = await cluster.join(a);
-    await (await cluster.join(b, { preference: "observer" })).when.online();
+    await (await cluster.join(b, { participation: "observer" })).when.online();
     await old.close();
     const next = await cluster.join(a, { machine: Unchained, founders: 3 });
     await cluster.sleep(15_000);

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { describe, expect, inject, it } from "vitest";
-import { defineMachine, type GroupTuning, type Preference } from "../src/index.ts";
+import { defineMachine, type GroupTuning, type Participation } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { type Cluster, inCluster, testKey } from "./cluster.ts";
 
@@ -21,13 +21,17 @@ const Blobs = defineMachine("blobs", {
 });
 
 /** Joins with the default timings, and records each leader that the member sees from its first leader on. */
-async function join(cluster: Cluster, tuning: GroupTuning = {}, preference: Preference = "normal") {
+async function join(
+  cluster: Cluster,
+  tuning: GroupTuning = {},
+  participation: Participation = "normal",
+) {
   const node = await cluster.node();
   const group = await node.groups.join(Blobs, {
     key: testKey(),
     storage: memoryStorage(),
     founders: 1,
-    preference,
+    participation,
     tuning: { minVoters: 1, ...tuning },
   });
   const leaders = new Set<string>();
@@ -53,13 +57,13 @@ describe("a group on slow links", () => {
   const earlySnapshot = { ...snapshot, snapshotEntries: 6 };
 
   it.each([
-    { what: "a snapshot", tuning: snapshot, preference: "normal", rate: bytesPerSecond },
-    { what: "a snapshot", tuning: earlySnapshot, preference: "observer", rate: 40_000 },
-    { what: "the log", tuning: {}, preference: "normal", rate: bytesPerSecond },
-    { what: "the log", tuning: {}, preference: "observer", rate: bytesPerSecond },
+    { what: "a snapshot", tuning: snapshot, participation: "normal", rate: bytesPerSecond },
+    { what: "a snapshot", tuning: earlySnapshot, participation: "observer", rate: 40_000 },
+    { what: "the log", tuning: {}, participation: "normal", rate: bytesPerSecond },
+    { what: "the log", tuning: {}, participation: "observer", rate: bytesPerSecond },
   ] as const)(
-    "copies $what once, to a member that keeps its leader ($preference, $rate bytes a second)",
-    ({ what, tuning, preference, rate }) =>
+    "copies $what once, to a member that keeps its leader ($participation, $rate bytes a second)",
+    ({ what, tuning, participation, rate }) =>
       inCluster(async (cluster) => {
         const { group } = await join(cluster, tuning);
         await cluster.until(() => group.status.value.online, 20_000);
@@ -67,7 +71,7 @@ describe("a group on slow links", () => {
         for (let count = 0; count < 12; count++) await group.execute("add", new Uint8Array(1));
         cluster.memory.change({ bytesPerSecond: rate });
 
-        const late = await join(cluster, tuning, preference);
+        const late = await join(cluster, tuning, participation);
         let hasDownloaded = false;
         late.group.status.subscribe(({ catchUp }) => {
           hasDownloaded ||= catchUp?.phase === "download";
@@ -75,7 +79,7 @@ describe("a group on slow links", () => {
         const copyMs = (3_000_000 / rate) * 1_000;
         await cluster.within(
           1.05 * copyMs + 500,
-          late.group.when.committed(group.status.value.commit),
+          late.group.when.committed(group.status.value.committed),
         );
         // Anything that was sent twice would still be in the way.
         await cluster.within(1_000, late.group.execute("add", new Uint8Array(1)));
@@ -94,7 +98,7 @@ describe("a group on slow links", () => {
       cluster.memory.change({ bytesPerSecond });
 
       const late = await join(cluster, snapshot);
-      const counter = await cluster.join(late.node, { ...other, preference: "observer" });
+      const counter = await cluster.join(late.node, { ...other, participation: "observer" });
       const isCopying = () => late.group.status.value.catchUp?.phase === "download";
       await cluster.until(() => isCopying() && counter.status.value.online);
       let calls = 0;
@@ -122,7 +126,7 @@ describe("a group on slow links", () => {
         async (cluster) => {
           const members = await slowVoters(cluster);
           const [leader, follower] = members;
-          const before = leader.group.status.value.commit;
+          const before = leader.group.status.value.committed;
           const random = cluster.world.random("commands");
           for (let count = 1; count <= 8; count++) {
             // A follower's command crosses the link twice within its time limit.
@@ -145,7 +149,7 @@ describe("a group on slow links", () => {
             ).toBe(count);
           }
           await cluster.sleep(1_000);
-          expect(leader.group.status.value.commit - before, "entries, without copies").toBe(8);
+          expect(leader.group.status.value.committed - before, "entries, without copies").toBe(8);
           expect(members.map(({ leaders }) => leaders.size)).toEqual([1, 1, 1]);
         },
         { seed, latencyMs: [10, 40] },

@@ -76,15 +76,15 @@ describe("a node without a chosen storage", () => {
 
   it("gets no advice about storage if it has asked to observe", () =>
     inCluster(async (cluster) => {
-      const web = await start(cluster, { preference: "observer" });
+      const web = await start(cluster, { participation: "observer" });
       await expect(add(web, 1)).rejects.toThrow(/^this node has reached no member(?!.*storage)/);
     }));
 
-  it("ignores `founders`, and refuses another preference and an unknown storage", () =>
+  it("ignores `founders`, and refuses another participation and an unknown storage", () =>
     inCluster(async (cluster) => {
       const { join } = await start(cluster, { founders: [] });
-      for (const preference of ["normal", "reluctant"] as const)
-        await expect(join({ preference })).rejects.toThrow(`"${preference}" needs a storage`);
+      for (const participation of ["normal", "reluctant"] as const)
+        await expect(join({ participation })).rejects.toThrow(`"${participation}" needs a storage`);
       await expect(join({ storage: "disk" as never })).rejects.toThrow(TypeError);
       expect(() => groups({ storage: "./data" as never })).toThrow(TypeError);
     }));
@@ -200,7 +200,7 @@ describe("a member with a disk", () => {
     inCluster(async (cluster) => {
       const memory = await start(cluster, inMemory());
       const options = onDisk();
-      const disk = await start(cluster, { ...options, preference: "observer" });
+      const disk = await start(cluster, { ...options, participation: "observer" });
       expect(await add(disk, 1)).toBe(1);
       expect([memory, disk].some(reportsMix)).toBe(false);
       await disk.group.close();

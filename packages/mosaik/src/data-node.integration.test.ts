@@ -48,7 +48,7 @@ const votersOf = (node: Node) =>
 
 /** Timings with which nothing that waits for a timer would finish during a test. */
 const noTimers = {
-  data: { timings: { bootstrapDelayMs: 600_000, electionMinMs: 300_000, electionMaxMs: 600_000 } },
+  data: { timings: { bootstrapDelayMs: 600_000, minElectionMs: 300_000, maxElectionMs: 600_000 } },
 };
 
 describe("what a node keeps", () => {

@@ -105,7 +105,7 @@ test.for([
   const counts = { received: 0, missed: 0 };
   await client.topics.subscribe(Rows, "all", {
     onMessage: () => counts.received++,
-    onMissed: ({ count = Number.POSITIVE_INFINITY }) => (counts.missed += count),
+    onGap: ({ count = Number.POSITIVE_INFINITY }) => (counts.missed += count),
   });
   // This is more than the publisher's queue holds.
   for (let row = 0; row < 4_000; row++)

@@ -144,8 +144,8 @@ test("a misspelt value that would weaken a guarantee is refused", async () => {
     node.groups.join(Idle, { ...joining, acceptChangedResults: true as never }),
   ).rejects.toThrow("the code from the error of `join`");
   await expect(
-    node.groups.join(Idle, { ...joining, preference: "observe" as never }),
-  ).rejects.toThrow('unknown preference "observe"');
+    node.groups.join(Idle, { ...joining, participation: "observe" as never }),
+  ).rejects.toThrow('unknown participation "observe"');
 });
 
 test("a tuning that is undefined keeps its default", async () => {

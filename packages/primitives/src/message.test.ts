@@ -7,7 +7,7 @@ import { encodeId } from "./ids.ts";
 import { defineMessage, openSigned, signMessage } from "./message.ts";
 
 const Ping = defineMessage("ping", {
-  bytesMax: 64,
+  maxBytes: 64,
   schema: v.strictObject({ at: v.number(), note: v.optional(v.string()) }),
 });
 
@@ -37,7 +37,7 @@ describe("defineMessage", () => {
       },
     });
     const Other = defineMessage("other", {
-      bytesMax: 64,
+      maxBytes: 64,
       schema: v.object({ to: v.string() }),
     });
     expect(Ping.decode(Other.encode({ to: "a" }))).toMatchObject({
@@ -55,7 +55,7 @@ describe("defineMessage", () => {
   });
 
   it("takes a name of 1 to 255 bytes", () => {
-    const named = (name: string) => () => defineMessage(name, { bytesMax: 1, schema: v.any() });
+    const named = (name: string) => () => defineMessage(name, { maxBytes: 1, schema: v.any() });
     expect(named("é".repeat(127))).not.toThrow();
     for (const name of ["", "x".repeat(256), "é".repeat(128)]) {
       expect(named(name)).toThrow(RangeError);
@@ -64,8 +64,8 @@ describe("defineMessage", () => {
 });
 
 const schema = v.strictObject({ at: v.number() });
-const Greeting = defineMessage("ping", { bytesMax: 64, schema });
-const Pong = defineMessage("pong", { bytesMax: 64, schema });
+const Greeting = defineMessage("ping", { maxBytes: 64, schema });
+const Pong = defineMessage("pong", { maxBytes: 64, schema });
 const identity = ed25519.identity(new Uint8Array(32).fill(7));
 const other = ed25519.identity(new Uint8Array(32).fill(8));
 const signed = signMessage(Greeting, { at: 1 }, identity);
@@ -104,14 +104,14 @@ describe("signed messages", () => {
   });
 
   it("are worthless under a name that runs into the payload", () => {
-    const short = defineMessage("pin", { bytesMax: 64, schema: v.any() });
+    const short = defineMessage("pin", { maxBytes: 64, schema: v.any() });
     const payload = concatBytes(encodeUtf8("g"), Greeting.encode({ at: 1 }));
     const head = signed.bytes.subarray(0, 96);
     expect(codeOf(concatBytes(head, payload), short)).toBe("VERIFICATION_FAILED");
   });
 
   it("say why where the signature is right and the message is not", () => {
-    const Wide = defineMessage("ping", { bytesMax: 64, schema: v.any() });
+    const Wide = defineMessage("ping", { maxBytes: 64, schema: v.any() });
     expect(codeOf(signMessage(Wide, { from: 1 }, identity).bytes)).toBe("schema");
   });
 });

@@ -15,11 +15,11 @@ export interface MessageDefinition<Value> {
    */
   readonly name: string;
   /** The maximum encoded size, in bytes. Larger messages are neither written nor read. */
-  readonly bytesMax: number;
+  readonly maxBytes: number;
   /**
    * Encodes a value. It does not check the schema: the compiler and the receiver do.
    *
-   * @throws `TOO_LARGE` if the result exceeds `bytesMax`, or `INVALID_VALUE` if CBOR cannot express
+   * @throws `TOO_LARGE` if the result exceeds `maxBytes`, or `INVALID_VALUE` if CBOR cannot express
    * the value.
    */
   encode(value: Value): Uint8Array;
@@ -29,11 +29,11 @@ export interface MessageDefinition<Value> {
 
 /** Options of {@link defineMessage}. */
 export interface MessageOptions<Value> {
-  readonly bytesMax: number;
+  readonly maxBytes: number;
   readonly schema: Schema<Value>;
 }
 
-const messageOptions: OptionNames<MessageOptions<never>> = { schema: true, bytesMax: true };
+const messageOptions: OptionNames<MessageOptions<never>> = { schema: true, maxBytes: true };
 
 /**
  * Defines a type of message for a protocol. Let the schema ignore unknown fields, so that a later
@@ -45,7 +45,7 @@ const messageOptions: OptionNames<MessageOptions<never>> = { schema: true, bytes
  * ```ts
  * import { defineMessage } from "mosaik/advanced";
  *
- * const Ping = defineMessage("ping", { bytesMax: 64, schema: z.object({ at: z.number() }) });
+ * const Ping = defineMessage("ping", { maxBytes: 64, schema: z.object({ at: z.number() }) });
  * console.log(Ping.decode(Ping.encode({ at: 1 }))); // { ok: true, value: { at: 1 } }
  * ```
  */
@@ -54,23 +54,23 @@ export function defineMessage<Value>(
   options: MessageOptions<Value>,
 ): MessageDefinition<Value> {
   checkDefineArguments("defineMessage", name, options, messageOptions);
-  const { bytesMax, schema } = options;
+  const { maxBytes, schema } = options;
   const nameBytes = encodeUtf8(name).byteLength;
   if (nameBytes < 1 || nameBytes > 255) {
     throw new RangeError(`the name of a message must have 1 to 255 bytes, got ${nameBytes}`);
   }
   const tooLarge = (bytes: number): MosaikError =>
-    new MosaikError("TOO_LARGE", `${name} has ${bytes} bytes, at most ${bytesMax} are allowed`);
+    new MosaikError("TOO_LARGE", `${name} has ${bytes} bytes, at most ${maxBytes} are allowed`);
   return {
     name,
-    bytesMax,
+    maxBytes,
     encode(value) {
       const bytes = cborCodec.encode(value);
-      if (bytes.byteLength > bytesMax) throw tooLarge(bytes.byteLength);
+      if (bytes.byteLength > maxBytes) throw tooLarge(bytes.byteLength);
       return bytes;
     },
     decode(bytes) {
-      if (bytes.byteLength > bytesMax) return fail(tooLarge(bytes.byteLength));
+      if (bytes.byteLength > maxBytes) return fail(tooLarge(bytes.byteLength));
       const decoded = cborCodec.decode(bytes);
       if (!decoded.ok) {
         const cause = decoded.error;
@@ -108,7 +108,7 @@ const headBytes = 32 + 64;
  * Signs a value. The signature covers the name of the message type, so it is not valid for any
  * other type.
  *
- * @throws `TOO_LARGE` if the message exceeds `bytesMax`, or `INVALID_VALUE` if CBOR cannot express
+ * @throws `TOO_LARGE` if the message exceeds `maxBytes`, or `INVALID_VALUE` if CBOR cannot express
  * the value.
  */
 export function signMessage<Value>(
@@ -134,7 +134,7 @@ export function openSigned<Value>(
   const size = `${bytes.byteLength} bytes are not a signed ${message.name}`;
   if (bytes.byteLength < headBytes)
     return fail(new MosaikError("INVALID_VALUE", size, { detail: "malformed" }));
-  if (bytes.byteLength > headBytes + message.bytesMax) {
+  if (bytes.byteLength > headBytes + message.maxBytes) {
     return fail(new MosaikError("TOO_LARGE", size));
   }
   const signer = decodeId<PeerId>(bytes.subarray(0, 32));

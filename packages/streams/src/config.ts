@@ -21,10 +21,10 @@ export interface StreamsTuning {
   readonly closeDeadlineMs?: number;
   /**
    * The maximum number of bytes that all producers of this node together queue for their consumers.
-   * Near this limit, the longest queues count as full before they reach `lag.bytesMax`. Default:
+   * Near this limit, the longest queues count as full before they reach `lag.maxBytes`. Default:
    * 256 MiB.
    */
-  readonly queuedBytesMax?: number;
+  readonly maxQueuedBytes?: number;
 }
 
 /** The backoff between a consumer's attempts to subscribe to one producer, in milliseconds. */
@@ -116,8 +116,8 @@ export const smallBatchBytes = 8 * 1024;
  */
 export const lightTurnBytes = 16 * 1024;
 
-/** The default of `queuedBytesMax`, which is enough for 32 full queues. */
-export const queuedBytesMaxDefault = 256 * 1024 * 1024;
+/** The default of `maxQueuedBytes`, which is enough for 32 full queues. */
+export const maxQueuedBytesDefault = 256 * 1024 * 1024;
 
 /** How the memory of all queues is measured. */
 export const queueMemory = {
@@ -149,8 +149,8 @@ export const turnBytesMax = 4 * 1024 * 1024;
 /** Defaults of {@link LagOptions}. */
 export const lagDefaults = {
   policy: "disconnect",
-  itemsMax: 65_536,
-  bytesMax: 8 * 1024 * 1024,
+  maxItems: 65_536,
+  maxBytes: 8 * 1024 * 1024,
 } as const;
 
 /** Defaults of the option `recent`, which are the size of one consumer's queue. */
@@ -167,7 +167,7 @@ export const initialStateCostMax = 16 * 1024 * 1024;
 export const stateErrorIntervalMs = 10_000;
 
 /**
- * The default of `lag.bytesMax` for consumers with `latestBy`. Their queue grows with the number of
+ * The default of `lag.maxBytes` for consumers with `latestBy`. Their queue grows with the number of
  * keys and not with their delay, so it must hold a whole table: here, 65,536 keys of 1 KiB.
  */
 export const latestBytesMaxDefault = 64 * 1024 * 1024;

@@ -13,7 +13,7 @@ import {
 import type { Service, ServiceFactory } from "@mosaik/transport";
 import {
   closeDeadlineMsDefault,
-  queuedBytesMaxDefault,
+  maxQueuedBytesDefault,
   type StreamsEnvironment,
   type StreamsOptions,
   type StreamsTuning,
@@ -48,7 +48,7 @@ import { checkStart, type StreamStart } from "./start.ts";
 import { version } from "./version.ts";
 import { type StreamLink, StreamProtocol, type Subscribe } from "./wire.ts";
 
-const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, queuedBytesMax: true };
+const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, maxQueuedBytes: true };
 
 /**
  * Creates the streams service, for a node that you assemble with `composeNode`. The service needs
@@ -66,9 +66,9 @@ export function streams(
 ): ServiceFactory<Streams, { discovery: Discovery }> {
   checkOptions("streams()", options, { tuning: true });
   checkOptions("the tuning of streams", options.tuning, tuningOptions);
-  const { closeDeadlineMs = closeDeadlineMsDefault, queuedBytesMax = queuedBytesMaxDefault } =
+  const { closeDeadlineMs = closeDeadlineMsDefault, maxQueuedBytes = maxQueuedBytesDefault } =
     options.tuning ?? {};
-  for (const [name, value] of Object.entries({ closeDeadlineMs, queuedBytesMax })) {
+  for (const [name, value] of Object.entries({ closeDeadlineMs, maxQueuedBytes })) {
     if (!(value >= 0)) throw new RangeError(`${name} must be a number of at least 0, got ${value}`);
   }
   return {
@@ -79,7 +79,7 @@ export function streams(
         context,
         discovery,
         buffers: createSendBuffers(),
-        queueMemory: new QueueMemory(context.clock, queuedBytesMax),
+        queueMemory: new QueueMemory(context.clock, maxQueuedBytes),
         backlogs: new BacklogBudget(context.clock),
         consumerCounts: new ConsumerCounts(),
         turnEnd: new TurnEnd(context.clock),

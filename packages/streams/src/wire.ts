@@ -267,10 +267,10 @@ const messageBytesMax = 64 * 1024;
 export const StreamProtocol = defineProtocol("streams", {
   version: 1,
   message: defineMessage<StreamMessage>("mosaik/streams", {
-    bytesMax: messageBytesMax,
+    maxBytes: messageBytesMax,
     schema: StreamMessage,
   }),
-  dataBytesMax: itemBytesMax + traceBytesMax + 2,
+  maxDataBytes: itemBytesMax + traceBytesMax + 2,
   reasons: {
     "not-found": 200,
     "not-allowed": 201,

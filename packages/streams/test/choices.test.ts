@@ -71,7 +71,7 @@ describe("a consumer's choice does not disturb the producer or another consumer"
         version: 2,
         previous: { 1: { read: (item) => item } },
       });
-      const producer = source.streams.produce(Anything, { lag: { itemsMax: 10 } });
+      const producer = source.streams.produce(Anything, { lag: { maxItems: 10 } });
       read(reader.streams.consume(Next, { lag: { sample: { everyMs: 3_600_000 } } }));
       const { items } = read(reader.streams.consume(Anything));
       await producer.when.subscribed({ atLeast: 2 });
@@ -86,7 +86,7 @@ describe("a consumer's choice does not disturb the producer or another consumer"
         Anything,
         { lag: "disconnect" },
         {
-          lag: { policy: "drop-oldest", itemsMax: 10 },
+          lag: { policy: "drop-oldest", maxItems: 10 },
           egress: { bytesPerSecondEach: 100 },
         },
       );
@@ -149,7 +149,7 @@ describe("latestBy", () => {
   it("says at both ends that keys were lost when they exceed the limits", () =>
     inCluster(async (cluster) => {
       const { producer, consumer, logged } = await pair(cluster, State, latestBy, {
-        lag: { itemsMax: 10 },
+        lag: { maxItems: 10 },
       });
       for (let device = 0; device <= 30; device++) {
         await producer.send({ device, round: 1 }); // the first goes to the consumer at once

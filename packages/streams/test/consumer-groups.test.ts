@@ -587,7 +587,7 @@ describe("the key of an aborted handler", () => {
 
   it("waits even if all of its items are dropped meanwhile", () =>
     inCluster(async (cluster) => {
-      const lag = { policy: "drop-oldest", itemsMax: 1 } as const;
+      const lag = { policy: "drop-oldest", maxItems: 1 } as const;
       const { producer, worker, events, lost } = await startLingering(cluster, 3_900, { lag });
       await worker.close({ timeoutMs: 100 });
       await lost();
@@ -653,7 +653,7 @@ describe("a producer", () => {
     inCluster(async (cluster) => {
       const [hub, node] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = hub.streams.produce(ByDigit, {
-        lag: { policy: "drop-oldest", itemsMax: 20 },
+        lag: { policy: "drop-oldest", maxItems: 20 },
       });
       const done: number[] = [];
       const handle = async (item: number, { attempt }: { attempt: number }) => {
@@ -709,7 +709,7 @@ describe("a producer", () => {
         await cluster.node(),
         await cluster.node(),
       ];
-      const producer = hub.streams.produce(Count, { lag: { policy: "drop-oldest", itemsMax: 4 } });
+      const producer = hub.streams.produce(Count, { lag: { policy: "drop-oldest", maxItems: 4 } });
       first.streams.work(Count, group, () => {});
       await producer.when.subscribed();
       cluster.memory.stall(hub.peer, first.peer);

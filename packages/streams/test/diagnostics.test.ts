@@ -137,7 +137,7 @@ test("diagnostics count what a consumer group lost while all of its members were
   const pair = new Pair();
   await pair.run(async ({ one, two, inspection }) => {
     const producer = two.streams.produce(Text, {
-      lag: { itemsMax: 10 },
+      lag: { maxItems: 10 },
       onlineWhen: { atLeast: 0 },
     });
     const member = one.streams.work(Text, "workers", () => {});
@@ -173,7 +173,7 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
     const stranger = await start(3, "stranger");
     const producer = station.streams.produce(Text, {
       allow: (peer) => peer.tags.has("hub"),
-      lag: { policy: "drop-oldest", itemsMax: 8 },
+      lag: { policy: "drop-oldest", maxItems: 8 },
     });
     const consumer = hub.streams.consume(Text, { tuning: { windowBytes: 4_096 } });
     const refused = stranger.streams.consume(Text);

@@ -42,7 +42,7 @@ async function flood(
 describe("a consumer that does not read", () => {
   it("holds no more than its window, however much is sent", () =>
     inCluster(async (cluster) => {
-      const { producer, stuck } = await pair(cluster, { policy: "drop-oldest", itemsMax: 10 });
+      const { producer, stuck } = await pair(cluster, { policy: "drop-oldest", maxItems: 10 });
       await flood(cluster, producer, 5_000);
       await cluster.sleep(1_000);
       const windowItems = Math.floor(10_000 / (itemBytes + 32));
@@ -52,7 +52,7 @@ describe("a consumer that does not read", () => {
 
   it("is disconnected as too slow, by default, while the others get everything", () =>
     inCluster(async (cluster) => {
-      const { producer, reading, stuck, n1, n2 } = await pair(cluster, { itemsMax: 1_000 });
+      const { producer, reading, stuck, n1, n2 } = await pair(cluster, { maxItems: 1_000 });
       const got = readAll(reading);
       const lost = cluster.within(3_000, stuck.when.unsubscribed());
       expect(await flood(cluster, producer, 5_000)).toBe(5_000);
@@ -69,7 +69,7 @@ describe("a consumer that does not read", () => {
     { tags: "slow" },
     () =>
       inCluster(async (cluster) => {
-        const { producer, stuck, n1 } = await pair(cluster, { itemsMax: 100 });
+        const { producer, stuck, n1 } = await pair(cluster, { maxItems: 100 });
         for (let minute = 0; minute < 5; minute++) {
           await flood(cluster, producer, 1_000);
           await cluster.sleep(60_000);
@@ -84,7 +84,7 @@ describe("a consumer that does not read", () => {
     inCluster(async (cluster) => {
       const { log, lines } = warnings();
       const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 50 } });
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, consumer.when.subscribed());
       const room = Math.floor(10_000 / (itemBytes + 32)) + 25;
@@ -102,7 +102,7 @@ describe("a consumer that does not read", () => {
   it("delays a consumer that comes later no more than one that was there", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 50 } });
       const stuck = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, stuck.when.subscribed());
       await flood(cluster, producer, 1_000);
@@ -119,7 +119,7 @@ describe("a consumer that does not read", () => {
   ])("delays a producer that is online without it for a second; items sent %s", (_, together) =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const options = { lag: { itemsMax: 200 }, onlineWhen: { atLeast: 0 } };
+      const options = { lag: { maxItems: 200 }, onlineWhen: { atLeast: 0 } };
       const producer = n0.streams.produce(Bytes, options);
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       await cluster.within(3_000, consumer.when.subscribed());
@@ -139,7 +139,7 @@ describe("a consumer that does not read", () => {
   it("delays a consumer group for a second", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 50 } });
       n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       const got: Uint8Array[] = [];
       n2.streams.work(Bytes, "workers", (item) => got.push(item));
@@ -151,7 +151,7 @@ describe("a consumer that does not read", () => {
   it("loses nothing to a producer that waits for a group anyway", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 100 } });
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       n2.streams.work(Bytes, "workers", () => new Promise(() => {}));
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
@@ -179,7 +179,7 @@ describe("a consumer that does not read", () => {
   it("is disconnected also while a limit of the producer delays the items for the others", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const options = { egress: { bytesPerSecond: 10_000_000 }, lag: { bytesMax: 100_000 } };
+      const options = { egress: { bytesPerSecond: 10_000_000 }, lag: { maxBytes: 100_000 } };
       const producer = n0.streams.produce(Bytes, options);
       readAll(n1.streams.consume(Bytes));
       const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
@@ -191,7 +191,7 @@ describe("a consumer that does not read", () => {
   it("is disconnected also if each item fills the queue of the one that reads", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { bytesMax: 100_000 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxBytes: 100_000 } });
       const reading = n1.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
       const stuck = n2.streams.consume(Bytes, { tuning: { windowBytes: 200_000 } });
       await cluster.within(3_000, producer.when.subscribed({ atLeast: 2 }));
@@ -208,7 +208,7 @@ describe("a consumer that does not read", () => {
   it("never delays a producer with drop-oldest, whatever it chose", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const lag = { policy: "drop-oldest", itemsMax: 500 } as const;
+      const lag = { policy: "drop-oldest", maxItems: 500 } as const;
       const producer = n0.streams.produce(Bytes, { lag });
       const consumer = n1.streams.consume(Bytes, {
         tuning: { windowBytes: 10_000 },
@@ -223,7 +223,7 @@ describe("a consumer that does not read", () => {
   it("sets the pace if it is the only one, and loses nothing", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 50 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 50 } });
       const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       const sending = (async () => {
         for (let number = 0; number < 500; number++) await producer.send(numbered(number));
@@ -239,7 +239,7 @@ describe("a consumer that does not read", () => {
 
   it("subscribes again after it was too slow, and receives the exact number of missed items", () =>
     inCluster(async (cluster) => {
-      const { producer, stuck } = await pair(cluster, { itemsMax: 100 });
+      const { producer, stuck } = await pair(cluster, { maxItems: 100 });
       await flood(cluster, producer, 2_000);
       expect(stuck.producers).toEqual([]);
       const account = new Account(stuck);
@@ -258,7 +258,7 @@ describe("a consumer that does not read", () => {
     "gets an exact gap after a pause of its process that is %s than a connection's timeout",
     (_, pauseMs) =>
       inCluster(async (cluster) => {
-        const { producer, reading, stuck, n2 } = await pair(cluster, { itemsMax: 100 });
+        const { producer, reading, stuck, n2 } = await pair(cluster, { maxItems: 100 });
         const [got, account] = [readAll(reading), new Account(stuck)];
         await producer.send(numbered(0));
         await cluster.until(() => account.book.next === 1);
@@ -286,7 +286,7 @@ describe("a consumer that does not read", () => {
         cluster.node(),
         cluster.nodeWith({ log }),
       ]);
-      const producer = n0.streams.produce(Bytes, { lag: { itemsMax: 100 } });
+      const producer = n0.streams.produce(Bytes, { lag: { maxItems: 100 } });
       readAll(n1.streams.consume(Bytes));
       const slow = n2.streams.consume(Bytes, { tuning: { windowBytes: 10_000 } });
       for (let round = 0; round < 2; round++) {
@@ -302,7 +302,7 @@ describe("a consumer that does not read", () => {
 
   it("loses its oldest items with drop-oldest, and receives their number in their place", () =>
     inCluster(async (cluster) => {
-      const lag = { policy: "drop-oldest", itemsMax: 50 } as const;
+      const lag = { policy: "drop-oldest", maxItems: 50 } as const;
       const { producer, reading, stuck, n2 } = await pair(cluster, lag);
       const got = readAll(reading);
       expect(await flood(cluster, producer, 3_000)).toBe(3_000);
@@ -325,7 +325,7 @@ describe("a consumer that does not read", () => {
 
   it("makes all consumers wait with the wait policy, and no item is lost", () =>
     inCluster(async (cluster) => {
-      const lag = { policy: "wait", itemsMax: 50 } as const;
+      const lag = { policy: "wait", maxItems: 50 } as const;
       const { producer, reading, stuck } = await pair(cluster, lag);
       const got = readAll(reading);
       const windowItems = Math.floor(10_000 / (itemBytes + 32));
@@ -348,7 +348,7 @@ describe("a consumer that does not read", () => {
 
   it("delays no other consumer once it is gone", () =>
     inCluster(async (cluster) => {
-      const { producer, stuck } = await pair(cluster, { policy: "wait", itemsMax: 10 });
+      const { producer, stuck } = await pair(cluster, { policy: "wait", maxItems: 10 });
       await flood(cluster, producer, 1_000);
       const waiting = producer.send(numbered(0));
       await stuck.close();
@@ -358,9 +358,9 @@ describe("a consumer that does not read", () => {
 
 describe("a producer that closes before a consumer has read", () => {
   it.each([
-    ["disconnect", { itemsMax: 1_000 }, undefined, 1],
+    ["disconnect", { maxItems: 1_000 }, undefined, 1],
     ["wait", { policy: "wait" }, undefined, 1],
-    ["drop-oldest", { policy: "drop-oldest", itemsMax: 50 }, undefined, 0],
+    ["drop-oldest", { policy: "drop-oldest", maxItems: 50 }, undefined, 0],
     ["latest", {}, "latest", 0],
   ] as const)("leaves it a gap of all that it has not sent: %s", (_, lag, choice, warned) =>
     inCluster(async (cluster) => {
@@ -481,8 +481,8 @@ describe("with default options and a producer that is faster than all consumers"
 
 it("many consumers that do not read share the memory that a node has for queues", () =>
   inCluster(async (cluster) => {
-    const queuedBytesMax = 1024 * 1024;
-    const node = await cluster.nodeWith({ options: { tuning: { queuedBytesMax } } });
+    const maxQueuedBytes = 1024 * 1024;
+    const node = await cluster.nodeWith({ options: { tuning: { maxQueuedBytes } } });
     const other = await cluster.node();
     const item = new Uint8Array(10_000);
     const producers = Array.from({ length: 8 }, (_, index) => {
@@ -498,8 +498,8 @@ it("many consumers that do not read share the memory that a node has for queues"
       }
       await cluster.sleep(10);
     }
-    expect(queuedBytes).toBeGreaterThan(0.7 * queuedBytesMax);
-    expect(queuedBytes).toBeLessThan(1.2 * queuedBytesMax);
+    expect(queuedBytes).toBeGreaterThan(0.7 * maxQueuedBytes);
+    expect(queuedBytes).toBeLessThan(1.2 * maxQueuedBytes);
   }));
 
 describe("a producer that never yields", () => {

@@ -145,7 +145,7 @@ describe("recent items", () => {
   it("wait for credit, and count against no lag limit", () =>
     inCluster(async (cluster) => {
       const [a, b] = await pair(cluster);
-      const producer = a.streams.produce(Ticks, { recent: {}, lag: { itemsMax: 10 } });
+      const producer = a.streams.produce(Ticks, { recent: {}, lag: { maxItems: 10 } });
       await send(producer, 0, 1_000);
       const consumer = b.streams.consume(Ticks, { start: "first", tuning: tiny });
       await producer.when.subscribed();

@@ -227,8 +227,8 @@ describe("options out of range", () => {
       const { streams } = await cluster.node();
       const wrong = [
         () => streams.produce(Text, { maxConsumers: -1 }),
-        () => streams.produce(Text, { lag: { itemsMax: 0 } }),
-        () => streams.produce(Text, { lag: { bytesMax: 1.5 } }),
+        () => streams.produce(Text, { lag: { maxItems: 0 } }),
+        () => streams.produce(Text, { lag: { maxBytes: 1.5 } }),
         () => streams.produce(Text, { onlineWhen: { atLeast: -1 } }),
         () => streams.consume(Text, { tuning: { windowBytes: 1023 } }),
         () => streams.consume(Text, { onlineWhen: { atLeast: 0.5 } }),
@@ -237,7 +237,7 @@ describe("options out of range", () => {
         () => defineStream("a", { version: 2, previous: { 2: {} } }),
         () => defineStream("a", { version: 99, previous: Array.from({ length: 65 }, () => ({})) }),
         () => streamsService({ tuning: { closeDeadlineMs: -1 } }),
-        () => streamsService({ tuning: { queuedBytesMax: Number.NaN } }),
+        () => streamsService({ tuning: { maxQueuedBytes: Number.NaN } }),
       ];
       for (const call of wrong) expect(call).toThrow(RangeError);
     }));

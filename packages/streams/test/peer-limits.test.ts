@@ -91,7 +91,7 @@ describe("a consumer group whose member does not work", () => {
     const [idle, other] = [await cluster.node(), await cluster.node()];
     const producer = hub.streams.produce(Quotes, {
       ...options,
-      lag: { itemsMax: 50, ...options.lag },
+      lag: { maxItems: 50, ...options.lag },
     });
     const worker = idle.streams.work(Quotes, "invented", forever);
     let sent = 0;

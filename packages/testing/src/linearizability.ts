@@ -41,7 +41,7 @@ export type Linearizability<Input, Output> =
   | { readonly state: "linearizable" }
   /** No order of the operations explains what they returned. */
   | { readonly state: "violated"; readonly stuckAt: ClientOperation<Input, Output> }
-  /** The search gave up after `stepsMax` steps. */
+  /** The search gave up after `maxSteps` steps. */
   | { readonly state: "undecided" };
 
 interface HistoryNode<Input, Output> {
@@ -60,7 +60,7 @@ interface HistoryNode<Input, Output> {
  * returned may have happened at any later moment, or not at all. This is the algorithm of Wing and
  * Gong, with Lowe's cache of visited states.
  *
- * @param stepsMax - The number of steps after which the search gives up. Default: two million.
+ * @param maxSteps - The number of steps after which the search gives up. Default: two million.
  * @example
  * ```ts
  * // The read starts after the write has finished, but still returns the old value.
@@ -74,7 +74,7 @@ interface HistoryNode<Input, Output> {
 export function checkLinearizable<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   history: readonly ClientOperation<Input, Output>[],
-  stepsMax = 2_000_000,
+  maxSteps = 2_000_000,
 ): Linearizability<Input, Output> {
   const head = linked(history);
   const taken = new Uint32Array((history.length >> 5) + 1);
@@ -84,7 +84,7 @@ export function checkLinearizable<State, Input, Output>(
   let state = model.initial;
   let node = head.following;
   for (let steps = 0; mustReturn > 0; steps++) {
-    if (steps > stepsMax) return { state: "undecided" };
+    if (steps > maxSteps) return { state: "undecided" };
     const { operation, returns } = node ?? {};
     if (node && operation && returns) {
       const known = operation.returnedAt !== undefined;

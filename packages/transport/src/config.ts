@@ -20,7 +20,7 @@ export interface ConnectionTuning {
    * How long a peer may be silent before its connection counts as lost. If it is too short, a busy
    * peer looks dead. Default: 5,000.
    */
-  readonly silenceMaxMs?: number;
+  readonly maxSilenceMs?: number;
   /**
    * How long a connection without links stays open before the side that dialled closes it. Default:
    * 10,000.
@@ -31,7 +31,7 @@ export interface ConnectionTuning {
    * The maximum number of connections to admitted peers. At the limit, a new connection replaces
    * the connection that has been idle longest, or is refused if none is idle. Default: 1,024.
    */
-  readonly connectionsMax?: number;
+  readonly maxConnections?: number;
 }
 
 /** The defaults of {@link ConnectionTuning}. */
@@ -39,9 +39,9 @@ export const connectionDefaults: Required<ConnectionTuning> = {
   dialTimeoutMs: 10_000,
   handshakeTimeoutMs: 5_000,
   pingIntervalMs: 1_500,
-  silenceMaxMs: 5_000,
+  maxSilenceMs: 5_000,
   idleMs: 10_000,
-  connectionsMax: 1_024,
+  maxConnections: 1_024,
 };
 
 /**
@@ -65,7 +65,7 @@ export const dialStaggerMs = 250;
  * A node pings its connections in batches, so that it wakes up once for several of them. In a larger
  * batch, the first pongs would wait for the last pings, and round trips would seem too long.
  */
-export const pingBatches = { connectionsMax: 16, gapMs: 23 } as const;
+export const pingBatches = { maxConnections: 16, gapMs: 23 } as const;
 
 /** One in so many round trips of a connection updates the metrics and the network coordinate. */
 export const roundTripsPerReport = 2;
@@ -74,7 +74,7 @@ export const roundTripsPerReport = 2;
 export const waitingChannelsMax = 16;
 
 /**
- * How long a connection must have had no links before a node at `connectionsMax` may replace it, in
+ * How long a connection must have had no links before a node at `maxConnections` may replace it, in
  * milliseconds. If it is too short, peers lose the connection that they are about to use. If it is
  * too long, the nodes of a large network have to wait when they start together.
  */

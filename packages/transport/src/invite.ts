@@ -32,7 +32,7 @@ const keyLengthMax = 256;
 const keyText = v.pipe(v.string(), v.maxLength(keyLengthMax));
 
 const InviteMessage = defineMessage<Invite>("mosaik/invite", {
-  bytesMax: 16_384,
+  maxBytes: 16_384,
   schema: v.object({
     network: v.pipe(v.string(), v.minLength(1), v.maxLength(256)),
     seeds: v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.minLength(1), v.maxLength(16)),

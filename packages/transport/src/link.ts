@@ -187,8 +187,8 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     const { protocol } = this.#init;
     this.#reading = channel;
     const limits = {
-      data: protocol.dataBytesMax,
-      message: protocol.message.bytesMax,
+      data: protocol.maxDataBytes,
+      message: protocol.message.maxBytes,
       close: 2 + closeTextBytesMax,
       moved: migrationTokenBytes,
     };

@@ -332,7 +332,7 @@ export interface NodeHandle {
    * import { issueRevocation } from "mosaik/tickets";
    *
    * async function ban(peer: PeerId, secretKey: Uint8Array) {
-   *   const answers = await node.revoke(issueRevocation({ secretKey, network: node.name, peer }));
+   *   const answers = await node.revoke(issueRevocation({ secretKey, network: node.network, peer }));
    *   for (const [other, confirmed] of answers) {
    *     if (!confirmed) console.warn(`${node.nameOf(other)} has not confirmed the ban`);
    *   }
@@ -353,7 +353,7 @@ export interface NodeHandle {
    * const invite = node.invite();
    *
    * // Usually in another process:
-   * const client = await createNode({ network: node.name, seeds: [invite] });
+   * const client = await createNode({ network: node.network, seeds: [invite] });
    * ```
    */
   invite(options?: InviteOptions): string;

@@ -58,7 +58,7 @@ export interface Protocol<Value, Reasons extends ReasonTable = ReasonTable> {
   /** The type of its messages. */
   readonly message: MessageDefinition<Value>;
   /** The maximum size of a data frame, in bytes. Larger frames are neither sent nor accepted. */
-  readonly dataBytesMax: number;
+  readonly maxDataBytes: number;
   /** True if links may run through a relay that limits bytes or time. */
   readonly runOnLimitedConnection: boolean;
   /** The protocol's own close reasons. */
@@ -79,7 +79,7 @@ export interface ProtocolOptions<Value, Reasons extends ReasonTable> {
   /**
    * The maximum size of a raw data frame, in bytes. Default: 0, so the protocol has no data frames.
    */
-  readonly dataBytesMax?: number;
+  readonly maxDataBytes?: number;
   /**
    * Allows links to run through a relay that limits bytes or time. Set it only for protocols that
    * send little. Default: `false`.
@@ -93,7 +93,7 @@ const protocolOptions: OptionNames<ProtocolOptions<never, never>> = {
   version: true,
   message: true,
   oldest: true,
-  dataBytesMax: true,
+  maxDataBytes: true,
   runOnLimitedConnection: "boolean",
   reasons: true,
 };
@@ -111,7 +111,7 @@ const protocolOptions: OptionNames<ProtocolOptions<never, never>> = {
  *
  * const Echo = defineProtocol("shop/echo", {
  *   version: 1,
- *   message: defineMessage("echo", { bytesMax: 1024, schema: z.string() }),
+ *   message: defineMessage("echo", { maxBytes: 1024, schema: z.string() }),
  * });
  * ```
  */
@@ -140,7 +140,7 @@ export function defineProtocol<Value, const Reasons extends ReasonTable = Record
     version,
     ids,
     message: options.message,
-    dataBytesMax: options.dataBytesMax ?? 0,
+    maxDataBytes: options.maxDataBytes ?? 0,
     runOnLimitedConnection: options.runOnLimitedConnection ?? false,
     reasons,
   };
@@ -183,7 +183,7 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
    *
    * @returns `false` if the buffers are now full. The message is accepted all the same, but a link
    * with more than 16 MiB waiting is closed as `overloaded`.
-   * @throws `TOO_LARGE` if the message exceeds the `bytesMax` of its definition.
+   * @throws `TOO_LARGE` if the message exceeds the `maxBytes` of its definition.
    */
   send(value: Value): boolean;
   /**

@@ -137,7 +137,7 @@ describe("a link", () => {
     const pair = new Pair();
     const link = await pair.link(await pair.node(1), await pair.node(2));
     const seen = watch(link);
-    link.sendData(data(EchoProtocol.dataBytesMax + 1));
+    link.sendData(data(EchoProtocol.maxDataBytes + 1));
     await pair.world.runUntil(() => seen.reasons.length > 0);
     expect(seen.reasons).toMatchObject([{ name: "frame-too-large", by: "remote" }]);
   });
@@ -235,7 +235,7 @@ describe("a connection", () => {
 
   it("without links ends before a full node refuses another one, and no other does", async () => {
     const pair = new Pair();
-    const hub = await pair.node(1, { connectionsMax: 2 });
+    const hub = await pair.node(1, { maxConnections: 2 });
     const [ben, cyd, dan] = [await pair.node(2), await pair.node(3), await pair.node(4)];
     const connect = (node: EchoNode): Promise<unknown> =>
       pair.world.settle(node.echo.context.connect(hub.addresses[0] ?? ""));
@@ -256,7 +256,7 @@ describe("a connection", () => {
   it("is not ended for an outsider, who would not be admitted", async () => {
     const pair = new Pair();
     const [ours, others] = ["9c41e7a05d3b86f2c0178e5fb6d2a394", "e3a8f0175cb94d26078f3ad1c5e96b42"];
-    const hub = await pair.node(1, { connectionsMax: 1 }, ours);
+    const hub = await pair.node(1, { maxConnections: 1 }, ours);
     const [ben, eve] = [await pair.node(2, {}, ours), await pair.node(3, {}, others)];
     const connect = (node: EchoNode) =>
       pair.world.settle(node.echo.context.connect(hub.addresses[0] ?? ""));

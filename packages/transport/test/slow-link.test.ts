@@ -10,8 +10,8 @@ import { createEchoNode, type EchoNode, EchoProtocol } from "./net/echo.ts";
 
 const Bulk = defineProtocol("test/bulk", {
   version: 1,
-  message: defineMessage("test/bulk", { bytesMax: 16, schema: v.null() }),
-  dataBytesMax: 4_000_000,
+  message: defineMessage("test/bulk", { maxBytes: 16, schema: v.null() }),
+  maxDataBytes: 4_000_000,
 });
 const megabit = { bytesPerSecond: 125_000, latencyMs: [10, 30] } as const;
 const roles = ["dialler", "acceptor"] as const;

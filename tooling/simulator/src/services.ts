@@ -60,7 +60,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
 /** Limits that a short run crosses. That may cost time, but must not change any answer. */
 function drawSmallLimits(dice: Dice): GroupTuning {
   return {
-    appendEntriesMax: dice.pick([8, 64]),
+    maxAppendEntries: dice.pick([8, 64]),
     inflightMessagesMax: dice.pick([2, 8]),
     logMemoryBytes: dice.pick([0, 2_048]),
     heldLogBytes: dice.pick([16_384, 262_144]),

@@ -11,7 +11,7 @@ import { queueLimits } from "../../../packages/store/src/work/jobs/queue/operati
 import * as streams from "../../../packages/streams/src/config.ts";
 import * as topics from "../../../packages/streams/src/topics/config.ts";
 import * as transport from "../../../packages/transport/src/config.ts";
-import { connectionsPerSecondMaxDefault } from "../../../packages/transport/src/libp2p/options.ts";
+import { maxConnectionsPerSecondDefault } from "../../../packages/transport/src/libp2p/options.ts";
 import { table } from "./tables.ts";
 
 type Row = readonly [what: string, value: string, option?: string];
@@ -24,8 +24,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["First backoff", time(jobs.retryDefaults.backoffMs), "retry.backoffMs"],
     [
       "Longest backoff, unless you give both the attempts and the first backoff",
-      time(jobs.retryDefaults.backoffMaxMs),
-      "retry.backoffMaxMs",
+      time(jobs.retryDefaults.maxBackoffMs),
+      "retry.maxBackoffMs",
     ],
     ["Time for which an id deduplicates", time(ofQueue("duplicateWindowMs")), "duplicateWindowMs"],
     ["Completed jobs that are kept", count(ofQueue("retain.jobs")), "retain.jobs"],
@@ -110,9 +110,9 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
   ],
   Streams: [
     ["An item", size(streams.itemBytesMax)],
-    ["Items in the queue for one consumer", count(streams.lagDefaults.itemsMax), "lag.itemsMax"],
-    ["Size of that queue", size(streams.lagDefaults.bytesMax), "lag.bytesMax"],
-    ["All queues of a node", size(streams.queuedBytesMaxDefault), "tuning.streams.queuedBytesMax"],
+    ["Items in the queue for one consumer", count(streams.lagDefaults.maxItems), "lag.maxItems"],
+    ["Size of that queue", size(streams.lagDefaults.maxBytes), "lag.maxBytes"],
+    ["All queues of a node", size(streams.maxQueuedBytesDefault), "tuning.streams.maxQueuedBytes"],
     ["Pending calls of `send`, before `OVERLOADED`", count(streams.pendingSendsMax)],
     [
       "Wait of a closing producer for consumers that make no progress",
@@ -142,16 +142,16 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       "Log entries in one message to a member",
-      count(raftLimits.appendEntriesMax),
-      "tuning.appendEntriesMax",
+      count(raftLimits.maxAppendEntries),
+      "tuning.maxAppendEntries",
     ],
   ],
   Nodes: [
     ["Graceful shutdown", time(transport.nodeCloseMsDefault), "closeOnSignals.timeoutMs"],
     [
       "Silence after which a peer is lost",
-      time(transport.connectionDefaults.silenceMaxMs),
-      "tuning.connections.silenceMaxMs",
+      time(transport.connectionDefaults.maxSilenceMs),
+      "tuning.connections.maxSilenceMs",
     ],
     [
       "Interval between pings, which measure round trips",
@@ -165,13 +165,13 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       "Connections of a node",
-      count(transport.connectionDefaults.connectionsMax),
-      "tuning.connections.connectionsMax",
+      count(transport.connectionDefaults.maxConnections),
+      "tuning.connections.maxConnections",
     ],
     [
       "New connections from one host in a second",
-      count(connectionsPerSecondMaxDefault),
-      "tuning.transport.connectionsPerSecondMax",
+      count(maxConnectionsPerSecondDefault),
+      "tuning.transport.maxConnectionsPerSecond",
     ],
     [
       "Difference between two clocks",
@@ -180,8 +180,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       "Peers in the catalog",
-      count(discovery.discoveryDefaults.catalogPeersMax),
-      "tuning.discovery.catalogPeersMax",
+      count(discovery.discoveryDefaults.maxCatalogPeers),
+      "tuning.discovery.maxCatalogPeers",
     ],
     [
       "Interval at which a node repeats its catalog entry",
@@ -195,8 +195,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ],
     [
       "Unread discovery events, before the oldest are dropped",
-      count(discovery.discoveryDefaults.eventBacklogMax),
-      "tuning.discovery.eventBacklogMax",
+      count(discovery.discoveryDefaults.maxEventBacklog),
+      "tuning.discovery.maxEventBacklog",
     ],
     ["Tags of a node", count(discovery.entryLimits.tagsMax)],
     ["Tickets of a node", count(transport.ticketLimits.countMax)],

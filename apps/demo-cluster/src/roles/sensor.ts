@@ -15,7 +15,7 @@ export function sensor({ node, name, reporter }: RoleContext): Work {
   produceSamples(node, name);
   const readings = node.streams.produce(Telemetry, {
     allow: anyOf(flowOf(Telemetry).to),
-    lag: { policy: "drop-oldest", itemsMax: waitingReadingsMax },
+    lag: { policy: "drop-oldest", maxItems: waitingReadingsMax },
   });
   reporter.produces(readings);
   const telemetry = createTelemetry();

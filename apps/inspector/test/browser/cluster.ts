@@ -68,7 +68,7 @@ async function start(name: string): Promise<void> {
 const work: Readonly<Record<string, (node: Node, name: string) => Promise<void>>> = {
   async sensor(node) {
     const out = node.streams.produce(Readings, {
-      lag: { policy: "drop-oldest", itemsMax: 32 },
+      lag: { policy: "drop-oldest", maxItems: 32 },
     });
     let n = 0;
     every(node, 100, () => {

@@ -7,7 +7,7 @@ import { hosts } from "../hosts.ts";
 
 const tuning = [
   `--heartbeat-interval=${timings.heartbeatMs}`,
-  `--election-timeout=${timings.electionMinMs}`,
+  `--election-timeout=${timings.minElectionMs}`,
   "--pre-vote", // the default since etcd 3.5
 ];
 

@@ -63,6 +63,6 @@ function streamOf({ codec, schema }: Load) {
 
 function start(seeds: readonly string[], consumers: number): Promise<Node> {
   // With 17 processes on two cores, a process may get no turn for seconds, and must not count as lost.
-  const patience = consumers > 4 ? { tuning: { connections: { silenceMaxMs: 60_000 } } } : {};
+  const patience = consumers > 4 ? { tuning: { connections: { maxSilenceMs: 60_000 } } } : {};
   return createNode({ network: "bench", listen: ["127.0.0.1:0"], mdns: false, seeds, ...patience });
 }

@@ -32,11 +32,11 @@ function sideOf<Value>(
   return {
     address: node.invite(),
     async subscribe(subjects, receiver, iterates) {
-      const onMissed = (): void => receiver.failed(new Error("a subscription missed messages"));
+      const onGap = (): void => receiver.failed(new Error("a subscription missed messages"));
       const handle = (subject: string, place: number) =>
         node.topics.subscribe(topic, subject, {
           onMessage: ({ value }) => receiver.received(place, numberOf(value)),
-          onMissed,
+          onGap,
         });
       // An error in this loop is an unhandled rejection, which ends the process and fails the case.
       const read = async (messages: AsyncIterable<{ value: Value }>, place: number) => {

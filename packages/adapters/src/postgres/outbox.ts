@@ -177,7 +177,7 @@ export interface Outbox {
    * @example
    * ```ts
    * const { formerNetwork, waitingRows } = await outbox.bind(db, { waitingRows: "run" });
-   * console.log(`${waitingRows} rows of ${formerNetwork} now go to ${node.name}`);
+   * console.log(`${waitingRows} rows of ${formerNetwork} now go to ${node.network}`);
    * ```
    */
   bind(database: RelayDatabase, options?: BindOptions): Promise<BindResult>;
@@ -216,7 +216,7 @@ export function createOutbox(node: OutboxNode, options?: OutboxOptions): Outbox 
   const { table: tableText = tableDefault, notify = true } = options ?? {};
   const table = parseTableName(tableText);
   const { client } = node.data;
-  const network = node.name;
+  const network = node.network;
   const host = pollerHostOf(node, client.context.clock);
   const monitor = relayMonitorOf(host.node.discovery, host.node.data.client.context, table.text);
 

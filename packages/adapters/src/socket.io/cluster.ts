@@ -15,7 +15,7 @@ import {
   TokenBucket,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import { defineTopic, type Loss, type Topics } from "@mosaik/streams/topics";
+import { defineTopic, type TopicGap, type Topics } from "@mosaik/streams/topics";
 import type { StoreNode } from "../stores/open.ts";
 import { ClientHolds } from "./client-hold.ts";
 import {
@@ -367,7 +367,7 @@ export class Cluster {
       }
       this.#tryToReceive(message.value, message.publisher);
     },
-    onMissed: ({ publisher, reason }: Loss): void => {
+    onGap: ({ publisher, reason }: TopicGap): void => {
       if (this.#lossesReported.has(publisher)) return;
       this.#lossesReported.add(publisher);
       queueMicrotask(() => this.#lossesReported.delete(publisher));

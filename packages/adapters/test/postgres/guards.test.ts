@@ -186,7 +186,7 @@ describe("a relay stops delivering", () => {
 
   it("if the table gets a new owner between two of its checks", async () => {
     const { node, client, host, report } = await start();
-    const parts = { client, host, network: node.name, database: db, table };
+    const parts = { client, host, network: node.network, database: db, table };
     const ownership = new OwnershipCheck(parts, report, undefined);
     const check = () =>
       node.advanceUntil(ownership.waitUntilOwned("default", client.context.signal));

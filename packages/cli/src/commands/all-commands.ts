@@ -181,7 +181,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .argument("<name>", "the name; for a peer, its key file, or - for stdin")
       .action(run(async () => (await import("./keys.ts")).printId)),
 
-    area("ticket", "issue, revoke and verify tickets (EdDSA JWTs), and create invites", [
+    area("tickets", "issue, revoke and verify tickets (EdDSA JWTs), and create invites", [
       command("issue", printing, "issue a ticket to a peer")
         .option("--issuer-key <path>", "issuer's key file, created by keygen, or - for stdin")
         .option(
@@ -420,7 +420,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command(
         "restore",
         acting,
-        "replace a group's state with a snapshot (see mosaik groups snapshot)",
+        "replace a group's state with a snapshot (see mosaik groups backup)",
       )
         .argument("<group>", groupText)
         .argument("<file>", "file with the snapshot")
@@ -646,7 +646,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
 
-    area("queue", "inspect job queues and workflows, and add, signal, cancel or retry jobs", [
+    area("queues", "inspect job queues and workflows, and add, signal, cancel or retry jobs", [
       command("ls", listing, "list the queues with their workers and the number of jobs by state")
         .addOption(spacesOption())
         .action(run(async () => (await import("./queue/show.ts")).listQueues)),
@@ -749,7 +749,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./queue/change.ts")).changeMode("resume"))),
     ]),
 
-    area("log", "inspect event logs and their consumer groups, and read or append events", [
+    area("event-logs", "inspect event logs and their consumer groups, and read or append events", [
       command("ls", listing, "list the event logs")
         .addOption(spacesOption())
         .action(run(async () => (await import("./log/show.ts")).listLogs)),
@@ -778,7 +778,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./log/change.ts")).deleteConsumerGroup)),
     ]).addHelpText(
       "after",
-      "\nTo see or retry the dead letters of a group, or to pause it, use mosaik queue.\n" +
+      "\nTo see or retry the dead letters of a group, or to pause it, use mosaik queues.\n" +
         "The name of its queue is LOG#GROUP, and the ids of its jobs are offsets.",
     ),
 

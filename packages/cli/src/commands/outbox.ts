@@ -27,7 +27,7 @@ export async function bindOutbox(environment: Environment, options: BindFlags): 
   const { host, port, database } = new pg.Client(databaseUrl);
   const place = `${table} in ${host}:${port}/${database}`;
   await withNode(environment, options, async (session) => {
-    const { name: network } = session.node;
+    const { network } = session.node;
     const outbox = createOutbox(session.node, { table });
     const { waitingRows } = options;
     const discards = waitingRows === "discard";

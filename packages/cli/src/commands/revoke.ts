@@ -39,7 +39,7 @@ export async function revokeTicket(
   const ticket = await readArgument(environment, given);
   if (!isId(ticket) && ticket.split(".").length !== 3) {
     throw new CliError("VERIFICATION_FAILED", "this is neither a ticket nor a ticket id", {
-      hint: "decode it: mosaik ticket inspect TOKEN",
+      hint: "decode it: mosaik tickets inspect TOKEN",
     });
   }
   const done = options.lift ? "the ticket is valid again" : "the ticket is revoked";
@@ -67,7 +67,7 @@ async function revoke(
     const { node } = session;
     const signed = issueRevocation({
       secretKey,
-      network: node.name,
+      network: node.network,
       lift: options.lift === true,
       ...(options.ttl !== undefined && { lifetimeMs: options.ttl }),
       ...of,

@@ -40,7 +40,7 @@ function issuerKey(environment: Environment, named: string): ReturnType<typeof i
   return importJWK({ kty: "OKP", crv: "Ed25519", x }, algorithm);
 }
 
-/** Options of `ticket issue`. */
+/** Options of `tickets issue`. */
 export type IssueOptions = PrintFlags & {
   readonly issuerKey?: string | undefined;
   readonly network?: string | undefined;
@@ -103,7 +103,7 @@ function limitsOf({ quota, rate, maxLease }: IssueOptions): TicketLimits | undef
     const message = "--quota, --rate and --max-lease must be whole numbers above 0";
     throw new CliError("USAGE", message, { hint: "leave an option out to set no limit" });
   }
-  return { quotaBytes: quota, requestsPerSecond: rate, leaseMsMax: maxLease };
+  return { quotaBytes: quota, requestsPerSecond: rate, maxLeaseMs: maxLease };
 }
 
 function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {
@@ -122,7 +122,7 @@ function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {
   return { ...claims };
 }
 
-/** Options of `ticket verify`. */
+/** Options of `tickets verify`. */
 export type VerifyOptions = PrintFlags & {
   readonly key?: string | undefined;
   readonly jwks?: string | undefined;
@@ -220,7 +220,7 @@ function reasonOf(error: errors.JOSEError): string {
 function invalidTicket(reason: string, cause?: unknown): CliError {
   return new CliError("VERIFICATION_FAILED", reason, {
     cause,
-    hint: "decode it: mosaik ticket inspect TOKEN",
+    hint: "decode it: mosaik tickets inspect TOKEN",
   });
 }
 

@@ -95,7 +95,7 @@ class Updates {
   next(): string {
     const { state, node } = this.#init;
     const at = systemClock.now();
-    if (!this.#hasBegun) this.#add({ at, kind: "began", network: node.name, me: node.peer });
+    if (!this.#hasBegun) this.#add({ at, kind: "began", network: node.network, me: node.peer });
     this.#hasBegun = true;
     for (const [peer, now] of state.peers) this.#addPeer(peer, now, at);
     for (const peer of this.#told.keys()) {

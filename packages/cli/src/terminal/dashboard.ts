@@ -39,7 +39,7 @@ export async function showDashboard(
 ): Promise<DashboardEnd> {
   const { key, everyMs = 1_000 } = options;
   using network = watchNetwork(node, { key, everyMs });
-  using dashboard = new Dashboard(node.name, options);
+  using dashboard = new Dashboard(node.network, options);
   using _ = readKeys(options.input, (pressed) => dashboard.press(pressed));
   const signal = AbortSignal.any([options.signal, dashboard.closed]);
   let before: readonly NodeReport[] = [];

@@ -124,7 +124,7 @@ export class Plant extends SimulatedNetwork {
   }
 
   produce({ streams, clock }: Node): Producer<number> {
-    const readings = streams.produce(Reading, { lag: { policy: "drop-oldest", itemsMax: 16 } });
+    const readings = streams.produce(Reading, { lag: { policy: "drop-oldest", maxItems: 16 } });
     const send = (): void => {
       readings.trySend(1);
       clock.after(this.readingMs, send);
@@ -152,7 +152,7 @@ export class Plant extends SimulatedNetwork {
       storage,
       founders: 3,
       timings: groupTimings,
-      preference: "normal",
+      participation: "normal",
     } as const;
     const group = await node.groups.join(Ledger, init);
     this.ledger = group.id;

@@ -172,7 +172,7 @@ export class CatalogStore implements ReplicatedCatalog {
       network: context.network,
       me: this.#own.entry,
       ...options,
-      peersMax: options.catalogPeersMax,
+      peersMax: options.maxCatalogPeers,
       looked: listener.looked,
       isConnected: (peer) => context.connections.value.has(peer),
     });

@@ -79,14 +79,14 @@ export class CatalogSync {
 
   constructor(
     context: ServiceContext,
-    options: { readonly syncIntervalMs: number; readonly catalogPeersMax: number },
+    options: { readonly syncIntervalMs: number; readonly maxCatalogPeers: number },
     store: ReplicatedCatalog,
     listener: CatalogSyncListener,
   ) {
     this.#context = context;
     this.#store = store;
     this.#listener = listener;
-    this.#idsMax = 2 * options.catalogPeersMax + 1;
+    this.#idsMax = 2 * options.maxCatalogPeers + 1;
     this.#served = context.serve(SyncProtocol, (link) => this.#accept(link));
     this.#repeat(options.syncIntervalMs);
   }

@@ -197,13 +197,13 @@ test("a flood of messages is dropped, and the others are heard as before", async
 });
 
 test("a flood of peers displaces none of the honest", async () => {
-  const scene = await attacked(9, { tuning: { catalogPeersMax: 20 } });
+  const scene = await attacked(9, { tuning: { maxCatalogPeers: 20 } });
   const { link } = await neighbourly(scene);
   const strangers = Array.from({ length: 200 }, (_, n) => sybil(n));
   for (const identity of strangers) link.send({ kind: "entry", entry: entryBy(identity, scene) });
   await scene.world.run(5_000);
   for (const node of scene.nodes) expect(knownTo(node).length).toBeLessThanOrEqual(20);
-  const late = await scene.cluster.start("late", { options: { tuning: { catalogPeersMax: 20 } } });
+  const late = await scene.cluster.start("late", { options: { tuning: { maxCatalogPeers: 20 } } });
   await scene.world.runUntil(() => scene.nodes.every((node) => knownTo(node).includes(late.peer)), {
     withinMs: 30_000,
   });

@@ -79,7 +79,7 @@ test("the halves of a larger network find each other within five seconds of the 
 
 test("all find each other through a seed that has room for a third of them", async () => {
   const cluster = new Cluster({ seed: 82, latencyMs: [5, 60] });
-  await cluster.start("n0", { node: { tuning: { connections: { connectionsMax: count / 3 } } } });
+  await cluster.start("n0", { node: { tuning: { connections: { maxConnections: count / 3 } } } });
   await cluster.startAll(Array.from({ length: count - 1 }, (_, at) => `n${at + 1}`));
   await cluster.converge({ withinMs: 30_000 });
   await cluster.close();

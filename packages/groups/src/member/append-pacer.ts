@@ -52,7 +52,7 @@ export class AppendPacer {
     // Held appends count as in flight, and must not fill the follower's window.
     this.#entriesMax = Math.min(
       heldEntriesMax,
-      limits.appendEntriesMax,
+      limits.maxAppendEntries,
       limits.inflightMessagesMax / 2,
     );
     const never = Number.NEGATIVE_INFINITY;

@@ -119,7 +119,7 @@ export class Departure {
     const size = (): number => driver.status.configuration.members.length;
     for (;;) {
       const sizeBefore = size();
-      const withinMs = leaveElections * driver.status.limits.electionMaxMs;
+      const withinMs = leaveElections * driver.status.limits.maxElectionMs;
       // Ask even if our log does not list us, because it may lack the entry that added us.
       const isConfirmed = await this.leave("removed", withinMs, mustWait);
       if (isConfirmed) return true;

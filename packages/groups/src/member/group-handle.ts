@@ -22,12 +22,12 @@ import type { ClientSession, PendingCommand } from "../client/client-sessions.ts
 import { commandFailed, tooManyPending } from "../client/sender.ts";
 import { batchCommandsMax, commandsMax } from "../config.ts";
 import type {
-  Answered,
   Group,
   GroupConditions,
   GroupLeadership,
   GroupStatus,
   QueryOptions,
+  QueryResult,
 } from "../groups.ts";
 import type { RawDefinition } from "../machine-definition.ts";
 import { MachineUpgrade, type VersionCommand } from "../machine-versions.ts";
@@ -57,13 +57,13 @@ interface Wait {
 const queryNames: OptionNames<QueryOptions> = { consistency: true, signal: true };
 const settingNames: OptionNames<GroupSettings> = {
   heartbeatMs: true,
-  electionMinMs: true,
-  electionMaxMs: true,
+  minElectionMs: true,
+  maxElectionMs: true,
   bootstrapDelayMs: true,
   demoteAfterMs: true,
   promoteAfterMs: true,
   minVoters: true,
-  votersMax: true,
+  maxVoters: true,
 };
 
 export interface GroupHandleInit {
@@ -181,7 +181,7 @@ export class GroupHandle implements UntypedGroup {
     name: string,
     input?: unknown,
     options: QueryOptions = {},
-  ): Promise<Answered<unknown>> {
+  ): Promise<QueryResult<unknown>> {
     const member = this.#member;
     checkName(member.definition, "query", name);
     checkOptions("query()", options, queryNames);
@@ -214,7 +214,7 @@ export class GroupHandle implements UntypedGroup {
     }
   }
 
-  watch(name: string, input?: unknown, options: Wait = {}): ChangeStream<Answered<unknown>> {
+  watch(name: string, input?: unknown, options: Wait = {}): ChangeStream<QueryResult<unknown>> {
     checkName(this.#member.definition, "query", name);
     checkOptions("watch()", options, waitOptions);
     let asked = this.#shown;

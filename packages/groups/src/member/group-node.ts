@@ -559,7 +559,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     const { instance, leader } = status;
     const mayBegin = this.#init.kind !== "observer"; // an observer waits for a member to do it
     if (leader !== undefined || !isMemoryInstance(instance) || !mayBegin) return false;
-    const timeoutMs = orphanElections * this.limits.electionMaxMs;
+    const timeoutMs = orphanElections * this.limits.maxElectionMs;
     if (this.staleMs <= timeoutMs) return false;
     return this.#departed.mayStartAgain({
       id: this.id,

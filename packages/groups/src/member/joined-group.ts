@@ -8,7 +8,7 @@ import {
 import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
-import type { GroupMember, GroupStatus, Preference } from "../groups.ts";
+import type { GroupMember, GroupStatus, Participation } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import type { VersionOutline } from "../raft/log.ts";
 import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
@@ -64,7 +64,7 @@ interface ClosingSteps {
 export interface JoinedGroupInit {
   readonly context: ServiceContext;
   readonly storage: LogStorage;
-  readonly preference: Preference;
+  readonly participation: Participation;
   readonly group: GroupId;
   readonly machineName: string;
   readonly signature: string;
@@ -92,7 +92,7 @@ export interface JoinedGroupInit {
  */
 export class JoinedGroup {
   readonly storage: LogStorage;
-  readonly preference: Preference;
+  readonly participation: Participation;
   readonly machineName: string;
   readonly signature: string;
   readonly outlines: readonly VersionOutline[];
@@ -126,7 +126,7 @@ export class JoinedGroup {
   constructor(init: JoinedGroupInit) {
     this.#init = init;
     this.storage = init.storage;
-    this.preference = init.preference;
+    this.participation = init.participation;
     this.machineName = init.machineName;
     this.signature = init.signature;
     this.outlines = init.outlines;
@@ -187,7 +187,7 @@ export class JoinedGroup {
       before: async (member) => {
         await this.#settle(member);
         if (member.keepsResults) await this.#catchUp(member);
-        if (this.preference !== "observer") await this.#handOver(member);
+        if (this.participation !== "observer") await this.#handOver(member);
       },
     });
     return this.#ending;
@@ -251,7 +251,7 @@ export class JoinedGroup {
 
   /** True unless the member is an observer. */
   get #hasState(): boolean {
-    return this.preference !== "observer";
+    return this.participation !== "observer";
   }
 
   #mayJoin(instance: string): boolean {
@@ -429,7 +429,7 @@ export class JoinedGroup {
 
   /** Gives up leadership and the vote if other members can take them. */
   async #handOver(member: AnyMember): Promise<void> {
-    const electionMs = member.limits.electionMaxMs;
+    const electionMs = member.limits.maxElectionMs;
     const { durable } = this.storage;
     if (!durable && hasGivenUp(member, durable)) member.departure.cancelJoin();
     else member.departure.announceClose();
@@ -504,7 +504,7 @@ export class JoinedGroup {
       id: member.id,
       status: member.status.value,
       staleMs: member.staleMs,
-      timeoutMs: 4 * member.limits.electionMaxMs,
+      timeoutMs: 4 * member.limits.maxElectionMs,
       hasState: this.#hasState,
       bringsLog: member.hasCompleteLog,
       givesWay: this.#init.givesWay,

@@ -140,11 +140,11 @@ export class OperatorActions {
   async recover(): Promise<InstanceId> {
     const { context, driver, kind, staleMs, status } = this.#init;
     const hasLeader = (): boolean => driver.leader !== undefined;
-    const { electionMaxMs, heartbeatMs } = driver.status.limits;
-    const waitMs = 2 * electionMaxMs - staleMs();
+    const { maxElectionMs, heartbeatMs } = driver.status.limits;
+    const waitMs = 2 * maxElectionMs - staleMs();
     if (!hasLeader() && waitMs > 0) await sleep(context.clock, waitMs);
     // The survivors only begin to report their logs after the same two timeouts.
-    for (let waitedMs = 0; waitedMs < electionMaxMs; waitedMs += heartbeatMs) {
+    for (let waitedMs = 0; waitedMs < maxElectionMs; waitedMs += heartbeatMs) {
       if (hasLeader() || driver.hasLongestLog) break;
       await sleep(context.clock, heartbeatMs);
     }

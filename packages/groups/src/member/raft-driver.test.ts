@@ -147,7 +147,7 @@ async function createLeader() {
     });
   driver.start();
   driver.post({ kind: "bond", member: other, memberKind: "data", up: true });
-  clock.pass(raftLimits.electionMaxMs);
+  clock.pass(raftLimits.maxElectionMs);
   for (const pre of [true, false]) {
     await settle();
     receive({ kind: "vote-reply", instance, term: 2, pre, granted: true, ballot: 2 });
@@ -234,10 +234,10 @@ it("a leader stays leader after its event loop was blocked and sends heartbeats 
   const { driver, clock, sent } = await createLeader();
   clock.pass(raftLimits.heartbeatMs);
   sent.length = 0;
-  clock.block(10 * raftLimits.electionMaxMs);
+  clock.block(10 * raftLimits.maxElectionMs);
   expect(driver.status.role).toBe("leader");
   expect(sent.map(({ kind }) => kind)).toContain("heartbeat");
-  clock.pass(raftLimits.electionMaxMs);
+  clock.pass(raftLimits.maxElectionMs);
   expect(driver.status.role).not.toBe("leader");
 });
 
@@ -246,17 +246,17 @@ it("a member whose event loop was blocked reads its leader's messages before it 
   receive({ kind: "heartbeat", instance, term: 3, commit: 1, round: 0 });
   await driver.idle;
   await driver.idle; // the new term may be in a second batch
-  const { heartbeatMs, electionMinMs, electionMaxMs } = raftLimits;
+  const { heartbeatMs, minElectionMs, maxElectionMs } = raftLimits;
   for (let times = 0; times < 20; times++) {
-    clock.pass(electionMinMs - heartbeatMs);
+    clock.pass(minElectionMs - heartbeatMs);
     sent.length = 0;
-    clock.block(electionMaxMs);
+    clock.block(maxElectionMs);
     clock.pass(heartbeatMs / 2);
     receive({ kind: "heartbeat", instance, term: 3, commit: 1, round: 0 });
     expect(driver.leader).toBe(other);
     expect(sent.map(({ kind }) => kind)).not.toContain("vote-request");
   }
-  clock.pass(4 * electionMaxMs);
+  clock.pass(4 * maxElectionMs);
   expect(sent.map(({ kind }) => kind)).toContain("vote-request");
 });
 

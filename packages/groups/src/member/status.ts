@@ -382,10 +382,10 @@ export class GroupStatusSource {
     const voters = members.filter(({ voting }) => voting);
     const isSpare = ({ kind, voting, bonded, durable }: GroupMember): boolean =>
       kind === "data" && !voting && bonded && (durable || isMemoryInstance(raft.instance));
-    const { minVoters, votersMax } = raft.limits;
+    const { minVoters, maxVoters } = raft.limits;
     const spares = members.filter(isSpare).length;
     const isWaiting =
-      voters.length < votersMax && spares > 0 && !staysAlone(voters.length, spares, minVoters);
+      voters.length < maxVoters && spares > 0 && !staysAlone(voters.length, spares, minVoters);
     if (isWaiting || raft.isChanging) return false;
     // The third durable voter keeps its vote while it is away, and must not keep the two others from being ready.
     const keepsVote =

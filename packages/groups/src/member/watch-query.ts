@@ -1,11 +1,11 @@
 import type { ChangeStream } from "@mosaik/primitives";
 import { changeStream } from "@mosaik/primitives/internal";
-import type { Answered } from "../groups.ts";
+import type { QueryResult } from "../groups.ts";
 import { copyPlain } from "../plain-state/copy.ts";
 import { findDifference } from "../plain-state/difference.ts";
 
 interface WatchedQuery<Answer> {
-  readonly ask: (signal: AbortSignal) => Promise<Answered<Answer>>;
+  readonly ask: (signal: AbortSignal) => Promise<QueryResult<Answer>>;
   /** Waits until the state is no longer the state that gave the last answer, at `position`. */
   readonly changed: (position: number, signal: AbortSignal) => PromiseLike<void>;
   /** Makes a controller abort when `ended` aborts or the group closes. */
@@ -19,11 +19,11 @@ export function watchQuery<Answer>({
   changed,
   link,
   signal: callerSignal,
-}: WatchedQuery<Answer>): ChangeStream<Answered<Answer>> {
+}: WatchedQuery<Answer>): ChangeStream<QueryResult<Answer>> {
   const stop = new AbortController();
   const { signal } = stop;
 
-  async function* answers(ended: AbortSignal): AsyncGenerator<Answered<Answer>, void> {
+  async function* answers(ended: AbortSignal): AsyncGenerator<QueryResult<Answer>, void> {
     using _linked = link(stop, ended);
     let last: { readonly value: Answer } | undefined;
     try {

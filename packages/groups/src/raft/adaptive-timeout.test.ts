@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { AdaptiveTimeout } from "./adaptive-timeout.ts";
 import { raftLimits, timeoutDecayElections } from "./limits.ts";
 
-const { heartbeatMs, electionMinMs, electionMaxMs, timeoutFactorMax } = raftLimits;
+const { heartbeatMs, minElectionMs, maxElectionMs, timeoutFactorMax } = raftLimits;
 
 /** The factor some time after a delay. */
 function factorAfter(delayMs: number, laterMs = 0): number {
@@ -16,13 +16,13 @@ function factorAfter(delayMs: number, laterMs = 0): number {
 
 it("timeouts are twice as long as a delay and a heartbeat, between their options and a maximum", () => {
   expect(factorAfter(heartbeatMs)).toBe(1);
-  expect(factorAfter(electionMinMs - heartbeatMs)).toBe(2);
-  expect(factorAfter(3 * electionMinMs)).toBe(timeoutFactorMax);
+  expect(factorAfter(minElectionMs - heartbeatMs)).toBe(2);
+  expect(factorAfter(3 * minElectionMs)).toBe(timeoutFactorMax);
 });
 
 it("a delay is forgotten gradually, and a delay that no timeout survives never counts", () => {
-  const decayMs = timeoutDecayElections * electionMaxMs;
-  expect(factorAfter(3 * electionMinMs, decayMs / 2)).toBe((1 + timeoutFactorMax) / 2);
-  expect(factorAfter(3 * electionMinMs, decayMs)).toBe(1);
-  expect(factorAfter(timeoutFactorMax * electionMaxMs)).toBe(1);
+  const decayMs = timeoutDecayElections * maxElectionMs;
+  expect(factorAfter(3 * minElectionMs, decayMs / 2)).toBe((1 + timeoutFactorMax) / 2);
+  expect(factorAfter(3 * minElectionMs, decayMs)).toBe(1);
+  expect(factorAfter(timeoutFactorMax * maxElectionMs)).toBe(1);
 });

@@ -27,10 +27,10 @@ export class AdaptiveTimeout {
 
   /** Makes the shortest timeout twice as long as the silence that such a delay of another member would cause. */
   allowFor(delayMs: number): void {
-    const { heartbeatMs, electionMinMs, electionMaxMs, timeoutFactorMax } = this.#core.limits;
+    const { heartbeatMs, minElectionMs, maxElectionMs, timeoutFactorMax } = this.#core.limits;
     // A delay that no timeout would survive was a failure, not load.
-    if (delayMs >= electionMaxMs * timeoutFactorMax) return;
-    const needed = Math.min(timeoutFactorMax, (2 * (heartbeatMs + delayMs)) / electionMinMs);
+    if (delayMs >= maxElectionMs * timeoutFactorMax) return;
+    const needed = Math.min(timeoutFactorMax, (2 * (heartbeatMs + delayMs)) / minElectionMs);
     if (needed <= this.factor) return;
     this.#peak = needed;
     this.#peakAtMs = this.#core.now;
@@ -43,7 +43,7 @@ export class AdaptiveTimeout {
 
   get factor(): number {
     const { limits, now } = this.#core;
-    const decay = (now - this.#peakAtMs) / (timeoutDecayElections * limits.electionMaxMs);
+    const decay = (now - this.#peakAtMs) / (timeoutDecayElections * limits.maxElectionMs);
     return 1 + (this.#peak - 1) * Math.max(0, 1 - decay);
   }
 }

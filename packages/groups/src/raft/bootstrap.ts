@@ -605,7 +605,7 @@ function hasMajorityWithout(core: Core, leader: Leader, member: MemberId): boole
     if (id === member || id === core.id) return id === core.id;
     const progress = leader.progress.get(id);
     return (
-      progress?.answered === true && core.now - progress.lastContactMs < core.limits.electionMinMs
+      progress?.answered === true && core.now - progress.lastContactMs < core.limits.minElectionMs
     );
   };
   return core.commitQuorums.every((voters) => isMajority(voters, isThere));

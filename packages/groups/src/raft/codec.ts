@@ -503,7 +503,7 @@ function refusalOfEntries(
   after: number,
 ): string | undefined {
   const { limits } = core;
-  if (entries.length > Math.max(limits.appendEntriesMax, limits.fetchEntriesMax)) {
+  if (entries.length > Math.max(limits.maxAppendEntries, limits.fetchEntriesMax)) {
     return "too many entries";
   }
   let index = after;

@@ -22,7 +22,7 @@ export function onElectionTimeout(core: Core): void {
   const { role, adaptiveTimeout, durability, limits } = core;
   // A majority was willing to elect us, but its votes did not arrive. Its disks may be slower than ours.
   if (role.state === "candidate" && !role.pre && role.ownCounted)
-    adaptiveTimeout.allowFor(limits.electionMinMs * adaptiveTimeout.factor);
+    adaptiveTimeout.allowFor(limits.minElectionMs * adaptiveTimeout.factor);
   core.resetElectionTimer();
   core.setLeader(undefined);
   // The last election is still waiting for our slow disk. Another would only undo it, and wait as long.

@@ -52,8 +52,8 @@ function describeCandidate(core: Core, role: Candidate): readonly unknown[] {
 }
 
 function describeLeader(core: Core, role: Leader): readonly unknown[] {
-  const { demoteAfterMs, promoteAfterMs, electionMinMs, electionMaxMs } = core.limits;
-  const silenceMax = Math.max(electionMinMs, 2 * electionMaxMs);
+  const { demoteAfterMs, promoteAfterMs, minElectionMs, maxElectionMs } = core.limits;
+  const silenceMax = Math.max(minElectionMs, 2 * maxElectionMs);
   const late = (sinceMs: number, limitMs: number): boolean => core.now - sinceMs >= limitMs;
   const progress = [...role.progress].map(([id, one]) => [
     id,

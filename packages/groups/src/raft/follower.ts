@@ -377,7 +377,7 @@ const lateTimesMax = 2;
 /** Time limit for a whole range: one timeout for each reply that it needs at the limits. */
 function fetchTimeoutMs({ limits }: Core, { from, index, bytes }: FetchedRange): number {
   const answers = Math.min(index - from + 1, Math.ceil(bytes / limits.appendBytesMax));
-  return answers * 2 * limits.electionMinMs;
+  return answers * 2 * limits.minElectionMs;
 }
 
 function isWhole({ entries, from, index }: FetchedRange): boolean {

@@ -33,7 +33,7 @@ export function becomeLeader(core: Core): void {
     firstIndex: core.log.lastIndex + 1,
     progress: new Map(),
     heartbeatDeadlineMs: core.now + core.limits.heartbeatMs,
-    quorumDeadlineMs: core.now + core.limits.electionMinMs,
+    quorumDeadlineMs: core.now + core.limits.minElectionMs,
     readsWaiting: [],
     readsInRound: [],
     round: 0,
@@ -123,7 +123,7 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
   if (role.state !== "leader" || message.term !== core.term) return;
   const progress = role.progress.get(from);
   if (!progress) return;
-  progress.heard(core.now, core.limits.electionMinMs);
+  progress.heard(core.now, core.limits.minElectionMs);
   if (message.accepted) {
     // We never sent this position. Counting it would later commit entries without that copy (R14).
     if (message.index > log.lastIndex)
@@ -159,7 +159,7 @@ export function onHeartbeatReply(core: Core, from: MemberId, message: HeartbeatR
   if (role.state !== "leader" || message.term !== core.term) return;
   const progress = role.progress.get(from);
   if (!progress) return;
-  progress.heard(core.now, core.limits.electionMinMs);
+  progress.heard(core.now, core.limits.minElectionMs);
   progress.isSlow = message.isSlow;
   // The successor has declined, so commands need not wait for the deadline of the transfer.
   if (message.isSlow && role.transfer?.unlessSlow && role.transfer.to === from)
@@ -229,7 +229,7 @@ function successor(core: Core, leader: Leader): MemberId | undefined {
 /** The voter that has the longest log, among those that are answering and not leaving. */
 function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
   const able = [...leader.progress].filter(([id, { lastContactMs }]) => {
-    const isThere = core.now - lastContactMs < core.limits.electionMinMs;
+    const isThere = core.now - lastContactMs < core.limits.minElectionMs;
     const mayLead = core.membership.find(id) !== undefined && isVoter(core, id);
     return isThere && !core.unreachable.has(id) && mayLead && !core.leaving.has(id);
   });
@@ -256,7 +256,7 @@ function isVoter(core: Core, id: MemberId): boolean {
  */
 function isHeldUp(core: Core, leader: Leader): boolean {
   const { durability, limits, now } = core;
-  const limitMs = diskTimeoutElections * limits.electionMaxMs;
+  const limitMs = diskTimeoutElections * limits.maxElectionMs;
   const waitingMs = durability.waitingMs(now);
   if (waitingMs <= limitMs) return false;
   // Unless another member has stored more than we have, its disk may be no better.
@@ -266,7 +266,7 @@ function isHeldUp(core: Core, leader: Leader): boolean {
   if (!isOvertaken && waitingMs <= limitMs * limits.timeoutFactorMax) return false;
   const isThere = (id: MemberId): boolean =>
     now - (leader.progress.get(id)?.lastContactMs ?? Number.NEGATIVE_INFINITY) <
-    limits.electionMinMs;
+    limits.minElectionMs;
   return hasMajority(core.voteQuorums, isThere);
 }
 
@@ -276,24 +276,24 @@ function isHeldUp(core: Core, leader: Leader): boolean {
  * hands over, unless the others are slow too.
  */
 export function onLeaderPaused(core: Core, leader: Leader, pauseMs: number): void {
-  const { electionMinMs, heartbeatMs } = core.limits;
-  if (pauseMs < starvedLeader.firstPause * electionMinMs) return;
+  const { minElectionMs, heartbeatMs } = core.limits;
+  if (pauseMs < starvedLeader.firstPause * minElectionMs) return;
   const isRepeated = core.now - leader.pausedAtMs < starvedLeader.heartbeatsBetween * heartbeatMs;
   leader.pausedAtMs = core.now;
-  if (!isRepeated || pauseMs <= starvedLeader.secondPause * electionMinMs) return;
+  if (!isRepeated || pauseMs <= starvedLeader.secondPause * minElectionMs) return;
   // A request from an earlier pause is repeated: a member that had given up on us has ignored it.
   if (leader.isLeaving || leader.transfer?.unlessSlow === false) return;
   const isWell = (id: MemberId): boolean => {
     const progress = leader.progress.get(id);
     if (progress === undefined || progress.isSlow || core.unreachable.has(id)) return false;
-    return core.now - progress.lastContactMs < electionMinMs;
+    return core.now - progress.lastContactMs < minElectionMs;
   };
   const to = mostAdvanced(core, leader);
   if (to === undefined || !isWell(to) || !hasMajority(core.voteQuorums, isWell)) return;
   // The next pause may begin before any reply is read, so we do not wait until the successor confirms
   // our last entries. They are usually ahead of our request on its link. If not, it may lose the
   // election, and another follows after a timeout.
-  leader.transfer = { to, deadlineMs: core.now + electionMinMs, unlessSlow: true, sent: true };
+  leader.transfer = { to, deadlineMs: core.now + minElectionMs, unlessSlow: true, sent: true };
   core.send(to, {
     kind: "timeout-now",
     instance: core.instance,
@@ -323,7 +323,7 @@ function quorumDeadlineMs(core: Core, leader: Leader): number {
   const contactMs = (id: MemberId): number =>
     id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
   const heardMs = Math.max(0, ...core.voteQuorums.map((voters) => reachedBy(voters, contactMs)));
-  return heardMs + Math.floor(core.limits.electionMinMs * core.adaptiveTimeout.factor);
+  return heardMs + Math.floor(core.limits.minElectionMs * core.adaptiveTimeout.factor);
 }
 
 /** Performs a leader's periodic work. */
@@ -454,7 +454,7 @@ export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   const to = wanted ?? mostAdvanced(core, role);
   if (to === undefined || to === core.id) return;
   if (!isVoter(core, to) || !core.membership.find(to)) return;
-  const deadlineMs = core.now + core.limits.electionMinMs;
+  const deadlineMs = core.now + core.limits.minElectionMs;
   role.transfer = { to, deadlineMs, unlessSlow: false, sent: false };
   transferLeadership(core, role);
 }

@@ -8,11 +8,11 @@ export interface GroupLimits {
   /**
    * The shortest election timeout, in milliseconds: at least 3 heartbeats. A follower starts an
    * election if it has not heard from its leader for a random time between this and
-   * `electionMaxMs`. Default: 2,000.
+   * `maxElectionMs`. Default: 2,000.
    */
-  readonly electionMinMs: number;
+  readonly minElectionMs: number;
   /** The longest election timeout, in milliseconds. Default: 2,500. */
-  readonly electionMaxMs: number;
+  readonly maxElectionMs: number;
   /**
    * How long a new node looks for other members before it bootstraps a group, in milliseconds.
    * Default: 3,000.
@@ -25,7 +25,7 @@ export interface GroupLimits {
    * spares. Each voter adds a copy and a reply to every commit. Default: 3, or the number of
    * founders if that is higher.
    */
-  readonly votersMax: number;
+  readonly maxVoters: number;
   /**
    * How long a voter may be silent before it loses its vote, in milliseconds. A silent in-memory
    * member is then removed. Default: 10,000.
@@ -37,7 +37,7 @@ export interface GroupLimits {
    */
   readonly promoteAfterMs: number;
   /** The maximum number of entries in one append message. Default: 1,024. Local. */
-  readonly appendEntriesMax: number;
+  readonly maxAppendEntries: number;
   /**
    * The number of entries between two snapshots. Snapshots are taken at multiples of it, so that
    * all members have the same snapshots. If the state is large compared with the log, only every
@@ -150,13 +150,13 @@ export interface RaftLimits extends GroupLimits {
 /** Names of the settings that a group keeps in its log, in their order on the wire. */
 export const settingNames = [
   "heartbeatMs",
-  "electionMinMs",
-  "electionMaxMs",
+  "minElectionMs",
+  "maxElectionMs",
   "bootstrapDelayMs",
   "demoteAfterMs",
   "promoteAfterMs",
   "minVoters",
-  "votersMax",
+  "maxVoters",
 ] as const satisfies readonly (keyof RaftLimits)[];
 
 /**
@@ -185,7 +185,7 @@ const timingMsMax = 86_400_000;
 
 /** The reason why a group cannot work with settings, with the values; `undefined` if it can. */
 export function settingsProblem(settings: GroupSettings): string | undefined {
-  const { heartbeatMs, electionMinMs, electionMaxMs, minVoters, votersMax } = settings;
+  const { heartbeatMs, minElectionMs, maxElectionMs, minVoters, maxVoters } = settings;
   const wrong = settingNames.find((name) => {
     const value = settings[name];
     return !Number.isInteger(value) || value < 0 || value > timingMsMax;
@@ -193,16 +193,16 @@ export function settingsProblem(settings: GroupSettings): string | undefined {
   if (wrong !== undefined) {
     return `${wrong} is ${settings[wrong]}: expected whole milliseconds, at most a day`;
   }
-  if (heartbeatMs < 1 || electionMinMs < 3 * heartbeatMs || electionMaxMs <= electionMinMs) {
-    const given = `${heartbeatMs}, ${electionMinMs} and ${electionMaxMs}`;
+  if (heartbeatMs < 1 || minElectionMs < 3 * heartbeatMs || maxElectionMs <= minElectionMs) {
+    const given = `${heartbeatMs}, ${minElectionMs} and ${maxElectionMs}`;
     return (
-      "electionMinMs must be at least 3 heartbeats and below electionMaxMs: heartbeatMs, " +
-      `electionMinMs and electionMaxMs are ${given}`
+      "minElectionMs must be at least 3 heartbeats and below maxElectionMs: heartbeatMs, " +
+      `minElectionMs and maxElectionMs are ${given}`
     );
   }
-  if (minVoters >= 1 && minVoters <= votersMax && votersMax <= foundersMax) return undefined;
-  const given = `${minVoters} and ${votersMax}`;
-  return `minVoters and votersMax must be from 1 to ${foundersMax}, minVoters the lower one: they are ${given}`;
+  if (minVoters >= 1 && minVoters <= maxVoters && maxVoters <= foundersMax) return undefined;
+  const given = `${minVoters} and ${maxVoters}`;
+  return `minVoters and maxVoters must be from 1 to ${foundersMax}, minVoters the lower one: they are ${given}`;
 }
 
 /**
@@ -254,20 +254,20 @@ export const probeBytesMax: number = 4 * 1_024;
 /** Default timings and limits. */
 export const raftLimits: RaftLimits = {
   heartbeatMs: 500,
-  electionMinMs: 2_000,
-  electionMaxMs: 2_500,
+  minElectionMs: 2_000,
+  maxElectionMs: 2_500,
   timeoutFactorMax: 4,
   bootstrapDelayMs: 3_000,
   founders: 1,
   minVoters: 2,
-  votersMax: 3,
+  maxVoters: 3,
   membersMax: 256,
   demoteAfterMs: 10_000,
   demoteThirdAfterMs: 86_400_000,
   removeAfterMs: 86_400_000,
   promoteAfterMs: 1_000,
   electionTimeoutFactor: 1,
-  appendEntriesMax: 1_024,
+  maxAppendEntries: 1_024,
   appendBytesMax: 512 * 1_024,
   inflightMessagesMax: 64,
   inflightBytesMax: 8 * 1_024 * 1_024,

@@ -42,7 +42,7 @@ function votersWhenSilent(silentMs: ReadonlyMap<MemberId, number>): readonly Mem
 }
 
 it("removes the vote of a silent member whose node is back with new data", () => {
-  expect(votersWhenSilent(new Map([[c, raftLimits.electionMinMs]]))).toEqual([a, b]);
+  expect(votersWhenSilent(new Map([[c, raftLimits.minElectionMs]]))).toEqual([a, b]);
 });
 
 it("changes no vote while a node runs twice, whichever of the two was heard last", () => {

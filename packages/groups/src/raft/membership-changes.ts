@@ -137,15 +137,15 @@ function canDecide(core: Core, leader: Leader, next: Configuration): boolean {
   return isMajority(votersOf(next), (id) => {
     const progress = leader.progress.get(id);
     if (id === core.id || !progress?.answered) return id === core.id;
-    return core.now - progress.lastContactMs < core.limits.electionMinMs;
+    return core.now - progress.lastContactMs < core.limits.minElectionMs;
   });
 }
 
 const promoted: Plan = function* (core, leader, current) {
   const voters = current.members.filter((member) => member.voting);
   const staying = voters.filter((voter) => !isGoing(core, leader, current, voter));
-  const { minVoters, votersMax } = core.limits;
-  if (staying.length >= votersMax) return;
+  const { minVoters, maxVoters } = core.limits;
+  if (staying.length >= maxVoters) return;
   const spares = sparesFor(core, leader, current, staying);
   const needsSuccessor = core.leaving.get(core.id) === "removed" || isDismissed(leader, core.id);
   if (staysAlone(voters.length, spares.length, minVoters) && !needsSuccessor) return;
@@ -189,10 +189,10 @@ function votersBeside({ domains }: Core, voters: readonly Member[], { id }: Memb
 }
 
 const spread: Plan = function* (core, leader, current) {
-  const { votersMax, minVoters, demoteAfterMs } = core.limits;
+  const { maxVoters, minVoters, demoteAfterMs } = core.limits;
   const voters = current.members.filter(({ voting }) => voting);
   const hasDomain = ({ id }: Member): boolean => core.domains.has(peerOf(id));
-  if (current.settings === undefined || voters.length !== votersMax) return;
+  if (current.settings === undefined || voters.length !== maxVoters) return;
   if (voters.some((voter) => !hasDomain(voter) || isGoing(core, leader, current, voter))) return;
   const most = Math.max(...voters.map((voter) => votersBeside(core, voters, voter)));
   for (const spare of sparesFor(core, leader, current, voters)) {
@@ -240,7 +240,7 @@ export function isReplaced(core: Core, leader: Leader, id: MemberId): boolean {
     (member) =>
       member.voting && !isGoing(core, leader, current, member) && !core.unreachable.has(member.id),
   );
-  return staying.length >= core.limits.votersMax;
+  return staying.length >= core.limits.maxVoters;
 }
 
 const superseded: Plan = function* (core, leader, current) {
@@ -254,7 +254,7 @@ const superseded: Plan = function* (core, leader, current) {
 function isSuperseded(core: Core, leader: Leader, current: Configuration, old: Member): boolean {
   const isThere = ({ id }: Member): boolean => {
     const lastContactMs = leader.progress.get(id)?.lastContactMs ?? Number.NEGATIVE_INFINITY;
-    return id === core.id || core.now - lastContactMs < core.limits.electionMinMs;
+    return id === core.id || core.now - lastContactMs < core.limits.minElectionMs;
   };
   const isNewer = (other: Member): boolean =>
     other.id !== old.id && peerOf(other.id) === peerOf(old.id) && isThere(other);
@@ -342,10 +342,10 @@ const configured: Plan = function* (core, { wanted }, current) {
  * voters, and there the voter with the shortest log.
  */
 const surplus: Plan = function* (core, leader, current) {
-  const { votersMax, minVoters } = core.limits;
+  const { maxVoters, minVoters } = core.limits;
   const voters = current.members.filter(({ voting }) => voting);
   const staying = voters.filter((voter) => !isGoing(core, leader, current, voter));
-  if (current.settings === undefined || staying.length <= votersMax) return;
+  if (current.settings === undefined || staying.length <= maxVoters) return;
   const positionOf = ({ id }: Member): number => leader.progress.get(id)?.match ?? 0;
   const others = staying.filter(({ id }) => id !== core.id);
   const neighbours = (voter: Member): number => votersBeside(core, staying, voter);
@@ -366,16 +366,16 @@ function isSilent(core: Core, progress: Progress): boolean {
 
 /** True if a learner has answered for long enough, and keeps up with the log. */
 function isReady(core: Core, progress: Progress): boolean {
-  const { electionMinMs, promoteAfterMs } = core.limits;
+  const { minElectionMs, promoteAfterMs } = core.limits;
   const steadyMs = core.now - progress.steadySinceMs;
-  if (core.now - progress.lastContactMs >= electionMinMs || steadyMs < promoteAfterMs) return false;
+  if (core.now - progress.lastContactMs >= minElectionMs || steadyMs < promoteAfterMs) return false;
   if (progress.match >= core.commit) return true;
   // Under constant load, faster voters have always committed something that the learner has not
   // confirmed yet. After a while it is enough that it confirms entries, and the rest is on its way.
   return (
-    steadyMs >= promoteAfterMs + electionMinMs &&
+    steadyMs >= promoteAfterMs + minElectionMs &&
     progress.state === "replicate" &&
     progress.next > core.commit &&
-    core.now - progress.confirmedMs < electionMinMs / 2
+    core.now - progress.confirmedMs < minElectionMs / 2
   );
 }

@@ -303,7 +303,7 @@ export class RaftNode {
     if (core.now >= core.electionDeadlineMs) onElectionTimeout(core);
     if (core.now < core.helloDeadlineMs) return;
     core.helloDeadlineMs = core.now + core.limits.heartbeatMs;
-    const lost = core.now - core.leaderContactMs > 2 * core.limits.electionMaxMs;
+    const lost = core.now - core.leaderContactMs > 2 * core.limits.maxElectionMs;
     // A leader sends only to members that it knows. If we were removed while we were away, or our
     // data is in doubt, we would never hear from it unless we speak up.
     if (lost || core.mayHaveLostData || !core.membership.find(core.id)) sayHello(core);

@@ -69,7 +69,7 @@ export class ObserverRole implements Observing {
   bond(core: Core, member: MemberId, kind: MemberKind | undefined): void {
     if (kind === "data") {
       this.#candidates.set(member, { received: undefined, statusMs: core.now, usefulMs: core.now });
-      this.#deadlineMs = Math.min(this.#deadlineMs, core.now + core.limits.electionMinMs);
+      this.#deadlineMs = Math.min(this.#deadlineMs, core.now + core.limits.minElectionMs);
     } else if (kind !== undefined) core.events.push({ kind: "useless-source", member });
     else if (this.#candidates.delete(member) && this.#source === member) {
       this.#source = undefined;
@@ -116,7 +116,7 @@ export class ObserverRole implements Observing {
   tick(core: Core): void {
     const { now, limits } = core;
     if (now < this.#deadlineMs) return;
-    this.#deadlineMs = now + limits.electionMinMs;
+    this.#deadlineMs = now + limits.minElectionMs;
     if (now - core.leaderContactMs > sourceTimeoutMs(core)) core.setLeader(undefined);
     const most = this.#review(core);
     // While we work off a backlog, the source is not to blame for the delay. Another source would
@@ -283,5 +283,5 @@ function isOvertaken(message: Committed, last: Committed | undefined): boolean {
 
 /** The time after which a silent or unsuitable source is replaced, in milliseconds. */
 function sourceTimeoutMs({ limits }: Core): number {
-  return sourceTimeoutElections * limits.electionMinMs;
+  return sourceTimeoutElections * limits.minElectionMs;
 }

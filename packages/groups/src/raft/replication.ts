@@ -46,7 +46,7 @@ function replicateTo(core: Core, leader: Leader, to: MemberId, progress: Progres
     const tells = progress.sentCommit < core.commit && progress.inflight === 0;
     if (!isNew && !tells && progress.state !== "probe") return;
     if (isNew && offerCheckpoint(core, leader, to, progress)) return;
-    const most = Math.min(limits.appendEntriesMax, log.lastIndex - prevIndex);
+    const most = Math.min(limits.maxAppendEntries, log.lastIndex - prevIndex);
     const entries = nextEntries(core, to, progress, most, limits.appendBytesMax);
     if (entries === undefined) return;
     const isProbe = progress.state === "probe";
@@ -166,7 +166,7 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
   const { end, ranges } = progress.nextCheckpoint;
   const providers = [...leader.progress]
     .filter(([id, other]) => {
-      const recent = core.now - other.lastContactMs < limits.electionMinMs;
+      const recent = core.now - other.lastContactMs < limits.minElectionMs;
       // Members serve only entries that they know to be committed (R13).
       const has = other.match >= end && other.sentCommit >= end;
       return id !== to && recent && has;
@@ -176,7 +176,7 @@ function offerCheckpoint(core: Core, leader: Leader, to: MemberId, progress: Pro
   if (!hashRanges(core, progress.match, end, ranges)) return true; // continues with the next step
   progress.nextCheckpoint = undefined;
   progress.checkpointIndex = end;
-  progress.awaitSnapshot(core.now + 4 * limits.electionMinMs);
+  progress.awaitSnapshot(core.now + 4 * limits.minElectionMs);
   core.send(to, {
     kind: "checkpoint",
     instance: core.instance,
@@ -260,7 +260,7 @@ export function hears(core: Core, leader: Leader, voters: readonly MemberId[]): 
   return isMajority(voters, (id) => {
     if (core.unreachable.has(id)) return false;
     const contactMs = id === core.id ? core.now : (leader.progress.get(id)?.lastContactMs ?? 0);
-    return core.now - contactMs < 2 * core.limits.electionMaxMs;
+    return core.now - contactMs < 2 * core.limits.maxElectionMs;
   });
 }
 
@@ -297,7 +297,7 @@ export class ObserverFeed implements Feeding {
   bonded(core: Core, observer: MemberId): void {
     this.#observers.add(observer);
     if (core.leader !== undefined && core.isFounded) core.send(observer, statusMessage(core));
-    this.#statusDueMs = Math.min(this.#statusDueMs, core.now + core.limits.electionMinMs);
+    this.#statusDueMs = Math.min(this.#statusDueMs, core.now + core.limits.minElectionMs);
   }
 
   /** Handles a lost bond. */
@@ -357,7 +357,7 @@ export class ObserverFeed implements Feeding {
     if (this.#observers.size === 0) return;
     const { leader, term, commit, now, limits } = core;
     if (!core.isFounded || core.kind !== "data") {
-      this.#statusDueMs = now + limits.electionMinMs;
+      this.#statusDueMs = now + limits.minElectionMs;
       return;
     }
     const isOtherLeader =
@@ -376,7 +376,7 @@ export class ObserverFeed implements Feeding {
   #tellAll(core: Core): void {
     const { leader, term, now, limits } = core;
     this.#sentStatus = { ...this.#sentStatus, leader, term };
-    this.#statusDueMs = now + limits.electionMinMs;
+    this.#statusDueMs = now + limits.minElectionMs;
     const message = statusMessage(core);
     for (const observer of this.#observers) core.send(observer, message);
     for (const [id, progress] of this.#followers) {
@@ -419,7 +419,7 @@ function entriesMessage(
 ): Committed | undefined {
   const { log, limits, commit } = core;
   const from = progress.next;
-  const most = Math.min(limits.appendEntriesMax, commit - from + 1);
+  const most = Math.min(limits.maxAppendEntries, commit - from + 1);
   const entries = nextEntries(core, to, progress, most, observerMessageBytes);
   if (entries === undefined) return undefined;
   const prevTerm = log.termAt(from - 1) ?? 0;

@@ -250,7 +250,7 @@ export class Core {
     // With the leader's bond gone, do not protect it any longer, or we would delay the failover.
     if (this.leader === undefined || this.unreachable.has(this.leader)) return false;
     const silence = this.now - this.leaderContactMs;
-    return silence < this.limits.electionMinMs * this.adaptiveTimeout.factor;
+    return silence < this.limits.minElectionMs * this.adaptiveTimeout.factor;
   }
 
   /**
@@ -299,8 +299,8 @@ export class Core {
 
   /** Starts the chosen election timeout again. */
   restartElectionTimer(): void {
-    const { electionMinMs, electionMaxMs, electionTimeoutFactor } = this.limits;
-    const wait = electionMinMs + this.#electionShare * (electionMaxMs - electionMinMs);
+    const { minElectionMs, maxElectionMs, electionTimeoutFactor } = this.limits;
+    const wait = minElectionMs + this.#electionShare * (maxElectionMs - minElectionMs);
     this.electionDeadlineMs = this.now + wait * electionTimeoutFactor * this.adaptiveTimeout.factor;
   }
 

@@ -36,7 +36,7 @@ function admittedWith(
       state.now += 100;
       for (let count = 0; count < 10; count++)
         if (throttle.admits(state.now, entrySize)) state.commit++;
-      progress.heard(state.now, raftLimits.electionMinMs);
+      progress.heard(state.now, raftLimits.minElectionMs);
       act(progress, state.now / 100);
       throttle.review(core, leader);
     }

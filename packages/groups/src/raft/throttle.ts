@@ -82,7 +82,7 @@ export class WriteThrottle implements Throttling {
 
   #endPeriod({ now, commit, limits }: Core): Period | undefined {
     const start = this.#periodStart;
-    if (now - start.atMs < periodElections * limits.electionMaxMs) return undefined;
+    if (now - start.atMs < periodElections * limits.maxElectionMs) return undefined;
     const seconds = (now - start.atMs) / 1_000;
     if (this.#bucket === undefined) this.#freeRate = this.#writtenBytes / seconds;
     const period = {
@@ -174,7 +174,7 @@ class SlowMember {
       }
     }
 
-    const isSilent = now - progress.lastContactMs >= limits.electionMinMs;
+    const isSilent = now - progress.lastContactMs >= limits.minElectionMs;
     const isHopeless = this.#throttledBytes > patienceHeldLogs * heldBytesMax(core);
     if (isSilent || isHopeless) this.#guaranteedRate = undefined;
     if (this.#guaranteedRate === undefined) return Number.POSITIVE_INFINITY;

@@ -55,12 +55,12 @@ export class LogReader {
   }
 
   /**
-   * The entry at `from` and further entries of its segment, up to `to` and `bytesMax`. The result is
+   * The entry at `from` and further entries of its segment, up to `to` and `maxBytes`. The result is
    * empty if the log does not have that entry. No record may be written during the call.
    *
    * @throws `STORAGE_FAILED` with the detail `corrupt` if a record has changed.
    */
-  async read(from: number, to: number, bytesMax: number): Promise<RaftEntry[]> {
+  async read(from: number, to: number, maxBytes: number): Promise<RaftEntry[]> {
     const place = this.#manifest.placeOf(from);
     if (place === undefined) return [];
     const segment = await this.#load(place.segment);
@@ -74,7 +74,7 @@ export class LogReader {
       const entry = record && this.#entriesOf(segment, record)[index - record.firstIndex];
       if (entry?.index !== index) throw changedOnDisk(record?.sequence ?? place.segment);
       bytes += entryBytes(entry);
-      if (bytes > bytesMax && index > from) break;
+      if (bytes > maxBytes && index > from) break;
       entries.push(entry);
     }
     return entries;

@@ -133,13 +133,13 @@ export interface GroupLog {
   append(batch: LogBatch): Promise<void>;
   /**
    * Reads acknowledged entries back: the entry at `from`, and those after it up to `to` that fit into
-   * `bytesMax`. It may return fewer entries. Entries after the last `compactTo` can be read even if a
+   * `maxBytes`. It may return fewer entries. Entries after the last `compactTo` can be read even if a
    * snapshot covers them, until the log is closed. For earlier entries the result may be empty.
    *
    * Without this method, the member keeps its whole log in memory.
    */
   readonly readEntries?:
-    | ((from: number, to: number, bytesMax: number) => Promise<readonly RaftEntry[]>)
+    | ((from: number, to: number, maxBytes: number) => Promise<readonly RaftEntry[]>)
     | undefined;
   /**
    * Starts writing a snapshot. The staged snapshot has no effect until it is installed, and is

@@ -203,8 +203,8 @@ class WriteAheadLog implements GroupLog {
     });
   }
 
-  readEntries(from: number, to: number, bytesMax: number): Promise<readonly RaftEntry[]> {
-    return this.#serial(() => this.#guard(() => this.#reader.read(from, to, bytesMax)));
+  readEntries(from: number, to: number, maxBytes: number): Promise<readonly RaftEntry[]> {
+    return this.#serial(() => this.#guard(() => this.#reader.read(from, to, maxBytes)));
   }
 
   stageSnapshot(meta: SnapshotMeta): SnapshotStage {

@@ -53,7 +53,7 @@ describe.each([
       const [member] = await network.startAll(() => release(0));
       await member.execute("withdraw", 10);
       await network.sleep(5_000);
-      const observer = await new Host(network, 3).start(release(1), { preference: "observer" });
+      const observer = await new Host(network, 3).start(release(1), { participation: "observer" });
       await network.until(() => observer.status.value.state === "halted", 60_000);
       expect(network.problems).toEqual([[], [], []]);
     }));

@@ -23,7 +23,10 @@ import { testKey } from "../cluster.ts";
 
 const services = () => ({ discovery: discovery(), groups: groups(), diagnostics: diagnostics() });
 
-type HostOptions = Pick<JoinOptions, "tuning" | "acceptChangedResults" | "preference" | "storage">;
+type HostOptions = Pick<
+  JoinOptions,
+  "tuning" | "acceptChangedResults" | "participation" | "storage"
+>;
 
 /** A computer whose key and disk outlive the releases that run on it. */
 export class Host {

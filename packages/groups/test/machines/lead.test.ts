@@ -74,7 +74,7 @@ it.each(["signal", "handle", "node"] as const)(
 
 it("a member that never leads waits until its node closes", () =>
   withHosts(async ({ host }) => {
-    const observer = await host.start(account(), { preference: "observer" });
+    const observer = await host.start(account(), { participation: "observer" });
     const leading = observer.lead(() => {});
     await host.close();
     await expect(leading).rejects.toMatchObject({ code: "CLOSED" });

@@ -134,7 +134,7 @@ test.each(["before", "after"])(
   (order) =>
     withHosts(async (network) => {
       if (order === "after") await network.startAll(() => SeatsWithTips);
-      const seats = await new Host(network).start(SeatsWithTips, { preference: "observer" });
+      const seats = await new Host(network).start(SeatsWithTips, { participation: "observer" });
       if (order === "before") for (const host of network.hosts) await host.start(SeatsWithTips);
       const [tips] = await Promise.all([seats.execute("tip", 5), seats.query("tips")]);
       expect(tips).toBe(5);

@@ -61,17 +61,17 @@ it("the queries and the order of the fields may change", () =>
 
 it.each(["normal", "observer"] as const)(
   "a newcomer (%s) with another field or command halts, and can then run the right release",
-  (preference) =>
+  (participation) =>
     withHosts(async (network) => {
       const { host } = network;
       const [member] = await network.startAll(() => Till);
       await member.execute("sell", 900);
-      const one = await host.start(WithField, { preference });
+      const one = await host.start(WithField, { participation });
       await expect(one.when.online()).rejects.toMatchObject(refusal("has other fields"));
-      const other = await host.start(WithCommand, { preference });
+      const other = await host.start(WithCommand, { participation });
       await expect(other.when.online()).rejects.toMatchObject(refusal("has other commands"));
       expect(network.problems).toEqual([[], [], []]);
-      expect(await (await host.start(Till, { preference })).execute("sell", 1)).toBe(901);
+      expect(await (await host.start(Till, { participation })).execute("sell", 1)).toBe(901);
     }),
 );
 

@@ -23,13 +23,13 @@ it.each([1, 2, 3])("a new leader reads what its predecessor acknowledged (seed %
 
 it.each(["normal", "observer"] as const)(
   "a newcomer (%s) waits only until it has first caught up",
-  (preference) =>
+  (participation) =>
     withHosts(async (network) => {
       const [member] = await network.startAll(() => account());
       await member.execute("withdraw", 10);
-      const early = await new Host(network, 3).start(account(), { preference });
+      const early = await new Host(network, 3).start(account(), { participation });
       expect((await early.query("all")).value).toBe(90);
-      const late = await new Host(network, 3).start(account(), { preference });
+      const late = await new Host(network, 3).start(account(), { participation });
       await late.when.online();
       for (const host of network.hosts) host.crash();
       await late.when.offline();

@@ -6,7 +6,7 @@ import { memoryStorage } from "../../src/storage/memory/index.ts";
 import { withHosts } from "./hosts.ts";
 import { backUp, restore, Till, TillWithTips, tillRules } from "./till.ts";
 
-const asObserver = { preference: "observer" } as const;
+const asObserver = { participation: "observer" } as const;
 
 it("an observer that is upgraded first works throughout a rollout, and through the way back", () =>
   withHosts(async (network) => {

@@ -23,7 +23,7 @@ export const TillWithTips = defineMachine("till", {
   query: tillRules.query,
 });
 
-/** Does what `mosaik groups snapshot` does. */
+/** Does what `mosaik groups backup` does. */
 export async function backUp({ node }: Host, group: GroupId): Promise<Uint8Array[]> {
   await using client = await node.diagnostics.inspect(node.peer);
   const file: Uint8Array[] = [];

@@ -48,7 +48,7 @@ it("an observer's watch begins with the present state, and outlasts the loss of 
   withHosts(async (network) => {
     const [member] = await network.startAll(() => account());
     await member.execute("withdraw", 10);
-    const observer = await new Host(network, 3).start(account(), { preference: "observer" });
+    const observer = await new Host(network, 3).start(account(), { participation: "observer" });
     using answers = observer.watch("all");
     expect((await answers.next()).value.value).toBe(90);
     const next = answers.next();
@@ -61,7 +61,7 @@ it("an observer's watch begins with the present state, and outlasts the loss of 
 it("it follows every member to a restored state, and never shows the initial state", () =>
   withHosts(async (network) => {
     const members = await network.startAll(() => account());
-    const observer = await new Host(network, 3).start(account(), { preference: "observer" });
+    const observer = await new Host(network, 3).start(account(), { participation: "observer" });
     await members[0].execute("withdraw", 10);
     const { node } = network.hosts[0];
     await using client = await node.diagnostics.inspect(node.peer);

@@ -20,7 +20,7 @@ function start(seeds: readonly string[]) {
 class Member extends AnyMember<Awaited<ReturnType<typeof start>>> {}
 
 /** The work of several processes in one, beside other tests: elections are not tested here. */
-const timings = { ...lanTimings, heartbeatMs: 100, electionMinMs: 1_500, electionMaxMs: 2_000 };
+const timings = { ...lanTimings, heartbeatMs: 100, minElectionMs: 1_500, maxElectionMs: 2_000 };
 /** The state has 8 MiB: 32 chunks. */
 const records = 128;
 
@@ -49,7 +49,7 @@ async function scene(members: Member[]): Promise<readonly [Member, Member, Membe
   // All save one snapshot, at the same position: the next is far away, as the state is large.
   for (let next = records; ; next = 0) {
     await leader.group.execute("grow", next);
-    if (leader.group.status.value.commit % snapshotEntries === 0) break;
+    if (leader.group.status.value.committed % snapshotEntries === 0) break;
   }
   await eventually(() => old.every(({ saved }) => saved > 0));
   return [leader, one, two, newcomer];

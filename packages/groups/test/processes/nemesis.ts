@@ -18,7 +18,7 @@ export interface Faults {
 export type Fault = keyof Faults;
 
 /** Longest time stopped, ms. */
-const stoppedMsMax = 5 * lanTimings.electionMaxMs;
+const stoppedMsMax = 5 * lanTimings.maxElectionMs;
 /** Longest time without a process, ms. */
 const downMsMax = 300;
 /** Between two faults, ms. */

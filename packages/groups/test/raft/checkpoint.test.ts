@@ -24,7 +24,7 @@ function leaderOf(
   others: Partial<RaftLimits> = {},
 ): NodeFixture {
   const fixture = new NodeFixture(leader, entries, others);
-  fixture.advance(limits.electionMaxMs);
+  fixture.advance(limits.maxElectionMs);
   for (const pre of [true, false]) {
     fixture.sent();
     for (const voter of [one, two]) {

@@ -25,7 +25,7 @@ const answer = (reply: Pick<VoteReply, "pre" | "granted" | "ballot" | "term">): 
 function campaignsTwice(pre: boolean): NodeFixture {
   const fixture = new NodeFixture(me, [genesis]);
   for (const ballot of [2, 3]) {
-    fixture.advance(limits.electionMaxMs);
+    fixture.advance(limits.maxElectionMs);
     fixture.sent();
     if (pre && ballot === 3) break;
     for (const voter of [one, two]) {

@@ -18,7 +18,7 @@ import {
   two,
 } from "./node-fixture.ts";
 
-const lateMs = 2 * limits.electionMinMs;
+const lateMs = 2 * limits.minElectionMs;
 
 /**
  * A member with the first entry only, whose leader has sent it a checkpoint with ranges of `each`

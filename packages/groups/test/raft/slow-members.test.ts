@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { diskTimeoutElections } from "../../src/raft/limits.ts";
 import { genesis, instance, leader, limits, me, NodeFixture, one, two } from "./node-fixture.ts";
 
-const { heartbeatMs, electionMinMs, electionMaxMs } = limits;
+const { heartbeatMs, minElectionMs, maxElectionMs } = limits;
 const heartbeat = { kind: "heartbeat", instance, term: 1, commit: 1, round: 0 } as const;
 
 function roleAfter(fixture: NodeFixture, ms: number): string {
@@ -20,13 +20,13 @@ function grant(fixture: NodeFixture, pre: boolean): void {
 }
 
 it("a follower waits longer after a delay of its own, but not after a delay of its leader", () => {
-  const roles = [0, electionMinMs].map((delayMs) => {
+  const roles = [0, minElectionMs].map((delayMs) => {
     const fixture = new NodeFixture(me, [genesis]);
     fixture.receive(leader, heartbeat);
-    fixture.advance(electionMinMs);
+    fixture.advance(minElectionMs);
     fixture.node.step({ kind: "loop-delay", delayMs }, fixture.now);
     fixture.receive(leader, heartbeat);
-    return roleAfter(fixture, electionMaxMs);
+    return roleAfter(fixture, maxElectionMs);
   });
   expect(roles).toEqual(["candidate", "follower"]);
 });
@@ -34,22 +34,22 @@ it("a follower waits longer after a delay of its own, but not after a delay of i
 it("a candidate whose votes did not arrive in time waits longer for the next votes", () => {
   const fixture = new NodeFixture(me, [genesis]);
   for (let attempt = 0; attempt < 2; attempt++) {
-    fixture.advance(electionMaxMs);
+    fixture.advance(maxElectionMs);
     grant(fixture, true);
   }
-  fixture.advance(2 * electionMaxMs);
+  fixture.advance(2 * maxElectionMs);
   grant(fixture, false);
   expect(fixture.node.status()).toMatchObject({ role: "leader", term: 3 });
 });
 
 it("a leader whose own write is slow waits longer for silent followers, but not for ever", () => {
   const fixture = new NodeFixture(me, [genesis]);
-  fixture.advance(electionMaxMs);
+  fixture.advance(maxElectionMs);
   for (const pre of [true, false]) grant(fixture, pre);
   fixture.node.step({ kind: "propose", id: 1, commands: [new Uint8Array(1)] }, fixture.now);
   fixture.node.take(); // the write begins, and never ends
-  expect(roleAfter(fixture, electionMinMs + heartbeatMs)).toBe("leader");
-  expect(roleAfter(fixture, (limits.timeoutFactorMax - 1) * electionMinMs)).toBe("follower");
+  expect(roleAfter(fixture, minElectionMs + heartbeatMs)).toBe("leader");
+  expect(roleAfter(fixture, (limits.timeoutFactorMax - 1) * minElectionMs)).toBe("follower");
 });
 
 it.each([
@@ -57,7 +57,7 @@ it.each([
   ["no follower has stored more", 1, limits.timeoutFactorMax],
 ])("a leader whose disk hangs steps down although nothing commits, if %s", (_, stored, factor) => {
   const fixture = new NodeFixture(me, [genesis]);
-  fixture.advance(electionMaxMs);
+  fixture.advance(maxElectionMs);
   for (const pre of [true, false]) grant(fixture, pre);
   fixture.node.step({ kind: "propose", id: 1, commands: [new Uint8Array(1)] }, fixture.now);
   fixture.node.take(); // the write begins, and never ends
@@ -69,7 +69,7 @@ it.each([
     hintIndex: 0,
     hintTerm: 0,
   } as const;
-  const endMs = fixture.now + factor * diskTimeoutElections * electionMaxMs;
+  const endMs = fixture.now + factor * diskTimeoutElections * maxElectionMs;
   while (fixture.now <= endMs) {
     expect(fixture.node.status().role).toBe("leader");
     for (const voter of [leader, one, two])
@@ -83,7 +83,7 @@ it("of two members whose pre-votes cross, only the member with the lower id goes
   const request = { instance, term: 2, pre: true, forced: false, lastIndex: 1, lastTerm: 0 };
   const roles = [me, one].map((id) => {
     const fixture = new NodeFixture(id, [genesis]);
-    fixture.advance(electionMaxMs);
+    fixture.advance(maxElectionMs);
     fixture.receive(id === me ? one : me, { kind: "vote-request", ...request });
     return fixture.node.status().role;
   });

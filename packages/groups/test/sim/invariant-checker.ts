@@ -86,7 +86,7 @@ export class InvariantChecker {
    */
   damaged(node: SimNode): void {
     const isFresh = this.#sim.nowMs - (this.#joinedAtMs.get(node) ?? 0) < freshMs;
-    this.#damaged.set(node, isFresh ? 0 : (node.group?.status.value.lastIndex ?? 0));
+    this.#damaged.set(node, isFresh ? 0 : (node.group?.status.value.lastPosition ?? 0));
   }
 
   /** Called when a node's process has ended. */
@@ -95,7 +95,7 @@ export class InvariantChecker {
     if (!node.plan.durable) this.#memoryLost(node);
     const { nodes } = this.#sim;
     const isKept = nodes.some(({ plan, group }) => {
-      if (plan.preference === "observer") return false; // its data is a copy of that of others
+      if (plan.participation === "observer") return false; // its data is a copy of that of others
       return plan.durable || group?.status.value.instance;
     });
     if (!isKept && this.#instances.size > 0) this.#allLost();
@@ -137,7 +137,7 @@ export class InvariantChecker {
     this.#memberOf.set(node, me);
     const hadEntries = (this.#statusOf.get(group)?.lastIndex ?? 0) > 0;
     if (!hadEntries) this.#joinedAtMs.set(node, this.#sim.nowMs);
-    if (instance !== "" && node.plan.preference !== "observer") {
+    if (instance !== "" && node.plan.participation !== "observer") {
       const held = this.#held.get(node) ?? new Map<string, number>();
       this.#held.set(node, held.set(instance, Math.max(lastIndex, held.get(instance) ?? 0)));
     }

@@ -14,13 +14,13 @@ function withFaults(...faults: readonly FaultKind[]): (drawn: Swarm) => Swarm {
   return (drawn) => ({
     ...drawn,
     founders: 3,
-    nodes: Array.from({ length: 5 }, () => ({ preference: "normal", durable: true })),
+    nodes: Array.from({ length: 5 }, () => ({ participation: "normal", durable: true })),
     faults: new Set(faults),
     startsCalm: true,
     faultEveryMs: 400,
     chaosMs: 8_000,
     thinkMs: 20,
-    limits: { ...drawn.limits, appendEntriesMax: 1_024 },
+    limits: { ...drawn.limits, maxAppendEntries: 1_024 },
   });
 }
 
@@ -38,8 +38,8 @@ function withElections(...faults: readonly FaultKind[]): (drawn: Swarm) => Swarm
     const swarm = withFaults(...faults)(drawn);
     const timings = {
       heartbeatMs: 50,
-      electionMinMs: 200,
-      electionMaxMs: 220,
+      minElectionMs: 200,
+      maxElectionMs: 220,
       demoteAfterMs: 60_000,
     };
     return {
@@ -58,8 +58,8 @@ function slowBootstrap(drawn: Swarm): Swarm {
   const timings = {
     ...swarm.timings,
     heartbeatMs: 200,
-    electionMinMs: 1_000,
-    electionMaxMs: 1_500,
+    minElectionMs: 1_000,
+    maxElectionMs: 1_500,
   };
   const slow = { delayMs: 50, fsyncMs: 40, faultEveryMs: 400, chaosMs: 6_000 };
   return { ...swarm, ...slow, timings, isNamed: false, startsCalm: false };
@@ -69,7 +69,7 @@ function slowBootstrap(drawn: Swarm): Swarm {
 function inMemory(drawn: Swarm): Swarm {
   const nodes = Array.from(
     { length: 4 },
-    () => ({ preference: "normal", durable: false }) as const,
+    () => ({ participation: "normal", durable: false }) as const,
   );
   const faults = new Set<FaultKind>(["slow-gossip", "slow-seeds", "partition"]);
   const common = { founders: 1, isNamed: false, faultEveryMs: 1_000, chaosMs: 8_000 };
@@ -336,7 +336,7 @@ export const mutants: readonly Mutant[] = [
     bug: "a member that stops keeps its vote",
     patches: [
       {
-        from: 'if (this.preference !== "observer") await this.#handOver(member);',
+        from: 'if (this.participation !== "observer") await this.#handOver(member);',
         to: "void member;",
       },
     ],

@@ -81,7 +81,7 @@ export class Nemesis {
   async recoverGroup(): Promise<void> {
     const { checker, goals, groupId: group, nodes } = this.#sim;
     if (checker.leader || nodes.some(({ plan }) => plan.durable)) return;
-    const positionOf = (node: SimNode): number => node.group?.status.value.lastIndex ?? 0;
+    const positionOf = (node: SimNode): number => node.group?.status.value.lastPosition ?? 0;
     const isLost = (peer: string): boolean =>
       nodes.some((node) => node.peer === peer && !node.isUp && node.hasCrashed);
     for (const node of [...nodes].sort((a, b) => positionOf(b) - positionOf(a))) {
@@ -290,7 +290,7 @@ export class Nemesis {
       heartbeatMs: timings.heartbeatMs / draw(1, 2),
       promoteAfterMs: timings.promoteAfterMs * draw(1, 2),
       minVoters: draw(1, 2),
-      votersMax: draw(3, 5),
+      maxVoters: draw(3, 5),
     };
     try {
       await group?.configure(settings);
@@ -305,10 +305,10 @@ export class Nemesis {
     const sim = this.#sim;
     const { process } = node;
     if (!process) return;
-    const { electionMaxMs } = sim.swarm.timings;
+    const { maxElectionMs } = sim.swarm.timings;
     const elections = leaves ? 5 : 3; // without a leader, leave() gives up after 4
     const withinMs =
-      elections * electionMaxMs + closeWaitMs + 100 * sim.swarm.fsyncMs * node.diskSlowness;
+      elections * maxElectionMs + closeWaitMs + 100 * sim.swarm.fsyncMs * node.diskSlowness;
     let isDone = false;
     sim.later(withinMs, () => {
       if (!isDone && process.isAlive && !process.wasPaused) {
@@ -326,8 +326,8 @@ export class Nemesis {
     const running = nodes.filter(({ isTemporary, isUp }) => isTemporary && isUp).length;
     const isDurable = swarm.nodes.some(({ durable }) => durable);
     if (running >= temporaryMax || nodes.length >= nodesMax || !sim.checker.leader) return;
-    const preference = kind === "observer" ? "observer" : "normal";
-    const node = sim.addNode({ preference, durable: false });
+    const participation = kind === "observer" ? "observer" : "normal";
+    const node = sim.addNode({ participation, durable: false });
     node.isTemporary = true;
     node.start();
     const end = (): void => {
@@ -374,13 +374,13 @@ export class Nemesis {
     const { checker, goals, nodes, swarm } = this.#sim;
     const keepers = nodes.filter(({ plan }) => plan.durable);
     const isPlain = ({ plan, hasTwin }: SimNode): boolean =>
-      plan.preference === "normal" && !hasTwin;
+      plan.participation === "normal" && !hasTwin;
     if (keepers.length !== 3 || swarm.founders !== 3 || !keepers.every(isPlain)) return;
     // All three must be voters with their data, so that the group could lose any of them.
     if (!keepers.includes(away) || !keepers.every((node) => checker.canLose(node))) return;
     const members = keepers.map(({ group }) => group?.me);
     away.crash("killed");
-    this.#later(swarm.timings.demoteAfterMs + 2 * swarm.timings.electionMaxMs, () => {
+    this.#later(swarm.timings.demoteAfterMs + 2 * swarm.timings.maxElectionMs, () => {
       const others = keepers.filter((node) => node !== away);
       const isIntact = (node: SimNode): boolean =>
         isPlain(node) &&

@@ -206,7 +206,7 @@ export class SimNode {
     if (!this.process || !status) return `${this.name} is ${this.process ? "joining" : "down"}`;
     const { role, term, instance, leader, commit, lastIndex, applied, members, bonds } = status;
     const names = members.map(({ id, voting }) => this.#sim.nameOf(id) + (voting ? "!" : ""));
-    return `${this.name} (${this.plan.preference}${this.plan.durable ? "" : ", in memory"}): ${status.state} ${role} of term ${term} in '${instance.slice(0, 8)}', leader ${leader && this.#sim.nameOf(leader)}, applied ${applied}, commit ${commit} of ${lastIndex}, members ${names.join(" ")}, ${bonds.length} bonds${status.reason ? `, ${status.reason}` : ""}`;
+    return `${this.name} (${this.plan.participation}${this.plan.durable ? "" : ", in memory"}): ${status.state} ${role} of term ${term} in '${instance.slice(0, 8)}', leader ${leader && this.#sim.nameOf(leader)}, applied ${applied}, commit ${commit} of ${lastIndex}, members ${names.join(" ")}, ${bonds.length} bonds${status.reason ? `, ${status.reason}` : ""}`;
   }
 
   /**
@@ -274,7 +274,7 @@ export class SimNode {
   async #join(process: Process, service: Groups): Promise<RegistersGroup | undefined> {
     const { swarm } = this.#sim;
     const machine = this.#machine();
-    const { preference, durable } = this.plan;
+    const { participation, durable } = this.plan;
     const storage: LogStorage = durable
       ? memoryStorage({ disk: this.#disk, tuning: { segmentBytesMax: 2_048 } })
       : memoryStorage();
@@ -284,7 +284,7 @@ export class SimNode {
         const names = Array.from({ length: founders }, (_, number) => tagOf(number));
         const isOther = swarm.faults.has("configure") && this.number % 2 === 1;
         const heartbeatMs = timings.heartbeatMs / (isOther ? 2 : 1); // the group's settings replace it
-        const own = { key, storage, preference, tuning: limits };
+        const own = { key, storage, participation, tuning: limits };
         return await service.join(machine, {
           ...own,
           timings: { ...timings, heartbeatMs },

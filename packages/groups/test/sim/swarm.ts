@@ -1,6 +1,6 @@
 import type { Random } from "@mosaik/primitives";
 import { randomInteger, sample } from "@mosaik/primitives/internal";
-import type { GroupTimings, GroupTuning, Preference } from "../../src/index.ts";
+import type { GroupTimings, GroupTuning, Participation } from "../../src/index.ts";
 
 /** The kinds of faults. Each run has a random subset of them, as in swarm testing. */
 export const faultKinds = [
@@ -69,7 +69,7 @@ export function isLasting(kind: FaultKind): boolean {
 
 /** A node that exists from the start. */
 export interface NodePlan {
-  readonly preference: Preference;
+  readonly participation: Participation;
   readonly durable: boolean;
 }
 
@@ -112,12 +112,13 @@ export function drawSwarm(random: Random): Swarm {
   const count = Math.min(countMax, Math.max(founders, pick(random, [1, 2, 3, 3, 4, 5, 5, 6])));
   const nodes = Array.from({ length: count }, (_, at): NodePlan => {
     const isSpare = at >= Math.max(3, founders); // the nodes before it are a majority
-    const preference = isSpare && random.next() < 0.3 ? "observer" : "normal";
-    return { preference: random.next() < 0.1 ? "reluctant" : preference, durable };
+    const participation = isSpare && random.next() < 0.3 ? "observer" : "normal";
+    return { participation: random.next() < 0.1 ? "reluctant" : participation, durable };
   });
-  if (count >= 3 && durable && random.next() < 0.1) nodes[2] = { preference: "reluctant", durable };
+  if (count >= 3 && durable && random.next() < 0.1)
+    nodes[2] = { participation: "reluctant", durable };
   const heartbeatMs = pick(random, [50, 100, 200]);
-  const electionMinMs = heartbeatMs * pick(random, [4, 6, 10]);
+  const minElectionMs = heartbeatMs * pick(random, [4, 6, 10]);
   const swarm = {
     nodes,
     founders,
@@ -125,18 +126,18 @@ export function drawSwarm(random: Random): Swarm {
     seeds: pick(random, ["first", "all"]),
     timings: {
       heartbeatMs,
-      electionMinMs,
-      electionMaxMs: electionMinMs * pick(random, [1.25, 1.5, 2]),
+      minElectionMs,
+      maxElectionMs: minElectionMs * pick(random, [1.25, 1.5, 2]),
       bootstrapDelayMs: 500,
-      demoteAfterMs: electionMinMs * pick(random, [3, 10]),
-      promoteAfterMs: electionMinMs * pick(random, [0.5, 1, 3]),
+      demoteAfterMs: minElectionMs * pick(random, [3, 10]),
+      promoteAfterMs: minElectionMs * pick(random, [0.5, 1, 3]),
     },
     limits: {
       snapshotEntries: pick(random, [5, 20, 100, 10_000]),
       snapshotTrailing: pick(random, [0, 2, 20]),
       snapshotTimeoutMs: 2_000,
       peerFetchEntries: pick(random, [0, 5, 50]),
-      appendEntriesMax: pick(random, [1, 8, 1_024]),
+      maxAppendEntries: pick(random, [1, 8, 1_024]),
       inflightMessagesMax: pick(random, [1, 8, 64]),
     },
     faults: new Set<FaultKind>(sample(random, faultKinds, randomInteger(random, 0, 8))),

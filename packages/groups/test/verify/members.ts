@@ -11,8 +11,8 @@ export const electionTimeoutMs = 1_000_000;
 const limits = {
   ...raftLimits,
   heartbeatMs: 0,
-  electionMinMs: electionTimeoutMs,
-  electionMaxMs: 3 * electionTimeoutMs,
+  minElectionMs: electionTimeoutMs,
+  maxElectionMs: 3 * electionTimeoutMs,
   demoteAfterMs: Number.POSITIVE_INFINITY,
   demoteThirdAfterMs: 0,
   promoteAfterMs: 0,

@@ -11,7 +11,7 @@ export interface Mutant extends Bug {
 
 const five = ["data", "data", "data", "data", "data"] as const;
 const symmetric = { symmetric: true } as const;
-const oneByOne = { limits: { appendEntriesMax: 1 } } as const;
+const oneByOne = { limits: { maxAppendEntries: 1 } } as const;
 const strongRead = { ...reading, isUnreduced: true } as const; // faster for so few states
 const divergent = { logs: [[1, 2], [1], [1, 3]], term: 3, termMax: 5, symmetric: false } as const;
 
@@ -45,7 +45,7 @@ const worlds: Readonly<Partial<Record<keyof typeof coreBugs, Partial<WorldPlan>>
     snapshots: 2,
     heartbeats: true,
     symmetric: false,
-    limits: { snapshotEntries: 1, votersMax: 1 },
+    limits: { snapshotEntries: 1, maxVoters: 1 },
   },
   "20": { ...divergent, ...oneByOne },
   "25": { ...divergent, heartbeats: true },

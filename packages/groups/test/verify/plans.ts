@@ -21,7 +21,7 @@ export const small: Omit<WorldPlan, "name"> = {
   symmetric: true,
   statesMax: 20_000_000,
   checksSteps: true,
-  limits: { votersMax: 3 },
+  limits: { maxVoters: 3 },
 };
 
 const learner = { ...small, voters: 2, heartbeats: true, symmetric: false } as const;
@@ -36,7 +36,7 @@ export const reverting = {
   heartbeats: true,
   silences: 2,
   silenceMs: 0.4,
-  limits: { electionMinMs: 0.75, electionMaxMs: 0.375 },
+  limits: { minElectionMs: 0.75, maxElectionMs: 0.375 },
   statesMax: 300_000,
   isUnreduced: true, // for so few states the reduction takes longer than it saves
   mustRevert: true,
@@ -65,7 +65,7 @@ export const reelected = {
   candidates: [0],
   stepsDown: true,
   symmetric: false,
-  limits: { appendEntriesMax: 1 },
+  limits: { maxAppendEntries: 1 },
 } as const;
 const divergent = { logs: [[1, 2], [1], [1, 3]], term: 3, termMax: 5, symmetric: false } as const;
 

@@ -53,7 +53,7 @@ export class Rendezvous {
   #isClosed = false;
 
   private constructor(dht: DHT, init: { node: NodeHandle; secret: string; log: Logger }) {
-    const secret = encodeUtf8(`${init.secret} ${init.node.name}`);
+    const secret = encodeUtf8(`${init.secret} ${init.node.network}`);
     this.#node = init.node;
     this.#log = init.log;
     this.#dht = dht;

@@ -266,7 +266,7 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
     kind: "not-admitted",
     certainty: "certain",
     text: "one node does not admit the other: it is banned, or has no valid ticket",
-    remedy: "give the node a valid ticket: mosaik ticket issue",
+    remedy: "give the node a valid ticket: mosaik tickets issue",
   },
   incompatible: {
     kind: "incompatible",
@@ -278,7 +278,7 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
     kind: "no-capacity",
     certainty: "certain",
     text: "one of the nodes has reached its maximum number of connections",
-    remedy: "increase connectionsMax on that node, or close connections that are not needed",
+    remedy: "increase maxConnections on that node, or close connections that are not needed",
   },
 };
 

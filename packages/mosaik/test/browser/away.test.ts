@@ -34,7 +34,7 @@ beforeAll(async () => {
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
-    preference: "observer",
+    participation: "observer",
   });
   await group.when.online();
   add = (amount) => group.execute("add", amount);

@@ -28,7 +28,7 @@ export async function join({ invite, key }: { invite: string; key: string }): Pr
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
-    preference: "observer",
+    participation: "observer",
   });
   const own = await node.diagnostics.inspect(node.peer);
   const numbers = node.streams.consume(Ticks);

@@ -26,7 +26,7 @@ function observe(page: Node, key: string) {
     storage: memoryStorage(),
     founders: 3,
     timings: lanTimings,
-    preference: "observer",
+    participation: "observer",
   });
 }
 
@@ -154,7 +154,7 @@ describe("a page in a network of processes", () => {
     const member = await other.groups.join(Sum, {
       key: parseGroupKey(cluster.key),
       storage: memoryStorage(),
-      preference: "normal",
+      participation: "normal",
       founders: 3,
       timings: lanTimings,
     });

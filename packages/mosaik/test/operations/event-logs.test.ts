@@ -64,7 +64,7 @@ test("a group without a worker is reported, then warned of the retention by age,
     {
       title: title("has events but no worker"),
       evidence: "it is 3 events behind, and the oldest was appended 6 min 0 s ago",
-      command: "mosaik log delete-group orders billing",
+      command: "mosaik event-logs delete-group orders billing",
     },
   ]);
   await node.advance(5 * minute);

@@ -211,7 +211,7 @@ describe("much data", () => {
       const open = (number: number) =>
         client.open(defineMap(`tenant ${number}`, { schema: z.number() }));
       const maps = await Promise.all(numbers(100).map(open));
-      const lastIndex = () => node.dataNode.group.status.value.lastIndex;
+      const lastIndex = () => node.dataNode.group.status.value.lastPosition;
       const before = lastIndex();
       await Promise.all(maps.map((map) => map.set("key", 1)));
       await cluster.sleep(100);

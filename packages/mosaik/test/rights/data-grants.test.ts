@@ -438,13 +438,13 @@ describe("a lease", () => {
       expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
     }));
 
-  test.each([5_000, 3_600_000])("may last as long as a ticket allows (%i ms)", (leaseMsMax) =>
+  test.each([5_000, 3_600_000])("may last as long as a ticket allows (%i ms)", (maxLeaseMs) =>
     withDataNode(async ({ scene }) => {
-      const node = await scene.visit([{ class: "join", grants: ["*"], limits: { leaseMsMax } }]);
-      await expect(node.lock("invoice", { leaseMs: leaseMsMax + 1 })).rejects.toThrow(
-        `at most ${leaseMsMax}`,
+      const node = await scene.visit([{ class: "join", grants: ["*"], limits: { maxLeaseMs } }]);
+      await expect(node.lock("invoice", { leaseMs: maxLeaseMs + 1 })).rejects.toThrow(
+        `at most ${maxLeaseMs}`,
       );
-      await node.lock("invoice", { leaseMs: leaseMsMax });
+      await node.lock("invoice", { leaseMs: maxLeaseMs });
     }),
   );
 
@@ -452,12 +452,12 @@ describe("a lease", () => {
     withDataNode(async ({ scene, db }) => {
       const emails = await db.open(Emails);
       const { id } = await emails.add("ann");
-      for (const leaseMsMax of [15_000, 30_000]) {
-        const node = await scene.visit([{ class: "join", grants: ["*"], limits: { leaseMsMax } }]);
+      for (const maxLeaseMs of [15_000, 30_000]) {
+        const node = await scene.visit([{ class: "join", grants: ["*"], limits: { maxLeaseMs } }]);
         const worker = (await node.open(Emails)).work(() => new Promise<string>(() => {}));
         expect(await scene.comesTrue(() => worker.running === 1)).toBe(true);
         scene.network.freeze(node.peer);
-        await scene.world.sleep(leaseMsMax - 3_000);
+        await scene.world.sleep(maxLeaseMs - 3_000);
         expect(await emails.get(id)).toMatchObject({ state: "running" });
         await scene.world.sleep(4_000);
         expect(await emails.get(id)).toMatchObject({ state: "waiting" });

@@ -12,7 +12,7 @@ it("a producer waits for the consumer groups that an `allow.work` rule has chose
   inScene(async (scene) => {
     const Orders = defineStream<number>("orders", { allow: { work: insiders } });
     const [shop, other] = [await scene.start(), await scene.start()];
-    const producer = shop.streams.produce(Orders, { lag: { itemsMax: 10 } });
+    const producer = shop.streams.produce(Orders, { lag: { maxItems: 10 } });
     collect(other.streams.consume(Orders));
     const worker = other.streams.work(Orders, "shipping", () => scene.world.sleep(20));
     await producer.when.subscribed({ atLeast: 2 });

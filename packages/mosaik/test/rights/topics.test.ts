@@ -21,7 +21,7 @@ async function hear(node: SceneNode, pattern: string, topic: TopicDefinition<str
   const heard: string[] = [];
   await node.topics.subscribe(topic, pattern, {
     onMessage: ({ subject }) => heard.push(subject),
-    onMissed: ({ reason }) => heard.push(reason),
+    onGap: ({ reason }) => heard.push(reason),
   });
   return heard;
 }

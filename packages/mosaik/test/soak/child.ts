@@ -113,7 +113,7 @@ function replicaOf(status: GroupStatus): Replica {
   const replica = { online, state, reason, instance, alarms: alarms.map((one) => one.reason) };
   if (role !== "leader" || settings === undefined) return replica;
   const voters = members.filter(({ voting, bonded }) => voting && bonded).length;
-  return { ...replica, leads: { term, voters, target: settings.votersMax } };
+  return { ...replica, leads: { term, voters, target: settings.maxVoters } };
 }
 
 /** Reports each time in which this process did not run its timers, because it was stopped or the machine was busy. */

@@ -36,7 +36,7 @@ const dated = {
 const typed = { bytes: Uint8Array.of(1, 2, 3), error: new Error("e", { cause: -0 }), n: [NaN] };
 
 const Ping = defineMessage("ping", {
-  bytesMax: 128,
+  maxBytes: 128,
   schema: v.looseObject({ at: v.number(), peers: v.optional(v.array(v.string())) }),
 });
 const ping = { at: 1, peers: ["a", "b"] };

@@ -97,7 +97,7 @@ export const commandLayout: Layout<KeyspaceCommand> = layout.variant("kind", {
     limits: layout.optional(
       layout.struct({
         quotaBytes: layout.optional(layout.uint()),
-        leaseMsMax: layout.optional(layout.uint()),
+        maxLeaseMs: layout.optional(layout.uint()),
       }),
     ),
     frame: frameLayout,

@@ -61,7 +61,7 @@ export interface DroppedContents {
 }
 
 /** The limits in a client's tickets that the state machine enforces. */
-export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "leaseMsMax">;
+export type WriteLimits = Pick<TicketLimits, "quotaBytes" | "maxLeaseMs">;
 
 /** A peer with a quota in its ticket. */
 export interface Payer {

@@ -183,7 +183,7 @@ const messageLayout: Layout<KeyspaceMessage> = layout.variant("kind", {
 
 const message = {
   name: "keyspace",
-  bytesMax: messageBytesMax,
+  maxBytes: messageBytesMax,
   ...layout.codec("keyspace/1", messageLayout),
 };
 

@@ -231,7 +231,7 @@ test("a late order of a former planner deletes no replica that has been written 
     const replica = holder.dataNode.spaces.get("events") ?? expect.unreachable();
     const { instance, term, lastIndex: position } = replica.group.status.value;
     await (await holder.open(Events)).set("a", "kept");
-    await cluster.until(() => replica.group.status.value.lastIndex > position, 5_000);
+    await cluster.until(() => replica.group.status.value.lastPosition > position, 5_000);
 
     const link = await formerPlanner.data.client.context.open(placementProtocol, holder.peer);
     const answered = Promise.withResolvers<unknown>();

@@ -16,7 +16,7 @@ import { lowerLimits } from "../lower-limits.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 
 const oneKey = () => "k";
-const steadily = { retry: { attempts: 1_000, backoffMs: 500, backoffMaxMs: 500 } };
+const steadily = { retry: { attempts: 1_000, backoffMs: 500, maxBackoffMs: 500 } };
 
 async function bytesOfGroup(node: Client): Promise<number | undefined> {
   return (await node.data.list()).find(({ name }) => name === "events#g")?.bytes;

@@ -71,7 +71,7 @@ describe("a group in a small key space", () => {
       await log.appendMany(texts(300, 3_000));
       let isDown = true;
       const handler = () => isDown && Promise.reject(new Error("down"));
-      log.work("g", handler, { concurrency: 16, retry: { backoffMs: 500, backoffMaxMs: 500 } });
+      log.work("g", handler, { concurrency: 16, retry: { backoffMs: 500, maxBackoffMs: 500 } });
       await cluster.within(11_000, untilJobRan());
       isDown = false;
       await cluster.within(10_000, untilDone(log, cluster));

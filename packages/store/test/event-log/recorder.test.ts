@@ -101,7 +101,7 @@ test(
       const Pages = defineStream("pages", { schema: z.string() });
       const log = await node.open(defineEventLog("pages", { schema: z.string() }));
       node.streams.record(Pages, log);
-      const producer = source.streams.produce(Pages, { lag: { policy: "wait", itemsMax: 4 } });
+      const producer = source.streams.produce(Pages, { lag: { policy: "wait", maxItems: 4 } });
       await server.close();
       let sent = 0;
       const sending = (async () => {

@@ -152,7 +152,7 @@ test("a space is reported as complete only with all its voters, in a committed c
     const { poll, replica } = await startHolder(cluster);
     const isComplete = async () => (await poll()).holds[0]?.leads?.isComplete;
     expect(await isComplete()).toBe(false);
-    await replica.group.configure({ votersMax: 1, minVoters: 1 });
+    await replica.group.configure({ maxVoters: 1, minVoters: 1 });
     expect(await isComplete()).toBe(true);
     vi.spyOn(replica.group, "areMembersCommitted", "get").mockReturnValue(false);
     expect(await isComplete()).toBe(false);

@@ -306,7 +306,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     };
     const { filter, lag } = consumer.request;
     this.#runs = filter === undefined && lag === undefined ? undefined : new ItemRuns(this);
-    this.#credit = new ReceiveCredit(window, StreamProtocol.dataBytesMax, isConflating(lag));
+    this.#credit = new ReceiveCredit(window, StreamProtocol.maxDataBytes, isConflating(lag));
     this.#timer = context.clock.after(subscribeTimeoutMs, () => this.close("unreachable"));
     context.open(StreamProtocol, peer, { signal: this.#abort.signal }).then(
       (link) => this.#subscribe(link),
@@ -665,7 +665,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
    */
   #expectLostKeys(keys: number): void {
     const message =
-      "data loss: the producer dropped the newest items of some keys, because its queue was full or it closed: read faster, or increase lag.itemsMax or lag.bytesMax of the producer";
+      "data loss: the producer dropped the newest items of some keys, because its queue was full or it closed: read faster, or increase lag.maxItems or lag.maxBytes of the producer";
     this.#gapReason = new MosaikError("OVERLOADED", message, { data: { keys } });
     if (!this.#hasLostKeys) this.#consumer.log.warn(message, { producer: this.peer, keys });
     this.#hasLostKeys = true;

@@ -84,7 +84,7 @@ describe("a batch writer", () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
         const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
-        const lag = { policy: "wait", itemsMax: 1e9, bytesMax: 1e9 } as const;
+        const lag = { policy: "wait", maxItems: 1e9, maxBytes: 1e9 } as const;
         const queues = [0, 1].map(() => new SendQueue({ lag, windowBytes: 1e6, sequence: 0 }));
         const next = [0, 0];
         const writing: (() => void)[] = [];

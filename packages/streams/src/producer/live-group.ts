@@ -103,11 +103,11 @@ export class LiveGroup implements MemberOwner {
   }
 
   /** Drops the oldest waiting items until at most that many are left. Returns how many it dropped. */
-  trim({ itemsMax, bytesMax }: { readonly itemsMax: number; readonly bytesMax: number }): number {
+  trim({ maxItems, maxBytes }: { readonly maxItems: number; readonly maxBytes: number }): number {
     const before = this.queue.waiting.items;
     const isTooMuch = (): boolean => {
       const { items, bytes } = this.queue.waiting;
-      return items > itemsMax || (items > 1 && bytes > bytesMax);
+      return items > maxItems || (items > 1 && bytes > maxBytes);
     };
     this.queue.drop(isTooMuch);
     const dropped = before - this.queue.waiting.items;

@@ -240,13 +240,13 @@ export class LiveGroups {
   }
 
   #spaceOf({ queue }: LiveGroup): Space {
-    const { itemsMax, bytesMax } = this.#init.lag;
-    return { itemsLeft: itemsMax - queue.waiting.items, bytesLeft: bytesMax - queue.waiting.bytes };
+    const { maxItems, maxBytes } = this.#init.lag;
+    return { itemsLeft: maxItems - queue.waiting.items, bytesLeft: maxBytes - queue.waiting.bytes };
   }
 
   #isHalfEmpty({ queue: { waiting } }: LiveGroup): boolean {
-    const { itemsMax, bytesMax } = this.#init.lag;
-    return waiting.items * 2 <= itemsMax && waiting.bytes * 2 <= bytesMax;
+    const { maxItems, maxBytes } = this.#init.lag;
+    return waiting.items * 2 <= maxItems && waiting.bytes * 2 <= maxBytes;
   }
 
   /** True if a member of a group could take an item now. */

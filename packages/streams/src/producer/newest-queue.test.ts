@@ -7,7 +7,7 @@ import { NewestQueue } from "./newest-queue.ts";
 import type { EncodedBatch } from "./outgoing-queue.ts";
 import { readSelectionRequest, Selections } from "./selection.ts";
 
-const lag = { policy: "latest", itemsMax: 1_000, bytesMax: 1e6 } as const;
+const lag = { policy: "latest", maxItems: 1_000, maxBytes: 1e6 } as const;
 
 /** A quote of one of a few symbols; its number is its encoding. */
 interface Quote {

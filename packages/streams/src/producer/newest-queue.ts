@@ -92,11 +92,11 @@ export class NewestQueue implements OutgoingQueue {
   }
 
   get itemsLeft(): number {
-    return this.#lag.itemsMax - this.#waiting.size;
+    return this.#lag.maxItems - this.#waiting.size;
   }
 
   get bytesLeft(): number {
-    return this.#lag.bytesMax - this.#waitingBytes;
+    return this.#lag.maxBytes - this.#waitingBytes;
   }
 
   get isOverLimit(): boolean {

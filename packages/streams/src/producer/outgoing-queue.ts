@@ -57,8 +57,8 @@ export type LagPolicy = "disconnect" | "drop-oldest" | "wait" | "latest";
 /** Limits of a send queue, and what happens to a consumer that reaches them. */
 export interface Lag {
   readonly policy: LagPolicy;
-  readonly itemsMax: number;
-  readonly bytesMax: number;
+  readonly maxItems: number;
+  readonly maxBytes: number;
 }
 
 /** The queues of a producer, for the purpose of measuring their memory. */

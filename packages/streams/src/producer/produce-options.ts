@@ -51,12 +51,12 @@ export interface LagOptions {
    */
   readonly policy?: "disconnect" | "drop-oldest" | "wait";
   /** The maximum number of items that the producer queues for one consumer. Default: 65,536. */
-  readonly itemsMax?: number;
+  readonly maxItems?: number;
   /**
    * The maximum number of bytes that the producer queues for one consumer. Default: 8 MiB, or 64
    * MiB for a consumer with `latestBy`.
    */
-  readonly bytesMax?: number;
+  readonly maxBytes?: number;
   /**
    * Lets a slow consumer delay all the others: consumers may choose the policy `"wait"`, and the
    * producer always waits for consumer groups. Default: true only if `policy` is `"wait"`.
@@ -155,8 +155,8 @@ const produceOptions: OptionNames<ProduceOptions> = {
 
 const lagOptions: OptionNames<LagOptions> = {
   policy: true,
-  itemsMax: true,
-  bytesMax: true,
+  maxItems: true,
+  maxBytes: true,
   allowWait: "boolean",
 };
 
@@ -222,7 +222,7 @@ export function producerSettings(
     consumersPerPeerMax: maxConsumersPerPeer,
     lag: checked,
     recent: options.recent && recentLimits(options.recent),
-    latestLag: { ...checked, policy: "latest", bytesMax: lag.bytesMax ?? latestBytesMaxDefault },
+    latestLag: { ...checked, policy: "latest", maxBytes: lag.maxBytes ?? latestBytesMaxDefault },
     allowsWait: lag.allowWait ?? checked.policy === "wait",
     pace: egressLimits(egress, clock),
     egress: { ...egress },
@@ -233,23 +233,23 @@ export function producerSettings(
 function checkedLag(options: LagOptions): Lag {
   const {
     policy = lagDefaults.policy,
-    itemsMax = lagDefaults.itemsMax,
-    bytesMax = lagDefaults.bytesMax,
+    maxItems = lagDefaults.maxItems,
+    maxBytes = lagDefaults.maxBytes,
   } = options;
-  checkInteger("lag.itemsMax", itemsMax, 1);
-  checkInteger("lag.bytesMax", bytesMax, 1);
+  checkInteger("lag.maxItems", maxItems, 1);
+  checkInteger("lag.maxBytes", maxBytes, 1);
   if (!["disconnect", "drop-oldest", "wait"].includes(policy)) {
     const allowed = '"disconnect", "drop-oldest" or "wait"';
     throw new RangeError(`unknown lag policy "${policy}": expected ${allowed}`);
   }
-  return { policy, itemsMax, bytesMax };
+  return { policy, maxItems, maxBytes };
 }
 
 function recentLimits(options: NonNullable<ProduceOptions["recent"]>): Lag {
   const { items = recentDefaults.items, bytes = recentDefaults.bytes } = options;
   checkInteger("recent.items", items, 1);
   checkInteger("recent.bytes", bytes, 1);
-  return { policy: "drop-oldest", itemsMax: items, bytesMax: bytes };
+  return { policy: "drop-oldest", maxItems: items, maxBytes: bytes };
 }
 
 function egressLimits(options: EgressOptions, clock: Clock): PaceLimits {

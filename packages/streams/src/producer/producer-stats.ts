@@ -113,7 +113,7 @@ export class ProducerStats {
    */
   warnOfLostKeys(consumer: PeerId): void {
     const message =
-      "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.itemsMax or lag.bytesMax";
+      "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.maxItems or lag.maxBytes";
     this.#warnOnce(message, { consumer });
   }
 

@@ -12,7 +12,7 @@ import { hasSpace } from "./lag-policies.ts";
 import type { Lag } from "./outgoing-queue.ts";
 import { SendQueue } from "./send-queue.ts";
 
-const unlimited: Lag = { policy: "wait", itemsMax: 1e9, bytesMax: 1e9 };
+const unlimited: Lag = { policy: "wait", maxItems: 1e9, maxBytes: 1e9 };
 
 /** A batch of items, each `size` bytes, that contain their own number. */
 function batch(first: number, count: number, size = 4): { frames: Uint8Array; items: number } {
@@ -67,7 +67,7 @@ describe("a send queue", () => {
   });
 
   it("drops the oldest items and returns their number before the next one", () => {
-    const queue = queueOf({ policy: "drop-oldest", itemsMax: 5 }, 1024);
+    const queue = queueOf({ policy: "drop-oldest", maxItems: 5 }, 1024);
     queue.push(batch(0, 28)); // 1,024 bytes of credit: 28 items of 36
     expect(queue.take()?.gap).toBe(0);
     queue.push(batch(28, 12));
@@ -84,12 +84,12 @@ describe("a send queue", () => {
   });
 
   it("is over its limits with too many items or too many bytes", () => {
-    const byItems = queueOf({ policy: "disconnect", itemsMax: 5 });
+    const byItems = queueOf({ policy: "disconnect", maxItems: 5 });
     byItems.push(batch(0, 5));
     expect(byItems.isOverLimit).toBe(false);
     byItems.push(batch(5, 1));
     expect(byItems.isOverLimit).toBe(true);
-    const byBytes = queueOf({ policy: "disconnect", bytesMax: 79 });
+    const byBytes = queueOf({ policy: "disconnect", maxBytes: 79 });
     byBytes.push(batch(0, 9));
     expect(byBytes.isOverLimit).toBe(false);
     byBytes.push(batch(9, 1));
@@ -97,7 +97,7 @@ describe("a send queue", () => {
   });
 
   it("keeps the one item that is larger than all its limits", () => {
-    const queue = queueOf({ bytesMax: 10 });
+    const queue = queueOf({ maxBytes: 10 });
     queue.push(batch(0, 1, 100));
     queue.trim();
     expect([queue.isOverLimit, hasSpace(queue), queue.empty]).toEqual([false, false, false]);
@@ -111,8 +111,8 @@ describe("a send queue", () => {
     );
     const lag = fc.record({
       policy: fc.constantFrom("drop-oldest" as const, "wait" as const),
-      itemsMax: fc.integer({ min: 1, max: 40 }),
-      bytesMax: fc.integer({ min: 1, max: 400 }),
+      maxItems: fc.integer({ min: 1, max: 40 }),
+      maxBytes: fc.integer({ min: 1, max: 400 }),
     });
     fc.assert(
       fc.property(lag, fc.array(step, { maxLength: 80 }), (limits, steps) => {
@@ -155,7 +155,7 @@ describe("a send queue", () => {
 });
 
 it("a queue of selected items says where items were left out", () => {
-  const queue = queueOf({ policy: "drop-oldest", itemsMax: 3 });
+  const queue = queueOf({ policy: "drop-oldest", maxItems: 3 });
   queue.push({ ...batch(0, 0), selected: { before: [], after: 4 } });
   queue.push({ ...batch(0, 3), selected: { before: [1, 0, 2], after: 5 } });
   expect([queue.position, queue.filtered]).toEqual([4, 4]);

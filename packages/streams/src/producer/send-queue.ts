@@ -116,11 +116,11 @@ export class SendQueue implements OutgoingQueue {
   }
 
   get itemsLeft(): number {
-    return this.#lag.itemsMax - this.#waitingItems;
+    return this.#lag.maxItems - this.#waitingItems;
   }
 
   get bytesLeft(): number {
-    return this.#lag.bytesMax - this.#waitingBytes;
+    return this.#lag.maxBytes - this.#waitingBytes;
   }
 
   get isStarving(): boolean {

@@ -8,17 +8,17 @@ const clock = { monotonic: () => 0 } as ConstructorParameters<typeof QueueMemory
 it("gives each queue as much as is free, and always a little", () => {
   const memory = new QueueMemory(clock, 100 * MiB);
   const first = { queuedBytes: 50 * MiB };
-  const share = memory.add(first, { policy: "wait", itemsMax: 10, bytesMax: 60 * MiB });
+  const share = memory.add(first, { policy: "wait", maxItems: 10, maxBytes: 60 * MiB });
   const { lag } = share;
   const dropping = withPolicy(lag, "drop-oldest");
-  expect(lag.bytesMax).toBe(60 * MiB);
+  expect(lag.maxBytes).toBe(60 * MiB);
   memory.count(queueMemory.measureBytes);
-  expect(lag.bytesMax).toBe(50 * MiB);
-  expect(dropping).toMatchObject({ policy: "drop-oldest", itemsMax: 10, bytesMax: 50 * MiB });
+  expect(lag.maxBytes).toBe(50 * MiB);
+  expect(dropping).toMatchObject({ policy: "drop-oldest", maxItems: 10, maxBytes: 50 * MiB });
   first.queuedBytes = 101 * MiB;
   memory.count(queueMemory.measureBytes);
-  expect(lag.bytesMax).toBe(queueMemory.queueBytesMin);
+  expect(lag.maxBytes).toBe(queueMemory.queueBytesMin);
   share[Symbol.dispose]();
   memory.count(queueMemory.measureBytes);
-  expect(lag.bytesMax).toBe(60 * MiB);
+  expect(lag.maxBytes).toBe(60 * MiB);
 });

@@ -19,17 +19,17 @@ export function createSendBuffers(): BufferPool {
  */
 export class QueueMemory implements QueueLimits {
   readonly #clock: Clock;
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #producers = new Set<MeasuredQueues>();
   /** Bytes that were queued since the last measurement, and its time. */
   #newBytes = 0;
   #measuredMs = 0;
   #freeBytes: number;
 
-  constructor(clock: Clock, bytesMax: number) {
+  constructor(clock: Clock, maxBytes: number) {
     this.#clock = clock;
-    this.#bytesMax = bytesMax;
-    this.#freeBytes = bytesMax;
+    this.#maxBytes = maxBytes;
+    this.#freeBytes = maxBytes;
   }
 
   /** Bytes that the queue of one consumer may use. */
@@ -51,13 +51,13 @@ export class QueueMemory implements QueueLimits {
 
   count(bytes: number): void {
     this.#newBytes += bytes;
-    const isDue = this.#newBytes >= Math.min(queueMemory.measureBytes, this.#bytesMax / 8);
-    if (!isDue && this.#freeBytes > this.#bytesMax / 2) return;
+    const isDue = this.#newBytes >= Math.min(queueMemory.measureBytes, this.#maxBytes / 8);
+    if (!isDue && this.#freeBytes > this.#maxBytes / 2) return;
     const now = this.#clock.monotonic();
     if (!isDue && now - this.#measuredMs < queueMemory.measureIntervalMs) return;
     this.#newBytes = 0;
     this.#measuredMs = now;
-    this.#freeBytes = this.#bytesMax;
+    this.#freeBytes = this.#maxBytes;
     for (const { queuedBytes } of this.#producers) this.#freeBytes -= queuedBytes;
   }
 }
@@ -70,20 +70,20 @@ export function withPolicy(lag: Lag, policy: LagPolicy): Lag {
 /** Limits that are derived from other limits, and shrink with the free memory. */
 class MemoryLag implements Lag {
   readonly policy: LagPolicy;
-  readonly itemsMax: number;
+  readonly maxItems: number;
   readonly #lag: Lag;
   readonly #memory: QueueMemory | undefined;
 
   constructor(lag: Lag, policy: LagPolicy, memory: QueueMemory | undefined) {
     this.policy = policy;
-    this.itemsMax = lag.itemsMax;
+    this.maxItems = lag.maxItems;
     this.#lag = lag;
     this.#memory = memory;
   }
 
-  get bytesMax(): number {
-    const { bytesMax } = this.#lag;
-    return this.#memory === undefined ? bytesMax : Math.min(bytesMax, this.#memory.queueBytesMax);
+  get maxBytes(): number {
+    const { maxBytes } = this.#lag;
+    return this.#memory === undefined ? maxBytes : Math.min(maxBytes, this.#memory.queueBytesMax);
   }
 }
 

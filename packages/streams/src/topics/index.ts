@@ -25,7 +25,7 @@ export { presence } from "../presence/service.ts";
 export type { TopicsOptions, TopicsTuning } from "./config.ts";
 export { defineTopic, type TopicDefinition, type TopicOptions } from "./define-topic.ts";
 export type { TopicPolicy } from "./rights.ts";
-export type { Loss, LossReason } from "./subscriber/incoming.ts";
+export type { TopicGap, TopicGapReason } from "./subscriber/incoming.ts";
 export type {
   TopicMessage,
   TopicSubscribeOptions,

@@ -27,7 +27,7 @@ import {
 
 const subscribeOptions: OptionNames<TopicSubscribeOptions<never>> = {
   onMessage: true,
-  onMissed: true,
+  onGap: true,
   bufferBytes: true,
   own: "boolean",
   signal: true,
@@ -192,7 +192,7 @@ function checkTopic(definition: { readonly kind: string }): void {
 
 function checkSubscribeOptions<Value>(options: TopicSubscribeOptions<Value>): void {
   checkOptions("subscribe()", options, subscribeOptions);
-  for (const name of ["onMessage", "onMissed"] as const) {
+  for (const name of ["onMessage", "onGap"] as const) {
     const handler = options[name];
     checkType(name, "a function", handler, handler === undefined || typeof handler === "function");
   }

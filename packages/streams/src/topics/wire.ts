@@ -58,10 +58,10 @@ export const payloadBytesMax: number = 2 + 3 * subjectLengthMax + itemBytesMax;
 export const TopicProtocol = defineProtocol("topics", {
   version: 1,
   message: defineMessage<LinkMessage>("mosaik/topics", {
-    bytesMax: 1024 * 1024,
+    maxBytes: 1024 * 1024,
     schema: LinkMessage,
   }),
-  dataBytesMax: payloadBytesMax,
+  maxDataBytes: payloadBytesMax,
   reasons: { "not-found": 200, "not-allowed": 201, "no-capacity": 202, "too-slow": 203 },
 });
 

@@ -42,7 +42,7 @@ export interface Run {
  * key would fill them and stop the group.
  */
 export function poisonOf({ plan }: Run): number | undefined {
-  return plan.lag.itemsMax === ample ? 30 : undefined;
+  return plan.lag.maxItems === ample ? 30 : undefined;
 }
 
 /** The promised pause before a failed item comes again. */
@@ -126,7 +126,7 @@ export class ConsumerModel {
     const lacking = range(from, n).filter((each) => this.#wants(each)).length;
     const { recent, lag } = run.plan;
     const mayDrop =
-      selects === "latest-by" || (lag.policy === "drop-oldest" && lag.itemsMax < ample);
+      selects === "latest-by" || (lag.policy === "drop-oldest" && lag.maxItems < ample);
     if (lacking > 0 && recent === ample && !mayDrop && !(isNew && start === "latest")) {
       return `lacks ${lacking} items before ${name}, which its producer still had`;
     }
@@ -181,7 +181,7 @@ export class GroupModel {
     this.#running.set(lane, member);
     this.#first.set(run, Math.min(n, this.#first.get(run) ?? n));
     this.#latest.set(lane, Math.max(n, this.#latest.get(lane) ?? n));
-    if (run.plan.lag.itemsMax === ample && this.#isFailing(run, n - keys)) {
+    if (run.plan.lag.maxItems === ample && this.#isFailing(run, n - keys)) {
       return `began ${name}, although #${n - keys} of its key has only failed`;
     }
     if (isTaken) return `began ${name} while another item of its key was running`;
@@ -204,7 +204,7 @@ export class GroupModel {
     if (this.#done.has(name)) return undefined;
     this.#done.add(name);
     // A member that was cut off may still finish an item that a short queue has dropped since.
-    const mayBeLate = !this.isUndisturbed && run.plan.lag.itemsMax < ample;
+    const mayBeLate = !this.isUndisturbed && run.plan.lag.maxItems < ample;
     const latest = this.#latest.get(lane) ?? n;
     return latest === n || mayBeLate ? undefined : `finished ${name} after #${latest} had begun`;
   }
@@ -224,13 +224,13 @@ export class GroupModel {
     const blockedAt = this.blockedAt(run) ?? run.sent;
     const isBlocked = (n: number) => n >= blockedAt && n % keys === blockedAt % keys;
     const open = this.#unfinished(run).filter((n) => !isBlocked(n));
-    return open.length <= (run.plan.lag.itemsMax < ample ? (this.#gaps.get(run.peer) ?? 0) : 0);
+    return open.length <= (run.plan.lag.maxItems < ample ? (this.#gaps.get(run.peer) ?? 0) : 0);
   }
 
   /** Describes the items that a producer has given up without a warning when it closed, if any. */
   checkClosed(run: Run): string | undefined {
     // A short queue also drops items earlier, which gaps report.
-    if (run.plan.lag.itemsMax < ample || !this.#first.has(run)) return undefined;
+    if (run.plan.lag.maxItems < ample || !this.#first.has(run)) return undefined;
     const { length } = this.#unfinished(run);
     if (length <= run.reportedLost) return undefined;
     return `run ${run.id} gave up ${length} items of the group, but reported ${run.reportedLost}`;

@@ -46,7 +46,7 @@ async function story(
   const next = () => random.next();
   const lag: LagOptions = {
     policy: policies[seed % 3] ?? "wait",
-    itemsMax: 20 + Math.floor(next() * 200),
+    maxItems: 20 + Math.floor(next() * 200),
   };
   const nodes = await Promise.all([1, 2, 3, 4, 5].map(() => cluster.node()));
   const [first, second, ...rest] = nodes;

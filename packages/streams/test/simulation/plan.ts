@@ -6,7 +6,7 @@ export const ample = 100_000;
 export interface ProducerPlan {
   readonly lag: {
     readonly policy: "disconnect" | "drop-oldest" | "wait";
-    readonly itemsMax: number;
+    readonly maxItems: number;
   };
   /** The number of recent items that it keeps, or 0. */
   readonly recent: number;
@@ -54,7 +54,7 @@ export function planOf(dice: Dice, seed: number): Plan {
   const producer = (): ProducerPlan => ({
     lag: {
       policy: dice.pick(["disconnect", "drop-oldest", "wait"]),
-      itemsMax: dice.pick([4, 30, ample]),
+      maxItems: dice.pick([4, 30, ample]),
     },
     recent: dice.pick([0, 5, 40, ample]),
     hasState: dice.chance(0.6),

@@ -9,7 +9,7 @@ import {
 } from "../../../discovery/test/simulated-network.ts";
 import {
   defineTopic,
-  type Loss,
+  type TopicGap,
   type TopicSubscribeOptions,
   type TopicsTuning,
   topics,
@@ -67,10 +67,10 @@ export async function collect(
   options?: TopicSubscribeOptions<number>,
 ) {
   const values: number[] = [];
-  const losses: Loss[] = [];
+  const losses: TopicGap[] = [];
   await node.topics.subscribe(Numbers, pattern, {
     onMessage: ({ value }) => values.push(value),
-    onMissed: (loss) => losses.push(loss),
+    onGap: (loss) => losses.push(loss),
     ...options,
   });
   return { values, losses };

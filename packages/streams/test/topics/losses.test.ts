@@ -1,7 +1,7 @@
 import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineTopic, type Loss, type TopicSubscription } from "../../src/topics/index.ts";
+import { defineTopic, type TopicGap, type TopicSubscription } from "../../src/topics/index.ts";
 import { offerKinds } from "../../src/topics/registrars.ts";
 import { TopicProtocol } from "../../src/topics/wire.ts";
 import { collect, inCluster, type Node, Numbers, range } from "./cluster.ts";
@@ -13,7 +13,7 @@ async function countBlocks(node: Node, pattern: string) {
   const counts = { received: 0, missed: 0 };
   await node.topics.subscribe(Blocks, pattern, {
     onMessage: () => counts.received++,
-    onMissed: ({ count = Number.NaN }) => (counts.missed += count),
+    onGap: ({ count = Number.NaN }) => (counts.missed += count),
   });
   return counts;
 }
@@ -238,8 +238,8 @@ it("drops the oldest messages of a subscription that is not read, and of no othe
 it("bounds the buffers of a node together, at the expense of the largest", () =>
   inCluster(async (cluster) => {
     const { topics } = await cluster.node({ topics: { totalBufferBytes: 1_000_000 } });
-    const losses: Loss[] = [];
-    const large = await topics.subscribe(Blocks, "large", { onMissed: (it) => losses.push(it) });
+    const losses: TopicGap[] = [];
+    const large = await topics.subscribe(Blocks, "large", { onGap: (it) => losses.push(it) });
     const small = await topics.subscribe(Blocks, "small");
     await topics.publish(Blocks, "small", block);
     for (const _ of range(100)) await topics.publish(Blocks, "large", block);

@@ -123,7 +123,7 @@ export function checkGrants(name: string, grants: unknown): asserts grants is re
 
 /** Creates the error for a request that needs a grant which this node does not have. */
 export function missingGrant(grant: Grant): MosaikError {
-  const message = `this node lacks the grant "${grant}": give it a ticket from \`mosaik ticket issue --grant '${grant}'\``;
+  const message = `this node lacks the grant "${grant}": give it a ticket from \`mosaik tickets issue --grant '${grant}'\``;
   return new MosaikError("NOT_ALLOWED", message, { detail: "grant", data: { grant } });
 }
 

@@ -18,13 +18,13 @@ export interface TicketLimits {
    */
   readonly requestsPerSecond?: number | undefined;
   /** The longest lease that the peer may ask for, in milliseconds, up to 24 hours. Default: ten minutes. */
-  readonly leaseMsMax?: number | undefined;
+  readonly maxLeaseMs?: number | undefined;
 }
 
 const limitNames: OptionNames<TicketLimits> = {
   quotaBytes: true,
   requestsPerSecond: true,
-  leaseMsMax: true,
+  maxLeaseMs: true,
 };
 
 /**
@@ -48,6 +48,6 @@ export function lowestLimits(all: readonly TicketLimits[]): TicketLimits {
   return {
     quotaBytes: lowest("quotaBytes"),
     requestsPerSecond: lowest("requestsPerSecond"),
-    leaseMsMax: lowest("leaseMsMax"),
+    maxLeaseMs: lowest("maxLeaseMs"),
   };
 }

@@ -18,7 +18,7 @@ const bytes32 = v.pipe(v.instance(Uint8Array), v.length(32));
 const time = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const RevocationMessage = defineMessage("mosaik/revocation/1", {
-  bytesMax: 256,
+  maxBytes: 256,
   schema: v.object({
     network: bytes32,
     kind: v.picklist(["peer", "ticket"]),

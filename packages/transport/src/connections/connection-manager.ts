@@ -182,8 +182,8 @@ export class ConnectionManager {
       makeRoom: () => this.#makeRoom(),
       pingSchedule: () => {
         // The batches take turns, so that they stay even while connections come and go.
-        const batches = Math.floor(this.#admitted.size / pingBatches.connectionsMax) + 1;
-        const batch = Math.floor(scheduled++ / pingBatches.connectionsMax) % batches;
+        const batches = Math.floor(this.#admitted.size / pingBatches.maxConnections) + 1;
+        const batch = Math.floor(scheduled++ / pingBatches.maxConnections) % batches;
         return startedAt + batch * pingBatches.gapMs;
       },
       admitted: (managed) => this.#addAdmitted(managed),
@@ -620,9 +620,9 @@ export class ConnectionManager {
 
   #connected(connection: Connection): void {
     if (this.isTrial(connection.peer)) return this.#leaveTrial(connection);
-    const { connectionsMax, handshakeTimeoutMs } = this.#environment.options;
+    const { maxConnections, handshakeTimeoutMs } = this.#environment.options;
     const isStranger = !this.#addresses.has(connection.peer);
-    const isFull = (): boolean => this.#connections.size >= connectionsMax + halfOpenMax;
+    const isFull = (): boolean => this.#connections.size >= maxConnections + halfOpenMax;
     // Strangers that do not complete the handshake must not keep members out.
     if (isFull() || (isStranger && this.#halfOpen.size >= halfOpenMax))
       this.#halfOpen.evict()?.abort();
@@ -638,7 +638,7 @@ export class ConnectionManager {
    */
   #makeRoom(): boolean {
     const admitted = [...this.#admitted.values()].flat();
-    if (admitted.length < this.#environment.options.connectionsMax) return true;
+    if (admitted.length < this.#environment.options.maxConnections) return true;
     const unused = admitted.filter(({ unusedMs }) => unusedMs >= spareMs);
     const [longest] = unused.sort((a, b) => b.unusedMs - a.unusedMs);
     void longest?.close("idle");

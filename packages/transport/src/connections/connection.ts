@@ -481,7 +481,7 @@ export class ManagedConnection implements LinkOwner {
       const roundTripMs = previous.roundTripMicros / 1_000;
       this.#peerClock.sample(previous.answeredAt, this.#pongSentAt, roundTripMs);
       // The limit keeps a false claim from spoiling the estimates for long.
-      this.#measured(Math.min(roundTripMs, this.#environment.options.silenceMaxMs));
+      this.#measured(Math.min(roundTripMs, this.#environment.options.maxSilenceMs));
     }
     this.#pongSentAt = now;
   }

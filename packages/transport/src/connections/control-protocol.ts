@@ -71,7 +71,7 @@ type CborMessage =
   | { readonly kind: "retire" };
 
 const cborMessage = defineMessage<CborMessage>("mosaik/control", {
-  bytesMax: controlBytesMax,
+  maxBytes: controlBytesMax,
   schema: v.variant("kind", [
     v.object({ kind: v.literal("hello"), network: bytes32, nonce: bytes32 }),
     v.object({ kind: v.literal("challenge"), network: bytes32, nonce: bytes32 }),

@@ -24,7 +24,7 @@ export const PunchProtocol = defineProtocol<PunchMessage>("punch", {
   version: 1,
   runOnLimitedConnection: true,
   message: defineMessage<PunchMessage>("mosaik/punch", {
-    bytesMax: 4 * 1024,
+    maxBytes: 4 * 1024,
     schema: v.variant("kind", [
       v.object({
         kind: v.literal("addresses"),

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Liveness } from "./liveness.ts";
 
 const start = (isDialler = true, scheduleAt = 0): Liveness =>
-  new Liveness({ now: 0, pingIntervalMs: 1_000, silenceMaxMs: 3_000, isDialler, scheduleAt });
+  new Liveness({ now: 0, pingIntervalMs: 1_000, maxSilenceMs: 3_000, isDialler, scheduleAt });
 
 describe("liveness", () => {
   it("keeps one ping outstanding", () => {
@@ -36,7 +36,7 @@ describe("liveness", () => {
     const liveness = new Liveness({
       now,
       pingIntervalMs: 1_000,
-      silenceMaxMs: 3_000,
+      maxSilenceMs: 3_000,
       isDialler: true,
       scheduleAt: now,
     });

@@ -4,7 +4,7 @@ import { busyMs } from "../config.ts";
 interface LivenessInit {
   readonly now: number;
   readonly pingIntervalMs: number;
-  readonly silenceMaxMs: number;
+  readonly maxSilenceMs: number;
   /** True at the end that has dialled. */
   readonly isDialler: boolean;
   /** Any time on the schedule of ticks, which repeats at the ping interval. */
@@ -24,7 +24,7 @@ interface PendingPing {
  * silent for unusually long, and when the peer counts as dead.
  *
  * Invariants:
- * 1. A peer counts as dead only after `silenceMaxMs` in which this process itself was running. A
+ * 1. A peer counts as dead only after `maxSilenceMs` in which this process itself was running. A
  *    pause of our own, such as a stopped process or a long computation, shows as a late tick and
  *    restarts the timeout.
  * 2. At most one ping is outstanding.
@@ -64,7 +64,7 @@ export class Liveness {
 
   /** Checks the peer; called when it is due. */
   tick(now: number): { readonly ping?: number; readonly dead?: true } {
-    const { pingIntervalMs, silenceMaxMs, isDialler, scheduleAt } = this.#init;
+    const { pingIntervalMs, maxSilenceMs, isDialler, scheduleAt } = this.#init;
     const lateMs = now - this.#dueAt;
     this.#isBusy = lateMs > busyMs;
     if (lateMs > pingIntervalMs) this.#heardAt = now;
@@ -73,7 +73,7 @@ export class Liveness {
       // The peer may be on the same busy machine, so after a late tick it gets a whole interval more.
       this.#dueAt = this.#nextTick(this.#isBusy ? now : owedSince, now);
       // The quiet time before a ping does not count, since the peer may have run until then.
-      const deadAt = Math.max(this.#heardAt, owedSince) + silenceMaxMs;
+      const deadAt = Math.max(this.#heardAt, owedSince) + maxSilenceMs;
       if (deadAt - now < 1) return { dead: true }; // timers count whole milliseconds
       this.#dueAt = Math.min(this.#dueAt, deadAt);
       return {};

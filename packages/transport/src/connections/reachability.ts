@@ -53,7 +53,7 @@ type ReachMessage =
 export const ReachProtocol = defineProtocol<ReachMessage>("reach", {
   version: 1,
   message: defineMessage<ReachMessage>("mosaik/reach", {
-    bytesMax: 16 * 1024,
+    maxBytes: 16 * 1024,
     schema: v.variant("kind", [
       v.object({ kind: v.literal("dial"), addresses: v.pipe(v.array(address), v.maxLength(16)) }),
       v.object({
@@ -71,7 +71,7 @@ export const ReachProtocol = defineProtocol<ReachMessage>("reach", {
 });
 
 const relayRemedy =
-  "raise `relay: { bytesPerHourMax }` there, or open the port of one of the nodes behind it";
+  "raise `relay: { maxBytesPerHour }` there, or open the port of one of the nodes behind it";
 
 /** Options of {@link Reachability}. */
 export interface ReachabilityInit extends ReachabilityPorts {

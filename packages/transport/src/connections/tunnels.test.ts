@@ -15,7 +15,7 @@ import {
   tunnelLimits,
 } from "./tunnels.ts";
 
-const bytesPerHourMax = 100_000;
+const maxBytesPerHour = 100_000;
 
 /** Sends three times the carrier's limit through a tunnel to a target that echoes it, in chunks of seeded sizes. */
 async function echoThroughTunnel(seed: number, access: { readonly secret?: string }) {
@@ -28,7 +28,7 @@ async function echoThroughTunnel(seed: number, access: { readonly secret?: strin
       clock,
       log: silentLogger,
       carriesFor: "members",
-      bytesPerHourMax,
+      maxBytesPerHour,
       accept(link) {
         link.send({ kind: "credit", count: tunnelLimits.windowBytes });
         return { message: (message) => void link.send(message), closed() {} };
@@ -60,7 +60,7 @@ async function echoThroughTunnel(seed: number, access: { readonly secret?: strin
   link.listen({
     message(message) {
       if (message.kind === "data") echoed += message.bytes.byteLength;
-      if (echoed >= 3 * bytesPerHourMax) return link.close();
+      if (echoed >= 3 * maxBytesPerHour) return link.close();
       link.send({
         kind: "data",
         bytes: new Uint8Array(randomInteger(sizes, 1, tunnelLimits.chunkBytesMax)),
@@ -77,9 +77,9 @@ test.each([1, 2, 3])(
   "a carrier limits the bytes of members, but not of operators (seed %i)",
   async (seed) => {
     const operator = await echoThroughTunnel(seed, { secret: "acf34345b4d512bec12999285075b726" });
-    expect(operator.echoed).toBeGreaterThanOrEqual(3 * bytesPerHourMax);
+    expect(operator.echoed).toBeGreaterThanOrEqual(3 * maxBytesPerHour);
     const member = await echoThroughTunnel(seed, {});
-    expect(member.echoed).toBeLessThanOrEqual(bytesPerHourMax / 2);
+    expect(member.echoed).toBeLessThanOrEqual(maxBytesPerHour / 2);
     expect(member.reason).toContain("limit of bytes");
   },
 );
@@ -117,7 +117,7 @@ function playedCarrier({ isOperator = false } = {}) {
     clock: new World({ seed: 1 }).clock(),
     log: silentLogger,
     carriesFor: "members",
-    bytesPerHourMax: 1e12,
+    maxBytesPerHour: 1e12,
     connections: {
       gate: { allows: () => isOperator },
       connections: { value: new Map([["tool", { address: "/memory/tool" }]]) },

@@ -55,7 +55,7 @@ const reasons = { "not-carried": 100, "not-reached": 101 } as const;
 export const TunnelProtocol = defineProtocol("tunnel", {
   version: 1,
   message: defineMessage<TunnelMessage>("mosaik/tunnel", {
-    bytesMax: tunnelLimits.chunkBytesMax + 64,
+    maxBytes: tunnelLimits.chunkBytesMax + 64,
     schema: tunnelMessage,
   }),
   reasons,
@@ -75,7 +75,7 @@ export interface TunnelServerInit extends Pick<ReachabilityPorts, "connections" 
   /** Whose tunnels this node carries. */
   readonly carriesFor: "nobody" | "operators" | "members";
   /** How many bytes per hour it carries for all peers together that are not operators. */
-  readonly bytesPerHourMax: number;
+  readonly maxBytesPerHour: number;
   /** Takes a tunnel that ends at this node, or closes it. */
   readonly accept: (link: TunnelLink, from: PeerId) => TunnelListener | undefined;
 }
@@ -98,7 +98,7 @@ export class TunnelServer {
 
   constructor(init: TunnelServerInit) {
     this.#init = init;
-    const { bytesPerHourMax: burst, clock, connections } = init;
+    const { maxBytesPerHour: burst, clock, connections } = init;
     this.#budget = new TokenBucket({ perSecond: burst / 3_600, burst, nowMs: clock.monotonic() });
     connections.serve(TunnelProtocol, (link) => this.#serve(link));
   }

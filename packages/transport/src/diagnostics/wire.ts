@@ -107,9 +107,9 @@ const reasons = { refused: 100 } as const;
 export const DiagnosticsProtocol = defineProtocol("diagnostics", {
   version: 1,
   runOnLimitedConnection: true,
-  dataBytesMax: transferIdBytes + diagnosticsLimits.transferPartBytesMax,
+  maxDataBytes: transferIdBytes + diagnosticsLimits.transferPartBytesMax,
   message: defineMessage<DiagnosticsMessage>("mosaik/diagnostics", {
-    bytesMax: diagnosticsLimits.messageBytesMax,
+    maxBytes: diagnosticsLimits.messageBytesMax,
     schema,
   }),
   reasons,

@@ -72,7 +72,7 @@ export async function createLibp2pNode(init: LibNodeInit): Promise<LibNode> {
       // Our own gater limits connections, because libp2p would close connections that are in use.
       maxConnections: Number.MAX_SAFE_INTEGER,
       maxIncomingPendingConnections: Number.MAX_SAFE_INTEGER,
-      inboundConnectionThreshold: settings.connectionsPerSecondMax,
+      inboundConnectionThreshold: settings.maxConnectionsPerSecond,
       inboundUpgradeTimeout: handshakeTimeoutMs,
       inboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
       outboundStreamProtocolNegotiationTimeout: handshakeTimeoutMs,
@@ -155,7 +155,7 @@ function admission(
   return {
     denyDialMultiaddr: () => false,
     denyInboundConnection(socket) {
-      if (countConnections() >= settings.connectionsMax) return true;
+      if (countConnections() >= settings.maxConnections) return true;
       if (handshakes.size >= settings.handshakesMax) {
         handshakes.evict()?.abort(new Error("too many handshakes at once"));
       }

@@ -74,13 +74,13 @@ export interface Libp2pTuning {
    * takes a file descriptor and about 200 KiB. Default: 1,280, which is a little more than a node
    * admits, so that the peers it turns away are told why.
    */
-  readonly connectionsMax?: number;
+  readonly maxConnections?: number;
   /**
    * How many connections one host may open per second. Further connections are refused. Default:
    * 256, so that many processes on one machine can start at once. Use a lower limit on the
    * internet.
    */
-  readonly connectionsPerSecondMax?: number;
+  readonly maxConnectionsPerSecond?: number;
   /**
    * The maximum number of inbound connections that have not finished the TLS handshake. At the
    * limit, a new connection displaces the oldest connection of the host that has the most, so that
@@ -102,24 +102,24 @@ interface CircuitRelayOptions {
   /**
    * How many nodes may be reachable through this relay. Further nodes are refused. Default: 1,024.
    */
-  readonly reservationsMax?: number;
+  readonly maxReservations?: number;
   /**
    * How many bytes one relayed connection may carry, counting both directions, before it is closed.
-   * If you set this option or `durationMaxMs`, only admission, discovery and diagnostics use the
+   * If you set this option or `maxDurationMs`, only admission, discovery and diagnostics use the
    * relay, and other protocols fail with `UNAVAILABLE`. Default: no limit.
    */
-  readonly bytesMax?: number;
+  readonly maxBytes?: number;
   /**
    * How long a relayed connection may last, in milliseconds. It must be below 2^31. Default: no
    * limit.
    */
-  readonly durationMaxMs?: number;
+  readonly maxDurationMs?: number;
   /**
    * How many bytes all relayed connections together may carry per hour, counting both directions.
    * At the limit, the relay closes them, tells both ends why, and refuses new connections until the
    * hour is over. Default: no limit.
    */
-  readonly bytesPerHourMax?: number;
+  readonly maxBytesPerHour?: number;
 }
 
 /** The value of the `webrtc` option of `libp2pTransport()`. Create it with `webrtc()`. */
@@ -151,12 +151,12 @@ export interface Libp2pSettings
 
 /** Validated limits of a relay. */
 export interface RelaySettings {
-  readonly reservationsMax: number;
+  readonly maxReservations: number;
   /** The maximum number of relayed connections of one node, in each direction. */
   readonly circuitsPerPeerMax: number;
   /** The limits of each relayed connection, if any. */
   readonly perCircuit: { readonly bytes: number; readonly durationMs: number } | undefined;
-  readonly bytesPerHourMax: number;
+  readonly maxBytesPerHour: number;
 }
 
 const optionNames: OptionNames<Libp2pTransportOptions> = {
@@ -170,16 +170,16 @@ const optionNames: OptionNames<Libp2pTransportOptions> = {
   tuning: true,
 };
 const tuningNames: OptionNames<Libp2pTuning> = {
-  connectionsMax: true,
-  connectionsPerSecondMax: true,
+  maxConnections: true,
+  maxConnectionsPerSecond: true,
   handshakesMax: true,
   channelsMax: true,
 };
 const relayNames: OptionNames<CircuitRelayOptions> = {
-  reservationsMax: true,
-  bytesMax: true,
-  durationMaxMs: true,
-  bytesPerHourMax: true,
+  maxReservations: true,
+  maxBytes: true,
+  maxDurationMs: true,
+  maxBytesPerHour: true,
 };
 
 const everywhere = ["/ip4/0.0.0.0/tcp/0", "/ip6/::/tcp/0"];
@@ -220,10 +220,10 @@ export function readOptions(
     relaysOnDemand: options.relay === undefined,
     viaRelays: options.viaRelays,
     mdns: options.mdns ?? false,
-    connectionsMax: limit("connectionsMax", tuning.connectionsMax ?? 1280),
-    connectionsPerSecondMax: limit(
-      "connectionsPerSecondMax",
-      tuning.connectionsPerSecondMax ?? connectionsPerSecondMaxDefault,
+    maxConnections: limit("maxConnections", tuning.maxConnections ?? 1280),
+    maxConnectionsPerSecond: limit(
+      "maxConnectionsPerSecond",
+      tuning.maxConnectionsPerSecond ?? maxConnectionsPerSecondDefault,
     ),
     handshakesMax: limit("handshakesMax", tuning.handshakesMax ?? 256),
     channelsMax: limit("channelsMax", tuning.channelsMax ?? channelsMaxDefault),
@@ -234,17 +234,17 @@ function readRelay(relay: boolean | CircuitRelayOptions): RelaySettings | undefi
   if (relay === false) return undefined;
   const options = relay === true ? {} : relay;
   checkOptions("relay", options, relayNames);
-  const { bytesMax, durationMaxMs } = options;
-  const isLimited = bytesMax !== undefined || durationMaxMs !== undefined;
-  const durationMs = limit("durationMaxMs", durationMaxMs ?? timerMaxMs);
+  const { maxBytes, maxDurationMs } = options;
+  const isLimited = maxBytes !== undefined || maxDurationMs !== undefined;
+  const durationMs = limit("maxDurationMs", maxDurationMs ?? timerMaxMs);
   if (durationMs > timerMaxMs)
-    throw new RangeError(`durationMaxMs must be below 2^31, got ${durationMs}`);
-  const bytes = limit("bytesMax", bytesMax ?? Number.MAX_SAFE_INTEGER);
+    throw new RangeError(`maxDurationMs must be below 2^31, got ${durationMs}`);
+  const bytes = limit("maxBytes", maxBytes ?? Number.MAX_SAFE_INTEGER);
   return {
-    reservationsMax: limit("reservationsMax", options.reservationsMax ?? 1024),
+    maxReservations: limit("maxReservations", options.maxReservations ?? 1024),
     circuitsPerPeerMax: 256,
     perCircuit: isLimited ? { bytes, durationMs } : undefined,
-    bytesPerHourMax: limit("bytesPerHourMax", options.bytesPerHourMax ?? Number.MAX_SAFE_INTEGER),
+    maxBytesPerHour: limit("maxBytesPerHour", options.maxBytesPerHour ?? Number.MAX_SAFE_INTEGER),
   };
 }
 
@@ -253,13 +253,13 @@ function readRelay(relay: boolean | CircuitRelayOptions): RelaySettings | undefi
  * a small network without burdening the node.
  */
 export const relayOnDemand: RelaySettings = {
-  reservationsMax: 64,
+  maxReservations: 64,
   circuitsPerPeerMax: 64,
   perCircuit: undefined,
-  bytesPerHourMax: 4 * 1024 ** 3,
+  maxBytesPerHour: 4 * 1024 ** 3,
 };
 
-/** The period to which `bytesPerHourMax` applies, in milliseconds. */
+/** The period to which `maxBytesPerHour` applies, in milliseconds. */
 export const relayPeriodMs = 3_600_000;
 
 /** The longest delay of a timer, in milliseconds. Timers with longer delays fire at once. */
@@ -270,8 +270,8 @@ function limit(name: string, value: number): number {
   throw new RangeError(`${name} must be a positive integer, got ${value}`);
 }
 
-/** The default of {@link Libp2pTuning.connectionsPerSecondMax}. */
-export const connectionsPerSecondMaxDefault = 256;
+/** The default of {@link Libp2pTuning.maxConnectionsPerSecond}. */
+export const maxConnectionsPerSecondDefault = 256;
 
 /** The default limit of concurrent channels on one connection, in each direction. */
 export const channelsMaxDefault = 1024;

@@ -25,7 +25,7 @@ export interface RelayInit {
   readonly settings: RelaySettings;
   readonly clock: Clock;
   readonly meter: Meter | undefined;
-  /** Called when `bytesPerHourMax` is reached, with the peers at the ends of the connections that are closed. */
+  /** Called when `maxBytesPerHour` is reached, with the peers at the ends of the connections that are closed. */
   readonly exhausted: (ends: readonly PeerId[], resumesInMs: number) => void;
 }
 
@@ -40,12 +40,12 @@ export class Relay {
   constructor(init: RelayInit) {
     this.#init = init;
     const { components } = init;
-    const { reservationsMax, circuitsPerPeerMax, perCircuit } = init.settings;
+    const { maxReservations, circuitsPerPeerMax, perCircuit } = init.settings;
     const make = circuitRelayServer({
       maxInboundHopStreams: circuitsPerPeerMax,
       maxOutboundStopStreams: circuitsPerPeerMax,
       reservations: {
-        maxReservations: reservationsMax,
+        maxReservations,
         applyDefaultLimit: perCircuit !== undefined,
         ...(perCircuit && {
           defaultDataLimit: BigInt(perCircuit.bytes),
@@ -81,7 +81,7 @@ export class Relay {
   }
 
   get #isExhausted(): boolean {
-    return (this.#period?.bytes ?? 0) >= this.#init.settings.bytesPerHourMax;
+    return (this.#period?.bytes ?? 0) >= this.#init.settings.maxBytesPerHour;
   }
 
   /** Returns the components with a registrar that counts circuits. */

@@ -391,10 +391,10 @@ class Libp2pTransport implements Transport {
   }
 
   #throwIfFull(): void {
-    if (this.#connections.size < this.#settings.connectionsMax) return;
+    if (this.#connections.size < this.#settings.maxConnections) return;
     throw new MosaikError(
       "OVERLOADED",
-      "this node has reached connectionsMax: close connections or raise the limit",
+      "this node has reached maxConnections: close connections or raise the limit",
       { detail: "no-capacity" },
     );
   }

@@ -39,7 +39,7 @@ export class Tunnelling {
     new TunnelServer({
       ...init,
       carriesFor: carriesFor(init.settings),
-      bytesPerHourMax: (init.settings.relay ?? relayOnDemand).bytesPerHourMax,
+      maxBytesPerHour: (init.settings.relay ?? relayOnDemand).maxBytesPerHour,
       accept: (link, from) => this.#accept(link, from),
     });
   }
@@ -158,7 +158,7 @@ export class Tunnelling {
 function carriesFor({ relay, relaysOnDemand }: Libp2pSettings): TunnelServerInit["carriesFor"] {
   if (relay === undefined) return relaysOnDemand ? "members" : "nobody";
   const hasLimits =
-    relay.perCircuit !== undefined || relay.bytesPerHourMax < Number.MAX_SAFE_INTEGER;
+    relay.perCircuit !== undefined || relay.maxBytesPerHour < Number.MAX_SAFE_INTEGER;
   return hasLimits ? "operators" : "members";
 }
 

@@ -58,7 +58,7 @@ export function protectListener(listener: Listener, settings: Libp2pSettings, lo
     "server.listen": "function",
     "wsServer.options.maxPayload": "number",
   });
-  limit(fields, settings.connectionsMax + settings.handshakesMax);
+  limit(fields, settings.maxConnections + settings.handshakesMax);
   checkOrigins(fields, settings, log);
 }
 

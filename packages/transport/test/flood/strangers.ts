@@ -21,7 +21,7 @@ export async function createStrangers(addresses: readonly string[]): Promise<Str
   const port = Number(/tcp\/(\d+)/.exec(addresses[0] ?? "")?.[1]);
   const sockets = new Set<Socket>();
   const { signal } = new AbortController();
-  const stranger = await libp2pTransport({ listen: [], tuning: { connectionsMax: 100_000 } })({
+  const stranger = await libp2pTransport({ listen: [], tuning: { maxConnections: 100_000 } })({
     network: networkId("echo"),
     clock,
     random: systemRandom,

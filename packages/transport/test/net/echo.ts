@@ -14,8 +14,8 @@ import {
 
 export const EchoProtocol = defineProtocol("test/echo", {
   version: 1,
-  message: defineMessage("test/echo", { bytesMax: 1024, schema: v.string() }),
-  dataBytesMax: 64 * 1024,
+  message: defineMessage("test/echo", { maxBytes: 1024, schema: v.string() }),
+  maxDataBytes: 64 * 1024,
   reasons: { tired: 100 },
 });
 

@@ -79,7 +79,7 @@ describe("listening", () => {
     const bad = expect.objectContaining({ code: "INVALID_CONFIG", detail: "address" });
     expect(() => libp2pTransport({ listen: ["nowhere"] })).toThrow(bad);
     expect(() => libp2pTransport({ announce: ["10.0.0.1:0"] })).toThrow(bad);
-    expect(() => libp2pTransport({ tuning: { connectionsMax: 0 } })).toThrow(RangeError);
+    expect(() => libp2pTransport({ tuning: { maxConnections: 0 } })).toThrow(RangeError);
   });
 
   it.each(["", "ws://"])("names a port that is taken: %s", async (scheme) => {
@@ -113,8 +113,8 @@ describe("listening", () => {
 
 describe("limits", () => {
   it("refuse connections beyond them, with a reason", async () => {
-    const hub = await start({ tuning: { connectionsMax: 2 } });
-    const others = [await start(), await start(), await start({ tuning: { connectionsMax: 1 } })];
+    const hub = await start({ tuning: { maxConnections: 2 } });
+    const others = [await start(), await start(), await start({ tuning: { maxConnections: 1 } })];
     for (const other of others.slice(0, 2)) await dial(other, hub);
     await holds("the hub has both connections", () => hub.connected.length === 2);
     const [, , last] = others;
@@ -133,7 +133,7 @@ describe("limits", () => {
   });
 
   it("refuse a host that connects too often", async () => {
-    const hub = await start({ tuning: { connectionsPerSecondMax: 3 } });
+    const hub = await start({ tuning: { maxConnectionsPerSecond: 3 } });
     const other = await start();
     const dials = await Promise.allSettled(Array.from({ length: 6 }, () => dial(other, hub)));
     const refused = dials.filter(({ status }) => status === "rejected");

@@ -91,7 +91,7 @@ describe("a relay", () => {
   });
 
   it("forgets who has gone, and gives the place to another", async () => {
-    const relay = await startRelay({ reservationsMax: 1 });
+    const relay = await startRelay({ maxReservations: 1 });
     const hidden = await startHidden(relay);
     const heard: string[] = [];
     const log: Logger = { ...silentLogger, debug: (text) => heard.push(text), child: () => log };
@@ -108,7 +108,7 @@ describe("a relay", () => {
   it("that is full keeps those who have a place there", async () => {
     const relay = await start(
       { listen, relay: true },
-      { tuning: { connections: { connectionsMax: 1 } } },
+      { tuning: { connections: { maxConnections: 1 } } },
     );
     const hidden = await startHidden(relay);
     const since = relay.connections.value.get(hidden.peer)?.since.getTime() ?? Number.NaN;
@@ -122,7 +122,7 @@ describe("a relay", () => {
   });
 
   it("with limits lets through what says little, and tells the others why not", async () => {
-    const relay = await startRelay({ bytesMax: 1024 * 1024 });
+    const relay = await startRelay({ maxBytes: 1024 * 1024 });
     const hidden = await startHidden(relay);
     const caller = await start({ listen: [] });
     caller.echo.context.setAddresses(hidden.peer, hidden.addresses);
@@ -134,7 +134,7 @@ describe("a relay", () => {
   });
 
   it("tells both ends when it has relayed as many bytes as it may, and refuses more", async () => {
-    const relay = await startRelay({ bytesPerHourMax: 30_000 });
+    const relay = await startRelay({ maxBytesPerHour: 30_000 });
     const hidden = await startHidden(relay);
     const caller = await start({ listen: [] });
     caller.echo.context.setAddresses(hidden.peer, hidden.addresses);
@@ -183,6 +183,6 @@ describe("a relay", () => {
 });
 
 it("limits of a relay are checked at once", () => {
-  expect(() => libp2pTransport({ relay: { bytesMax: 0 } })).toThrow(RangeError);
-  expect(() => libp2pTransport({ relay: { durationMaxMs: 2 ** 31 } })).toThrow(RangeError);
+  expect(() => libp2pTransport({ relay: { maxBytes: 0 } })).toThrow(RangeError);
+  expect(() => libp2pTransport({ relay: { maxDurationMs: 2 ** 31 } })).toThrow(RangeError);
 });

@@ -48,7 +48,7 @@ test("a carrier cannot lead a tunnel to another node", async () => {
           open: (protocol) => connections.open(protocol, impostor.peer),
         },
         carriesFor: "members",
-        bytesPerHourMax: 1e9,
+        maxBytesPerHour: 1e9,
         accept: () => expect.unreachable(),
       });
     return transport;
@@ -61,7 +61,7 @@ test("a carrier cannot lead a tunnel to another node", async () => {
 
 test.each<[NonNullable<Libp2pTransportOptions["relay"]>, string]>([
   [false, "relay: false"],
-  [{ bytesPerHourMax: 1e9 }, "serves only operators"],
+  [{ maxBytesPerHour: 1e9 }, "serves only operators"],
 ])(
   "a node whose option relay is %j refuses a member's tunnel, and says why",
   async (relay, reason) => {

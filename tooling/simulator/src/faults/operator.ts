@@ -48,7 +48,7 @@ async function transfer({ sim, victim, space, skip }: Strike): Promise<void> {
 }
 
 async function configure({ dice, victim, space, skip }: Strike): Promise<void> {
-  const configuring = victim.groupOf(space)?.configure({ votersMax: dice.between(3, 5) });
+  const configuring = victim.groupOf(space)?.configure({ maxVoters: dice.between(3, 5) });
   if (configuring === undefined) skip();
   // The promises of a process that crashes never settle.
   await Promise.race([configuring?.catch(ignoreMosaikError), victim.process?.ended]);

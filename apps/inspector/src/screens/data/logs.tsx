@@ -67,7 +67,7 @@ function LogList() {
         groups={groups.filter(({ log, name }) => matches(`${log} ${name}`))}
         namesLogs
       />
-      {hasMore && <MoreRows command="mosaik log ls" />}
+      {hasMore && <MoreRows command="mosaik event-logs ls" />}
     </ScreenFrame>
   );
 }

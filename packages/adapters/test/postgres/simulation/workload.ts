@@ -134,7 +134,7 @@ export const outbox: Workload<{ readonly faults: readonly FaultName[]; readonly 
         const calls = createOutbox(node);
         for (let left = dice.between(3, 8); left > 0; left--) {
           const database = dice.pick(databases);
-          if (node.name === running().node.name) await transact(calls, database);
+          if (node.network === running().node.network) await transact(calls, database);
           else {
             const tx = database.begin();
             const adding = calls.append(tx.run, Events, -1);

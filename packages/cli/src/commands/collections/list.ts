@@ -52,10 +52,10 @@ export async function openCollection(
   });
   const refuse = (what: string, hint: string) =>
     new CliError("USAGE", `'${name}' is ${what}`, { hint });
-  if (opened.kind === "event-log") throw refuse("an event log", `mosaik log read ${name}`);
-  if (opened.kind === "queue") throw refuse("a job queue", `mosaik queue jobs ${name}`);
+  if (opened.kind === "event-log") throw refuse("an event log", `mosaik event-logs read ${name}`);
+  if (opened.kind === "queue") throw refuse("a job queue", `mosaik queues jobs ${name}`);
   if (opened.kind === "consumer-group")
-    throw refuse("a consumer group", `mosaik log show ${name.split("#")[0]}`);
+    throw refuse("a consumer group", `mosaik event-logs show ${name.split("#")[0]}`);
   return opened;
 }
 

@@ -45,7 +45,7 @@ function settingsOf({ timings, voters, minVoters }: ConfigureFlags): Partial<Gro
   return {
     ...(timings === "lan" && lanTimings),
     ...(timings === "default" && groupTimings),
-    ...(voters !== undefined && { votersMax: voters }),
+    ...(voters !== undefined && { maxVoters: voters }),
     ...(minVoters !== undefined && { minVoters }),
   };
 }
@@ -58,11 +58,11 @@ function knownSettings({ id, best }: GroupView): GroupSettings {
 }
 
 function print(printer: Printer, { id }: GroupView, settings: GroupSettings): void {
-  const { heartbeatMs, electionMinMs, electionMaxMs, demoteAfterMs, promoteAfterMs } = settings;
+  const { heartbeatMs, minElectionMs, maxElectionMs, demoteAfterMs, promoteAfterMs } = settings;
   printer.one({ group: id, ...settings }, () => [
-    [{ text: `voters      ${settings.votersMax}, at least ${settings.minVoters}` }],
+    [{ text: `voters      ${settings.maxVoters}, at least ${settings.minVoters}` }],
     [{ text: `heartbeats  every ${heartbeatMs} ms` }],
-    [{ text: `elections   after ${electionMinMs} to ${electionMaxMs} ms without a heartbeat` }],
+    [{ text: `elections   after ${minElectionMs} to ${maxElectionMs} ms without a heartbeat` }],
     [
       {
         text: `votes       lost after ${demoteAfterMs} ms of silence, given after ${promoteAfterMs} ms`,

@@ -103,6 +103,6 @@ async function getGroup(
   });
   if (report?.group !== undefined) return report.group;
   throw new CliError("NOT_FOUND", `'${log}' has no consumer group '${name}'`, {
-    hint: `mosaik log show ${log}`,
+    hint: `mosaik event-logs show ${log}`,
   });
 }

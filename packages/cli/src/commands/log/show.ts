@@ -29,7 +29,9 @@ export function openLog(
 ): Promise<NamedLog> {
   return openLogByName(node.data, name, { signal }).catch((error: unknown) => {
     if (!isMosaikError(error, "NOT_FOUND") && !isMosaikError(error, "INCOMPATIBLE")) throw error;
-    throw new CliError("NOT_FOUND", `there is no event log '${name}'`, { hint: "mosaik log ls" });
+    throw new CliError("NOT_FOUND", `there is no event log '${name}'`, {
+      hint: "mosaik event-logs ls",
+    });
   });
 }
 
@@ -98,7 +100,7 @@ export async function printLogEvents(
 /** The error for an offset beyond the end of a log. */
 export function noOffset(log: string, offset: number, nextOffset: number): CliError {
   const message = `'${log}' has no offset ${offset}: its next event gets the offset ${nextOffset}`;
-  return new CliError("NOT_FOUND", message, { hint: "mosaik log ls" });
+  return new CliError("NOT_FOUND", message, { hint: "mosaik event-logs ls" });
 }
 
 function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {

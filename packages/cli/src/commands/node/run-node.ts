@@ -43,10 +43,10 @@ export type RelayFlags = NodeFlags & {
 export async function runRelay(environment: Environment, options: RelayFlags): Promise<void> {
   const { maxReservations, limitBytes, limitDuration, limitHourly } = options;
   const relay = {
-    ...(maxReservations === undefined ? {} : { reservationsMax: maxReservations }),
-    ...(limitBytes === undefined ? {} : { bytesMax: limitBytes }),
-    ...(limitDuration === undefined ? {} : { durationMaxMs: limitDuration }),
-    ...(limitHourly === undefined ? {} : { bytesPerHourMax: limitHourly }),
+    ...(maxReservations === undefined ? {} : { maxReservations }),
+    ...(limitBytes === undefined ? {} : { maxBytes: limitBytes }),
+    ...(limitDuration === undefined ? {} : { maxDurationMs: limitDuration }),
+    ...(limitHourly === undefined ? {} : { maxBytesPerHour: limitHourly }),
   };
   const reservations = maxReservations ?? 1024;
   const limits = { reservations, bytes: limitBytes, ms: limitDuration, hourlyBytes: limitHourly };
@@ -189,7 +189,7 @@ interface EndpointFlags {
 
 function announce(printer: Printer, node: CliNode, service: EndpointFlags): void {
   const { health, metrics, limits, data, spaces } = service;
-  const { name: network, peer, addresses } = node;
+  const { network, peer, addresses } = node;
   const name = node.nameOf(peer);
   const invite = addresses.length > 0 ? node.invite() : undefined;
   const facts = {

@@ -63,7 +63,7 @@ export function changeJobs(change: keyof typeof jobChanges) {
       ]);
       if (ids.length > 0 && leftOut.length > 0) {
         throw new CliError("REJECTED", undone, {
-          hint: `run all steps of such a job again: mosaik queue restart ${name} JOB`,
+          hint: `run all steps of such a job again: mosaik queues restart ${name} JOB`,
         });
       }
       if (ids.length > 0 && count === 0)
@@ -157,7 +157,7 @@ export async function restartFailedJob(
       fromStep === undefined ? "all steps" : `the step '${fromStep}' and the later ones`;
     const question = `discard ${steps} of the job '${id}', and run them again with new idempotency keys?`;
     await confirm(environment, options, question);
-    const hint = `mosaik queue show ${name} ${id}`;
+    const hint = `mosaik queues show ${name} ${id}`;
     const restarted = await queue
       .restart(id, { fromStep, signal: session.signal })
       .catch((error: unknown) => {
@@ -241,7 +241,7 @@ export async function sendSignal(
       });
     if (!isSent) {
       throw new CliError("NOT_FOUND", `'${name}' has no unfinished job '${id}'`, {
-        hint: `mosaik queue jobs ${name} --state sleeping`,
+        hint: `mosaik queues jobs ${name} --state sleeping`,
       });
     }
     const outcome = `sent the signal '${signal}' to the job '${id}'`;

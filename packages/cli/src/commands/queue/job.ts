@@ -30,7 +30,7 @@ export async function showJob(
     ]);
     if (job === undefined) {
       throw new CliError("NOT_FOUND", `'${name}' has no job '${id}'`, {
-        hint: `mosaik queue jobs ${name} --state sleeping`,
+        hint: `mosaik queues jobs ${name} --state sleeping`,
       });
     }
     const signals = signalsOf(steps);

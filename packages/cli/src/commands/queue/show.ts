@@ -44,7 +44,9 @@ export async function reachQueue(
     return await openQueueByName(data, name, { signal: session.deadline });
   } catch (error) {
     if (!isMosaikError(error, "NOT_FOUND") && !isMosaikError(error, "INCOMPATIBLE")) throw error;
-    throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, { hint: "mosaik queue ls" });
+    throw new CliError("NOT_FOUND", `there is no job queue '${name}'`, {
+      hint: "mosaik queues ls",
+    });
   }
 }
 

@@ -24,7 +24,7 @@ async function startGroup(scene: Scene, allow: GroupPolicy) {
   return { owner, group };
 }
 
-const observing = { key, preference: "observer" } as const;
+const observing = { key, participation: "observer" } as const;
 
 export const rows: readonly Row[] = [
   {

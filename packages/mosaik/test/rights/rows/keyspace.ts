@@ -191,7 +191,7 @@ export const rows: readonly Row[] = [
       const key = keyspaceGroupKey(visitor.raw.network, false);
       const copy = await visitor.groups.join(keyspaceMachine("default"), {
         key,
-        preference: "observer",
+        participation: "observer",
       });
       return async () => {
         await pricesOf(db).increment("nail");

@@ -15,7 +15,7 @@ function startHost(scene: Scene): Promise<SceneNode> {
       new TunnelServer({
         ...ports,
         carriesFor: "members",
-        bytesPerHourMax: 1e9,
+        maxBytesPerHour: 1e9,
         accept(link) {
           link.send({ kind: "credit", count: 1 });
           return { message() {}, closed() {} };

@@ -138,7 +138,7 @@ class SlowLinksRun implements WorkloadRun {
     const isLate = reader === "late";
     const initialState = () => Array.from({ length: stateItems }, (_, at) => itemOf(at, 500_000));
     const producer = from.streams.produce(Stream, {
-      lag: { bytesMax: queueBytes },
+      lag: { maxBytes: queueBytes },
       ...(isLate && { initialState }),
     });
     const consume = async (): Promise<void> => {

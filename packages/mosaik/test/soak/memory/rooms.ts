@@ -37,7 +37,7 @@ export async function hostRooms(node: Node): Promise<void> {
     return 1;
   });
   void discard(node.streams.consume(Greetings));
-  void discard(await node.topics.subscribe(News, "all", { onMissed: () => {} }));
+  void discard(await node.topics.subscribe(News, "all", { onGap: () => {} }));
 }
 
 /** Uses every name of a new room, and ends them. */

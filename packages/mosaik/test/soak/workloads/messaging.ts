@@ -36,7 +36,7 @@ export async function topic(player: Player): Promise<void> {
   const { node, closing, report } = player;
   const subscription = await node.topics.subscribe(News, "all", {
     own: false,
-    onMissed: () => report({ kind: "count", what: "topic losses" }),
+    onGap: () => report({ kind: "count", what: "topic losses" }),
   });
   const read = async (): Promise<void> => {
     const latest = new Map<string, { value: number; missedBefore: number }>();

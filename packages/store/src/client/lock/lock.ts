@@ -101,7 +101,7 @@ export interface Locks extends Service {
    * @throws `TIMEOUT` after `waitMs`, `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer,
    * `CLOSED` if the node closes, or the reason of `signal`. In each case this node neither holds
    * the lock nor waits for it any longer.
-   * @throws `NOT_ALLOWED` if `leaseMs` is above ten minutes, or above the `leaseMsMax` of this node's
+   * @throws `NOT_ALLOWED` if `leaseMs` is above ten minutes, or above the `maxLeaseMs` of this node's
    * ticket if it has one.
    * @throws `TypeError` or `RangeError` if the name or an option is invalid.
    * @example

@@ -297,12 +297,12 @@ export const grantLease: WriteOperation<
 });
 
 function checkDuration(leaseMs: number, { limits }: WriteContext): void {
-  const capMs = limits?.leaseMsMax ?? leaseMsCapDefault;
+  const capMs = limits?.maxLeaseMs ?? leaseMsCapDefault;
   if (leaseMs <= capMs) return;
   const message =
     `leaseMs is ${leaseMs}, but this node may ask for at most ${capMs}, so it got no lease. ` +
-    "Lower leaseMs, which does not limit how long a lease is held, or use a ticket with a higher leaseMsMax";
-  throw new MosaikError("NOT_ALLOWED", message, { data: { leaseMs, leaseMsMax: capMs } });
+    "Lower leaseMs, which does not limit how long a lease is held, or use a ticket with a higher maxLeaseMs";
+  throw new MosaikError("NOT_ALLOWED", message, { data: { leaseMs, maxLeaseMs: capMs } });
 }
 
 /** Ends the client's earlier runs, and returns the record of a holder without leases. */

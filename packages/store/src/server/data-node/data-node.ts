@@ -62,8 +62,8 @@ import { WriteScheduler } from "./write-scheduler.ts";
 /** A change of leader must take well under the ten seconds of a lease, or it would cost every holder its lock. */
 const keyspaceTimings: Partial<GroupTimings> = {
   heartbeatMs: 250,
-  electionMinMs: 1_000,
-  electionMaxMs: 1_500,
+  minElectionMs: 1_000,
+  maxElectionMs: 1_500,
 };
 
 /** Founders that the default space has committed need not look around for others. */
@@ -149,7 +149,7 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
     key,
     storage,
     founders: named,
-    preference: "normal",
+    participation: "normal",
     grant: keepData.grant,
     readiness: false, // the data node decides which of its spaces a probe waits for
     timings: {

@@ -368,7 +368,7 @@ export class RunningDataNode implements DataNode {
         // A group that allows a single voter would never give a vote to the second of two.
         const minVoters =
           order.replicas <= 2 ? order.replicas : Math.min(settings.minVoters, order.replicas);
-        group.configure({ votersMax: order.replicas, minVoters }).catch((error: unknown) => {
+        group.configure({ maxVoters: order.replicas, minVoters }).catch((error: unknown) => {
           this.#init.context.log.debug("a space was not resized, and will be asked again", {
             error,
           });

@@ -439,7 +439,7 @@ export class LocalReplicas {
 
 /** True if a member has stored no entry and no snapshot. */
 function hasEmptyLog({ group }: RunningSpace): boolean {
-  return group.status.value.lastIndex === 0;
+  return group.status.value.lastPosition === 0;
 }
 
 /**
@@ -479,8 +479,8 @@ function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaRep
     term,
     position: lastIndex,
     members: members.map(({ peer, voting, bonded }) => ({ peer, voting, bonded })),
-    replicas: settings.votersMax,
-    isComplete: settled && group.areMembersCommitted && voters.length >= settings.votersMax,
+    replicas: settings.maxVoters,
+    isComplete: settled && group.areMembersCommitted && voters.length >= settings.maxVoters,
     isEmpty: machine.store.inventory.totals.collections === 0,
     ...(move && { moving: [move.from, move.to] }),
     quotaBytes: machine.quota.limitBytes,

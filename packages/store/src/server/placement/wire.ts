@@ -39,7 +39,7 @@ const message = v.variant("kind", [
 /** The protocol between the planner and a data node. Both ends need the grant `keep:data`. */
 export const placementProtocol = defineProtocol("placement", {
   version: 1,
-  message: defineMessage("placement", { bytesMax: messageBytesMax, schema: message }),
+  message: defineMessage("placement", { maxBytes: messageBytesMax, schema: message }),
 });
 
 /** A link between the planner and a data node. */

@@ -29,7 +29,12 @@ import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
 import { bytesOfEvent } from "./operations/log-layout.ts";
-import { type Appended, appendEvents, getLog, type NewEvent } from "./operations/log-operations.ts";
+import {
+  type AppendResult,
+  appendEvents,
+  getLog,
+  type NewEvent,
+} from "./operations/log-operations.ts";
 import { StreamRecorder } from "./recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
@@ -70,7 +75,7 @@ export class EventLog<Value, Input = Value> {
    * const { offset } = await logins.append("ann", { id: "request-17", key: "ann" });
    * ```
    */
-  async append(event: Input, options?: EventOptions & WaitOptions): Promise<Appended> {
+  async append(event: Input, options?: EventOptions & WaitOptions): Promise<AppendResult> {
     checkOptions("append()", options, appendOptions);
     const encoded = this.#format.newEvent(event, options);
     const span = this.#client.context.tracer?.start(this.#format.appendSpan);
@@ -95,7 +100,7 @@ export class EventLog<Value, Input = Value> {
   async appendMany(
     events: Iterable<EventOptions & { readonly value: Input }>,
     options?: WaitOptions,
-  ): Promise<Appended[]> {
+  ): Promise<AppendResult[]> {
     checkOptions("appendMany()", options, waitOptions);
     const encoded = [...events].map((event) => {
       const isEntry = typeof event === "object" && event !== null && "value" in event;
@@ -109,7 +114,7 @@ export class EventLog<Value, Input = Value> {
     const calls = [...inBatches(sent, oneAppend)].map((batch) =>
       call(this.#log, appendEvents, batch),
     );
-    const outcomes: Appended[] = [];
+    const outcomes: AppendResult[] = [];
     await inSpan(span, () =>
       this.#client.runSeries(calls, (outputs) => outcomes.push(...outputs), options),
     );
@@ -229,12 +234,12 @@ export class EventLog<Value, Input = Value> {
     return new EventReader(this.#client, this.#log, this.#format, options, onFallback).events;
   }
 
-  #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<Appended> {
+  #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<AppendResult> {
     // An append with an abort signal gets its own write, because aborting a shared write would also abort the other
     // events.
     if (signal === undefined)
       return this.#client.runGathered(this.#log, appendEvents, event, bytesOfEvent(event));
     const appending = this.#client.run(call(this.#log, appendEvents, [event]), { signal });
-    return appending.then(([outcome]) => outcome as Appended); // each event has an outcome
+    return appending.then(([outcome]) => outcome as AppendResult); // each event has an outcome
   }
 }

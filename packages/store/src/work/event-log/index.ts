@@ -33,4 +33,4 @@ export type {
   WorkEventsOptions,
 } from "./event-api.ts";
 export type { EventLog } from "./event-log.ts";
-export type { Appended } from "./operations/log-operations.ts";
+export type { AppendResult } from "./operations/log-operations.ts";

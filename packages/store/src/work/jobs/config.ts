@@ -2,7 +2,7 @@
  * The defaults of `retry`. The attempts span 61 to 76 minutes, depending on the jitter, so they outlast an outage of an
  * hour. The longest backoff is short, because it is how long work may lie idle after the outage has ended.
  */
-export const retryDefaults = { attempts: 45, backoffMs: 1_000, backoffMaxMs: 120_000 } as const;
+export const retryDefaults = { attempts: 45, backoffMs: 1_000, maxBackoffMs: 120_000 } as const;
 /** However few attempts a job has, it gets this many runs to compensate, so that one timeout does not leave its steps in effect. */
 export const compensationAttemptsMin = 5;
 /** The largest fraction that is taken off a retry delay, so that jobs that failed together do not return together. */
@@ -100,7 +100,7 @@ export const closeReleaseMs = 1_000;
 export const threadGraceMs = 500;
 /** The pause before a thread is replaced that could not load its module, or has crashed without a job. */
 export const threadBackoff = { firstMs: 100, longestMs: 30_000 } as const;
-/** The smallest `heapBytesMax`, in bytes. Node.js needs most of that to start a thread. */
+/** The smallest `maxHeapBytes`, in bytes. Node.js needs most of that to start a thread. */
 export const threadHeapBytesMin: number = 16 * 1_024 * 1_024;
 
 /** The jobs on a page of `queue.page`, unless the caller asks for another number. They fill a screen. */

@@ -37,8 +37,8 @@ import { signalJob } from "./workflow/operations/step-operations.ts";
 import type {
   JobStep,
   ListStepsOptions,
-  Restarted,
   RestartOptions,
+  RestartResult,
   SendSignalOptions,
 } from "./workflow/step-api.ts";
 import { readTimeline } from "./workflow/timeline.ts";
@@ -127,16 +127,16 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
   workInThreads(module: URL, options?: ThreadWorkOptions): JobWorker<Value> {
     const expected = 'a URL, such as new URL("./handler.js", import.meta.url)';
     checkType("the module of workInThreads()", expected, module, module instanceof URL);
-    checkOptions("workInThreads()", options, { ...workOptions, heapBytesMax: true });
+    checkOptions("workInThreads()", options, { ...workOptions, maxHeapBytes: true });
     const init = this.#workerInit(options);
-    const heapBytesMax = options?.heapBytesMax;
-    if (heapBytesMax !== undefined) checkInteger("heapBytesMax", heapBytesMax, threadHeapBytesMin);
+    const maxHeapBytes = options?.maxHeapBytes;
+    if (maxHeapBytes !== undefined) checkInteger("maxHeapBytes", maxHeapBytes, threadHeapBytesMin);
     const threads = new ThreadPool({
       context: this.#client.context,
       queue: this.name,
       module,
       concurrency: init.concurrency,
-      heapBytesMax,
+      maxHeapBytes,
       loadAdapter: () => import("#threads"),
     });
     return Worker.start<Value>({
@@ -309,7 +309,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
    * ```
    */
-  async restart(job: JobOrId, options?: RestartOptions): Promise<Restarted | undefined> {
+  async restart(job: JobOrId, options?: RestartOptions): Promise<RestartResult | undefined> {
     checkOptions("restart()", options, { fromStep: true, ...waitOptions });
     if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
     const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);

@@ -1,7 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import type { Appended, EventLog } from "../../../src/work/event-log/index.ts";
+import type { AppendResult, EventLog } from "../../../src/work/event-log/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import {
   Commits,
@@ -134,7 +134,7 @@ export class Producer {
   }
 
   /** Makes one call. A transaction tells no offsets. */
-  async #send(events: readonly EventFacts[], letter: string): Promise<readonly Appended[]> {
+  async #send(events: readonly EventFacts[], letter: string): Promise<readonly AppendResult[]> {
     const { node, dice } = this.#process;
     const entries = events.map(({ serial, id, key, paddingLength }) => ({
       value: { serial, padding: letter.repeat(paddingLength) },

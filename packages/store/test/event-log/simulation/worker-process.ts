@@ -46,7 +46,7 @@ export class WorkerProcess implements Program {
         start: { offset: 0 },
         leaseMs: settings.leaseMs,
         timeoutMs: settings.timeoutMs,
-        retry: { attempts: settings.attempts, backoffMs: 100, backoffMaxMs: 300 },
+        retry: { attempts: settings.attempts, backoffMs: 100, maxBackoffMs: 300 },
         onGap: group === "audit" ? undefined : (gap) => journal.seeGap(group, gap),
       });
       this.#workers.push(worker);

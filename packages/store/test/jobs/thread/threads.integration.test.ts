@@ -155,7 +155,7 @@ test("the crash of a thread is an interruption", async () => {
 
 test("each kind of crash costs its own job one attempt, and no other job anything", async () => {
   const { queue, threadOfJob, untilProgress } = await start();
-  const worker = queue.workInThreads(handler, { concurrency: 2, heapBytesMax: 64 * 2 ** 20 });
+  const worker = queue.workInThreads(handler, { concurrency: 2, maxHeapBytes: 64 * 2 ** 20 });
   const neighbour = await queue.add("cleanUp");
   await untilProgress(neighbour.id, "started");
   for (const [task, text] of [

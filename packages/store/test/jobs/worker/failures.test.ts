@@ -6,7 +6,7 @@ const error = new Error("the warehouse is down");
 
 it.each([
   [{ attempts: 3, backoffMs: 200_000 }, 400_000],
-  [{ attempts: 3, backoffMs: 200_000, backoffMaxMs: 250_000 }, 250_000],
+  [{ attempts: 3, backoffMs: 200_000, maxBackoffMs: 250_000 }, 250_000],
   [{ backoffMs: 100_000 }, 120_000],
 ])("the second backoff of %j is %i ms, less its jitter", (retry, expectedMs) =>
   withQueue({ retry }, async (queue) => {

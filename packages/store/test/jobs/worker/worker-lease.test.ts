@@ -73,7 +73,7 @@ describe("a worker that exchanges its lease", () => {
   it("asks for the longest lease that its ticket allows after a refusal", () =>
     inCluster(async (cluster) => {
       const { asked, answer } = await beginExchange(cluster);
-      await answer(new MosaikError("NOT_ALLOWED", "too long", { data: { leaseMsMax: 1_500 } }));
+      await answer(new MosaikError("NOT_ALLOWED", "too long", { data: { maxLeaseMs: 1_500 } }));
       expect(asked.mock.calls.map(([{ leaseMs }]) => leaseMs)).toEqual([2_000, 1_500]);
     }));
 });

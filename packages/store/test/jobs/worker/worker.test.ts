@@ -65,7 +65,7 @@ it("a job has its own attempts, backoff and timeout, and keeps its last 20 error
     queue.work(
       (_value, { signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
     );
-    const job = await queue.add(1, { retry: { attempts: 23, backoffMaxMs: 10 }, timeoutMs: 50 });
+    const job = await queue.add(1, { retry: { attempts: 23, maxBackoffMs: 10 }, timeoutMs: 50 });
     await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
     const attempts = (await queue.attempts(job.id)).map(({ attempt }) => attempt);
     expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));

@@ -99,7 +99,7 @@ describe("a step", () => {
     }));
 
   it("is retried at once if its job is promoted, which does not end a sleep", () =>
-    withQueue({ retry: { backoffMs: 1e6, backoffMaxMs: 1e6 } }, async (queue, cluster) => {
+    withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
       queue.work(async (_, run) => {
         await run.step("call", ({ attempt }) => (attempt < 2 ? Promise.reject("down") : attempt));
         await run.sleep("long", 1e6);
@@ -114,7 +114,7 @@ describe("a step", () => {
     }));
 
   it("is retried at once if its job is promoted, even among hundreds", () =>
-    withQueue({ retry: { backoffMs: 1e6, backoffMaxMs: 1e6 } }, async (queue, cluster) => {
+    withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
       const flaky = ({ attempt }: Step) => (attempt < 2 ? Promise.reject("down") : attempt);
       queue.work((length, run) =>
         Promise.all(Array.from({ length }, (_, at) => run.step(`${at}`, flaky))),

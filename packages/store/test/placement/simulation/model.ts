@@ -212,7 +212,7 @@ export class PlacementModel {
       return [...new Set(found)].sort((a, b) => a.number - b.number);
     };
     const [members, voters] = [those(() => true), those(({ voting }) => voting)];
-    const view = { leader: machine, instance, term, members, voters, target: settings.votersMax };
+    const view = { leader: machine, instance, term, members, voters, target: settings.maxVoters };
     space.view = view;
     const answering = those(({ bonded }) => bonded);
     this.#endCopies(name, (target) => term !== before?.term || !answering.includes(target));

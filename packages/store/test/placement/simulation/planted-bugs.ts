@@ -6,7 +6,7 @@ export const placementBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "dismissed-before-successor-votes",
     bug: "A voter is removed while its successor is still a learner.",
-    patches: [{ from: "return staying.length >= core.limits.votersMax;", to: "return true;" }],
+    patches: [{ from: "return staying.length >= core.limits.maxVoters;", to: "return true;" }],
     violation: /has lost its vote/,
     seed: 1,
   },

@@ -3,7 +3,7 @@ import { bufferBytesDefault } from "../config.ts";
 import type { TopicFormat } from "../define-topic.ts";
 import { memoryOfMessage } from "../publisher/overflow.ts";
 import type { Buffered, Buffers } from "./buffers.ts";
-import type { Incoming, Loss } from "./incoming.ts";
+import type { Incoming, TopicGap } from "./incoming.ts";
 import type { Subscriber } from "./subscriber.ts";
 import { BaseSubscription, type TopicMessage, type TopicSubscribeOptions } from "./subscription.ts";
 
@@ -70,7 +70,7 @@ export class BufferedSubscription<Value> extends BaseSubscription<Value> impleme
     if (value !== undefined) this.#answer({ done: false, value });
   }
 
-  miss(loss: Loss): void {
+  miss(loss: TopicGap): void {
     if (this.isClosed) return;
     this.#missedAtBack += this.count(loss.count);
     this.report(loss);

@@ -2,7 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { decodeTopicValue, type TopicFormat } from "../define-topic.ts";
 
 /** Why a subscription has missed messages. */
-export type LossReason =
+export type TopicGapReason =
   /** The application did not read the subscription fast enough, and its oldest messages were dropped. */
   | "buffer-full"
   /** This node, or its connection, was too slow for the publisher, which dropped messages. */
@@ -18,10 +18,10 @@ export type LossReason =
   | "unreadable";
 
 /** A notice that a subscription has missed messages. */
-export interface Loss {
+export interface TopicGap {
   /** How many messages were missed, or `undefined` if that is unknown. */
   readonly count: number | undefined;
-  readonly reason: LossReason;
+  readonly reason: TopicGapReason;
   /** The node that published them. */
   readonly publisher: PeerId;
 }
@@ -29,7 +29,7 @@ export interface Loss {
 /** Whatever takes the messages of a pattern. Its methods must not throw. */
 export interface Receiver {
   receive(message: Incoming): void;
-  miss(loss: Loss): void;
+  miss(loss: TopicGap): void;
 }
 
 /** A message that has arrived at this node. All receivers share it, but each decodes a value of its own. */

@@ -18,7 +18,7 @@ import {
   type TopicLink,
   TopicProtocol,
 } from "../wire.ts";
-import type { Loss, Receiver } from "./incoming.ts";
+import type { Receiver, TopicGap } from "./incoming.ts";
 
 /** Follows the links of a subscriber, for a service that keeps a state for each publisher. */
 export interface SubscriberListener {
@@ -46,7 +46,7 @@ interface SourceOwner {
   currentPatterns(): { readonly patterns: string[]; readonly change: number };
   dispatch(publisher: PeerId, subject: string, bytes: Uint8Array): void;
   countReceived(messages: number): void;
-  tell(pattern: string, loss: Loss, until?: number): void;
+  tell(pattern: string, loss: TopicGap, until?: number): void;
   tellDisconnected(publisher: PeerId, after?: number, until?: number): void;
   settle(): void;
   forget(peer: PeerId): void;
@@ -410,7 +410,7 @@ export class Source implements LinkListener<LinkMessage> {
     this.#subscriber.forget(this.#peer);
   }
 
-  #unknownLoss(reason: Loss["reason"]): Loss {
+  #unknownLoss(reason: TopicGap["reason"]): TopicGap {
     return { count: undefined, reason, publisher: this.#peer };
   }
 }

@@ -8,7 +8,7 @@ import { meetRegistrars, offerKinds } from "../registrars.ts";
 import type { TopicIdentity } from "../rights.ts";
 import { PatternMap } from "../subjects.ts";
 import { Warnings } from "../warnings.ts";
-import { Incoming, type Loss, type Receiver } from "./incoming.ts";
+import { Incoming, type Receiver, type TopicGap } from "./incoming.ts";
 import { Source, type SubscriberListener } from "./source.ts";
 
 /** A pattern to which this node subscribes. */
@@ -174,7 +174,7 @@ export class Subscriber {
   }
 
   /** Tells the receivers of a pattern of a loss. With `until`, only if their `subscribe()` had resolved by then. */
-  tell(pattern: string, loss: Loss, until: number = Number.POSITIVE_INFINITY): void {
+  tell(pattern: string, loss: TopicGap, until: number = Number.POSITIVE_INFINITY): void {
     const interest = this.#interests.get(pattern);
     if (interest === undefined || interest.change.settledAt > until) return;
     for (const receiver of receiversOf(interest)) receiver.miss(loss);
@@ -186,7 +186,7 @@ export class Subscriber {
     after: number = Number.NEGATIVE_INFINITY,
     until: number = this.environment.context.clock.monotonic(),
   ): void {
-    const loss: Loss = { count: undefined, reason: "disconnected", publisher };
+    const loss: TopicGap = { count: undefined, reason: "disconnected", publisher };
     for (const { pattern, change } of [...this.#interests.values()]) {
       if (change.settledAt > after) this.tell(pattern, loss, until);
     }

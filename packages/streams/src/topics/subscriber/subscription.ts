@@ -3,7 +3,7 @@ import { detached, inspectable, isPromise, onAbort } from "@mosaik/primitives/in
 import type { TopicFormat } from "../define-topic.ts";
 import { topicsMetrics } from "../diagnostics.ts";
 import { grantFor } from "../rights.ts";
-import type { Incoming, Loss, LossReason, Receiver } from "./incoming.ts";
+import type { Incoming, Receiver, TopicGap, TopicGapReason } from "./incoming.ts";
 import type { Subscriber } from "./subscriber.ts";
 
 /** A message of a topic. */
@@ -27,7 +27,7 @@ export interface TopicSubscribeOptions<Value> {
    */
   readonly onMessage?: ((message: TopicMessage<Value>) => unknown) | undefined;
   /** Called when messages were missed, even if no further message follows. Default: the loss is logged as a warning. */
-  readonly onMissed?: ((loss: Loss) => unknown) | undefined;
+  readonly onGap?: ((gap: TopicGap) => unknown) | undefined;
   /**
    * The size of the buffer for a `for await` loop, in bytes. If more is left unread at the end of
    * a turn of the event loop, the oldest messages are dropped. Default: 16 MiB.
@@ -55,13 +55,13 @@ export interface TopicSubscription<Value>
   close(): Promise<void>;
 }
 
-const warnings: Readonly<Record<LossReason, string>> = {
+const warnings: Readonly<Record<TopicGapReason, string>> = {
   "buffer-full":
-    "a subscription has missed messages because it is not read fast enough: read faster, raise bufferBytes, or handle the loss with onMissed",
+    "a subscription has missed messages because it is not read fast enough: read faster, raise bufferBytes, or handle the gap with onGap",
   "slow-node":
-    "a subscription has missed messages because this node or its connection is too slow for a publisher: handle the loss with onMissed",
+    "a subscription has missed messages because this node or its connection is too slow for a publisher: handle the gap with onGap",
   disconnected:
-    "a subscription may have missed messages because a publisher was not connected: handle the loss with onMissed",
+    "a subscription may have missed messages because a publisher was not connected: handle the gap with onGap",
   "not-allowed":
     "a publisher refuses a subscription: this node must match allow.subscribe, and have the grant if the network checks grants",
   unreadable: "a subscription has missed a message that does not fit this node's schema or codec",
@@ -72,7 +72,7 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
   readonly pattern: string;
   readonly #subscriber: Subscriber;
   readonly #format: TopicFormat<Value>;
-  readonly #onMissed: TopicSubscribeOptions<Value>["onMissed"];
+  readonly #onGap: TopicSubscribeOptions<Value>["onGap"];
   /** The publisher whose messages are left out. */
   readonly #ignored: PeerId | undefined;
   #aborting: Disposable | undefined;
@@ -83,12 +83,12 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
     subscriber: Subscriber,
     format: TopicFormat<Value>,
     pattern: string,
-    { onMissed, own = true }: TopicSubscribeOptions<Value>,
+    { onGap, own = true }: TopicSubscribeOptions<Value>,
   ) {
     this.pattern = pattern;
     this.#subscriber = subscriber;
     this.#format = format;
-    this.#onMissed = onMissed;
+    this.#onGap = onGap;
     this.#ignored = own ? undefined : subscriber.environment.context.peer;
   }
 
@@ -102,7 +102,7 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
   }
 
   abstract receive(message: Incoming): void;
-  abstract miss(loss: Loss): void;
+  abstract miss(loss: TopicGap): void;
   abstract [Symbol.asyncIterator](): AsyncIterator<TopicMessage<Value>>;
 
   /** Takes no more messages. Those that wait can still be read. */
@@ -147,14 +147,14 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
   }
 
   /** Tells the application of a loss, or else the log. */
-  protected report(loss: Loss, error?: unknown): void {
+  protected report(loss: TopicGap, error?: unknown): void {
     const { count, reason, publisher } = loss;
     const { environment, topic } = this.#subscriber;
     const { pattern } = this;
     environment.context.meter.counter(topicsMetrics.missed, reason).add(count);
-    if (this.#onMissed !== undefined) this.call(this.#onMissed, loss);
-    // These two are mistakes in the configuration, and `onMissed` gets too little to find them.
-    if (this.#onMissed !== undefined && reason !== "not-allowed" && reason !== "unreadable") return;
+    if (this.#onGap !== undefined) this.call(this.#onGap, loss);
+    // These two are mistakes in the configuration, and `onGap` gets too little to find them.
+    if (this.#onGap !== undefined && reason !== "not-allowed" && reason !== "unreadable") return;
     this.#subscriber.warnings.warn(warnings[reason], {
       pattern,
       publisher,
@@ -206,7 +206,7 @@ export class HandledSubscription<Value> extends BaseSubscription<Value> {
     this.call(this.#onMessage, message);
   }
 
-  miss(loss: Loss): void {
+  miss(loss: TopicGap): void {
     if (this.isClosed) return;
     this.count(loss.count);
     this.report(loss);

@@ -4,9 +4,9 @@ import type { Dice, Process, Program, Simulation } from "@mosaik/simulator";
 import {
   definePresence,
   defineTopic,
-  type Loss,
   type PresenceEntry,
   type PresenceEvent,
+  type TopicGap,
   type TopicMessage,
   type TopicSubscription,
   type TrackedEntry,
@@ -218,7 +218,7 @@ export class AppProcess implements Program {
     const { reader, pattern } = facts;
     const subscription = await this.node.topics.subscribe(Notes, pattern, {
       bufferBytes: reader === "loop" ? 4 * 1024 * 1024 : 1_024,
-      onMissed: (loss) => this.#noteLoss(facts, loss),
+      onGap: (loss) => this.#noteLoss(facts, loss),
     });
     const read = async (): Promise<void> => {
       if (reader === "stuck") await this.#stage.over;
@@ -250,7 +250,7 @@ export class AppProcess implements Program {
         if (dice.chance(0.5)) throw new Error("a hostile handler");
         return Promise.reject(new Error("a hostile handler"));
       },
-      onMissed: (loss) => {
+      onGap: (loss) => {
         this.#noteLoss(facts, loss);
         if (reader === "throws") throw new Error("a hostile handler");
       },
@@ -282,7 +282,7 @@ export class AppProcess implements Program {
     this.#trace(`subscription ${facts.number} gets ${serial}`);
   }
 
-  #noteLoss(facts: SubscriptionFacts, loss: Loss): void {
+  #noteLoss(facts: SubscriptionFacts, loss: TopicGap): void {
     this.#trace(`subscription ${facts.number} is told of ${JSON.stringify(loss)}`);
     if (loss.count === undefined)
       facts.unknownLosses.push({ ...this.#stage.journal.now(), publisher: loss.publisher });

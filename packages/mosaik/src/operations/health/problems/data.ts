@@ -258,7 +258,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the jobs",
-        command: `mosaik queue jobs ${name}`,
+        command: `mosaik queues jobs ${name}`,
       });
     }
     if (stall !== undefined) {
@@ -277,7 +277,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
         evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can run the jobs",
-        command: `mosaik queue jobs ${name} --state declined`,
+        command: `mosaik queues jobs ${name} --state declined`,
       });
     }
     if (unserved > 0) {
@@ -310,11 +310,11 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       workers === 0
         ? [
             "start a worker, or delete the group if it is no longer used",
-            `mosaik log delete-group ${log} ${group.name}`,
+            `mosaik event-logs delete-group ${log} ${group.name}`,
           ]
         : [
             "add workers or concurrency, and check that it is not paused or held up by pending events",
-            `mosaik log show ${log}`,
+            `mosaik event-logs show ${log}`,
           ];
     if (group.isOvertaken) {
       const remedy = `a worker is told what is missing, so that you can make up for it; ${catchUp}`;
@@ -337,7 +337,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         subject: { kind: "queue", id: name },
         evidence,
         remedy,
-        command: `mosaik queue jobs '${name}'`,
+        command: `mosaik queues jobs '${name}'`,
       });
     }
     if (trouble.isAtLimit) {
@@ -345,7 +345,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         subject: { kind: "queue", id: name },
         evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
         remedy: "fix what makes its events fail or wait, or discard them",
-        command: `mosaik queue jobs '${name}'`,
+        command: `mosaik queues jobs '${name}'`,
       });
     }
     if (deadLetters > 0) {
@@ -355,7 +355,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the events",
-        command: `mosaik queue jobs '${name}'`,
+        command: `mosaik queues jobs '${name}'`,
       });
     }
     if (stall !== undefined) {
@@ -368,7 +368,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         evidence: `it has ${countOf(declined, "declined event")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can read the events",
-        command: `mosaik queue jobs '${name}' --state declined`,
+        command: `mosaik queues jobs '${name}' --state declined`,
       });
     }
   }

@@ -146,7 +146,7 @@ function lostKeys(
       subject: { kind: "stream", id },
       title: `${snapshot.nameOf(consumer)} loses keys of ${name}`,
       evidence: `more keys wait than fit into its queue at ${listOf(own.map(({ producer }) => snapshot.nameOf(producer)).sort())}`,
-      remedy: "increase lag.itemsMax or lag.bytesMax of the producer, so that all keys fit",
+      remedy: "increase lag.maxItems or lag.maxBytes of the producer, so that all keys fit",
     }),
   );
 }

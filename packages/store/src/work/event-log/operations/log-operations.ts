@@ -53,7 +53,7 @@ export interface NewEvent extends StoredEvent {
 }
 
 /** What an append has done with an event. */
-export interface Appended {
+export interface AppendResult {
   /** The offset of the event. For a duplicate, it is the offset of the event that was there first. */
   readonly offset: number;
   /** False if the event was a duplicate, so that nothing was appended. */
@@ -87,41 +87,42 @@ const blockLimits = {
 };
 
 /** Appends events in order, except for the duplicates among them. */
-export const appendEvents: WriteOperation<readonly NewEvent[], readonly Appended[]> = defineWrite({
-  name: "log.append",
-  countAdded: (events) => events.length,
-  needs: (events, { collection }) => [
-    need(collection, "add"),
-    ...needsToCompare(events, collection),
-  ],
-  input: layout.list(newEventLayout, logLimits.batchEvents),
-  output: layout.list(appendedLayout),
-  warning: (events, outcomes) => otherValueWarning("an event", events, outcomes),
-  run: (table, events, context, log) => {
-    const head = readLogHead(table);
-    const fresh: NewEvent[] = [];
-    const outcomes = events.map((event) => {
-      const offset = head.next + fresh.length;
-      const duplicate = takeId(table, event, offset, context);
-      if (duplicate === undefined) fresh.push(event);
-      return duplicate ?? { offset, isNew: true };
-    });
-    if (fresh.length === 0) return outcomes;
-    const bytesBefore = head.bytes;
-    head.createdIn ||= context.version;
-    for (const batch of inBatches(fresh, blockLimits)) {
-      const block = { atMs: context.now, firstOffset: head.next, events: batch };
-      const bytes = layout.encode(blockLayout, block);
-      head.next += batch.length;
-      head.bytes += bytes.length;
-      table.put(logKeys.block + counterKey(head.next - 1), bytes);
-    }
-    storeLogHead(table, head);
-    if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
-    if (needsRetention(table, head)) applyRetention(table, head, context, log);
-    return outcomes;
-  },
-});
+export const appendEvents: WriteOperation<readonly NewEvent[], readonly AppendResult[]> =
+  defineWrite({
+    name: "log.append",
+    countAdded: (events) => events.length,
+    needs: (events, { collection }) => [
+      need(collection, "add"),
+      ...needsToCompare(events, collection),
+    ],
+    input: layout.list(newEventLayout, logLimits.batchEvents),
+    output: layout.list(appendedLayout),
+    warning: (events, outcomes) => otherValueWarning("an event", events, outcomes),
+    run: (table, events, context, log) => {
+      const head = readLogHead(table);
+      const fresh: NewEvent[] = [];
+      const outcomes = events.map((event) => {
+        const offset = head.next + fresh.length;
+        const duplicate = takeId(table, event, offset, context);
+        if (duplicate === undefined) fresh.push(event);
+        return duplicate ?? { offset, isNew: true };
+      });
+      if (fresh.length === 0) return outcomes;
+      const bytesBefore = head.bytes;
+      head.createdIn ||= context.version;
+      for (const batch of inBatches(fresh, blockLimits)) {
+        const block = { atMs: context.now, firstOffset: head.next, events: batch };
+        const bytes = layout.encode(blockLayout, block);
+        head.next += batch.length;
+        head.bytes += bytes.length;
+        table.put(logKeys.block + counterKey(head.next - 1), bytes);
+      }
+      storeLogHead(table, head);
+      if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
+      if (needsRetention(table, head)) applyRetention(table, head, context, log);
+      return outcomes;
+    },
+  });
 
 /** Opens the duplicate window of an event's id. If it is open already, the result is the outcome of the duplicate. */
 function takeId(
@@ -129,7 +130,7 @@ function takeId(
   { id, value, opensWindow }: NewEvent,
   offset: number,
   context: WriteContext,
-): Appended | undefined {
+): AppendResult | undefined {
   if (id === undefined) return undefined;
   const entry = table.get(logKeys.id + id);
   if (entry !== undefined) {

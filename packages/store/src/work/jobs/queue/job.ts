@@ -135,7 +135,7 @@ export interface JobRetry {
    * The longest delay, in milliseconds. Default: no limit if both `attempts` and `backoffMs` are given,
    * here or in the queue's definition. Otherwise 2 minutes, or `backoffMs` if that is longer.
    */
-  readonly backoffMaxMs?: number | undefined;
+  readonly maxBackoffMs?: number | undefined;
 }
 
 /** Options of a new job. */

@@ -26,15 +26,15 @@ export function readSettings({
   const isKnown = interrupted === undefined || interrupted === "retry" || interrupted === "fail";
   checkType("interrupted", '"retry" or "fail"', interrupted, isKnown);
   checkOptions("retry", retry, retryDefaults);
-  const { attempts: wanted, backoffMs, backoffMaxMs } = retry ?? {};
+  const { attempts: wanted, backoffMs, maxBackoffMs } = retry ?? {};
   const attempts = wanted === undefined ? undefined : orEndless(wanted, Number.MAX_SAFE_INTEGER);
   if (attempts !== undefined) checkInteger("retry.attempts", attempts, 1);
   if (backoffMs !== undefined)
     checkInteger("retry.backoffMs", backoffMs, 0, queueLimits.durationMs);
-  if (backoffMaxMs !== undefined)
-    checkInteger("retry.backoffMaxMs", backoffMaxMs, 0, queueLimits.durationMs);
+  if (maxBackoffMs !== undefined)
+    checkInteger("retry.maxBackoffMs", maxBackoffMs, 0, queueLimits.durationMs);
   if (timeoutMs !== undefined) checkInteger("timeoutMs", timeoutMs, 1, queueLimits.timeoutMs);
-  return { attempts, backoffMs, backoffMaxMs, timeoutMs, interrupted };
+  return { attempts, backoffMs, maxBackoffMs, timeoutMs, interrupted };
 }
 
 /**
@@ -57,7 +57,7 @@ export function mergeSettings(definition: JobSettings, own: JobSettings | null):
   return {
     attempts: own.attempts ?? definition.attempts,
     backoffMs: own.backoffMs ?? definition.backoffMs,
-    backoffMaxMs: own.backoffMaxMs ?? definition.backoffMaxMs,
+    maxBackoffMs: own.maxBackoffMs ?? definition.maxBackoffMs,
     timeoutMs: own.timeoutMs ?? definition.timeoutMs,
   };
 }
@@ -73,9 +73,9 @@ export function retryDelayMs(
   const firstMs = settings.backoffMs ?? retryDefaults.backoffMs;
   // These two together say how long the retries last, and the default limit would cut that time short.
   const isChosen = settings.attempts !== undefined && settings.backoffMs !== undefined;
-  const defaultMaxMs = isChosen ? queueLimits.durationMs : retryDefaults.backoffMaxMs;
+  const defaultMaxMs = isChosen ? queueLimits.durationMs : retryDefaults.maxBackoffMs;
   // If the first delay is longer than the default limit, the user meant it, so it is not capped.
-  const longestMs = settings.backoffMaxMs ?? Math.max(firstMs, defaultMaxMs);
+  const longestMs = settings.maxBackoffMs ?? Math.max(firstMs, defaultMaxMs);
   return Math.ceil(backoffMs({ firstMs, longestMs, jitter: retryJitter }, failures, random));
 }
 

@@ -40,5 +40,5 @@ export interface ThreadWorkOptions extends Omit<WorkOptions, "replayEveryStep"> 
    * fails its attempt. Buffers and the memory of native addons do not count, and
    * `--max-old-space-size` overrides it. Default: the limit of the main thread.
    */
-  readonly heapBytesMax?: number | undefined;
+  readonly maxHeapBytes?: number | undefined;
 }

@@ -5,7 +5,7 @@ import type { ThreadRun } from "./thread-api.ts";
 export interface ThreadInit {
   /** The module whose default export is the handler. */
   readonly module: URL;
-  readonly heapBytesMax: number | undefined;
+  readonly maxHeapBytes: number | undefined;
 }
 
 /** What a thread tells its pool. */

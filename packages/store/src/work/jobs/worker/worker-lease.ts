@@ -105,7 +105,7 @@ export class WorkerLease implements Omit<Lease, "id" | "check"> {
       void old.release();
     } catch (error) {
       const allowedMs = isMosaikError(error, "NOT_ALLOWED")
-        ? error.data?.["leaseMsMax"]
+        ? error.data?.["maxLeaseMs"]
         : undefined;
       if (typeof allowedMs === "number" && allowedMs < leaseMs) {
         this.#allowedMs = allowedMs;

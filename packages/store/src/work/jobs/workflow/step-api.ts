@@ -161,7 +161,7 @@ export interface RestartOptions extends WaitOptions {
 }
 
 /** What {@link Queue.restart} has done. */
-export interface Restarted {
+export interface RestartResult {
   /** The names of the steps and waits that were discarded, in the order in which they were recorded. */
   readonly discarded: readonly string[];
 }

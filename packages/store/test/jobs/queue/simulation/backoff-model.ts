@@ -16,9 +16,9 @@ export async function checkBackoffs(
   const retry = {
     attempts: dice.chance(0.7) ? dice.pick([20, Number.POSITIVE_INFINITY]) : undefined,
     backoffMs: dice.between(80_000, 120_000),
-    backoffMaxMs: dice.chance(0.2) ? dice.between(100_000, 300_000) : undefined,
+    maxBackoffMs: dice.chance(0.2) ? dice.between(100_000, 300_000) : undefined,
   };
-  const longestMs = retry.backoffMaxMs ?? (retry.attempts ? Number.POSITIVE_INFINITY : 120_000);
+  const longestMs = retry.maxBackoffMs ?? (retry.attempts ? Number.POSITIVE_INFINITY : 120_000);
   const failuresMax = dice.between(2, 4);
   const violations: string[] = [];
   let failures = 0;

@@ -39,7 +39,7 @@ export function defineJobs(
   return defineQueue<Task, Outcome>("jobs", {
     schema: taskSchema.refine(({ serial }) => !refusedMultiple || serial % refusedMultiple !== 0),
     result: isStrict ? strictOutcomeSchema : outcomeSchema,
-    retry: { attempts: settings.attempts, backoffMs: undefined, backoffMaxMs: 300 },
+    retry: { attempts: settings.attempts, backoffMs: undefined, maxBackoffMs: 300 },
     timeoutMs: settings.timeoutMs,
     retain: { jobs: retainJobs },
     retainFailed: { jobs: retainJobs },

@@ -31,7 +31,7 @@ export function defineWorkflows(name: QueueName, { forgetsLabels }: Plan) {
   return defineQueue<number, number>(name, {
     schema: z.number(),
     result: z.number(),
-    retry: { attempts: 10, backoffMs: 100, backoffMaxMs: 200 },
+    retry: { attempts: 10, backoffMs: 100, maxBackoffMs: 200 },
     retain,
     retainFailed: retain,
     duplicateWindowMs: retain.jobs === 0 ? 3_600_000 : undefined,

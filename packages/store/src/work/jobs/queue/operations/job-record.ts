@@ -63,7 +63,7 @@ export function hasEnded(state: JobState): state is EndState {
 export interface JobSettings {
   readonly attempts?: number | undefined;
   readonly backoffMs?: number | undefined;
-  readonly backoffMaxMs?: number | undefined;
+  readonly maxBackoffMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
   readonly interrupted?: "retry" | "fail" | undefined;
   /** The time for which a schedule has added the job. No client can set it. */
@@ -258,7 +258,7 @@ export const jobStateLayout: Layout<JobState> = layout.oneOf(jobStates);
 export const jobSettingsLayout: Layout<JobSettings> = layout.struct({
   attempts: layout.optional(layout.uint(1)),
   backoffMs: layout.optional(durationLayout),
-  backoffMaxMs: layout.optional(durationLayout),
+  maxBackoffMs: layout.optional(durationLayout),
   timeoutMs: layout.optional(layout.uint(1, queueLimits.timeoutMs)),
   scheduledMs: layout.optional(counterLayout),
   event: layout.optional(eventFactsLayout),

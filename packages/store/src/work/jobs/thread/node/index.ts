@@ -47,7 +47,7 @@ class NodeThread implements HandlerThread {
   #ending: { readonly reason: unknown } | undefined;
   #grace: NodeJS.Timeout | undefined;
 
-  constructor({ module, heapBytesMax }: ThreadInit, listener: ThreadListener) {
+  constructor({ module, maxHeapBytes }: ThreadInit, listener: ThreadListener) {
     const { port1, port2 } = new threads.MessageChannel();
     const workerData: ThreadData = {
       module: module.href,
@@ -65,7 +65,7 @@ class NodeThread implements HandlerThread {
       transferList: [port2],
       resourceLimits: {
         maxYoungGenerationSizeMb: youngGenerationMb,
-        ...(heapBytesMax !== undefined && { maxOldGenerationSizeMb: heapBytesMax / 2 ** 20 }),
+        ...(maxHeapBytes !== undefined && { maxOldGenerationSizeMb: maxHeapBytes / 2 ** 20 }),
       },
     });
     port1.on("message", (message) => this.#receive(message));
