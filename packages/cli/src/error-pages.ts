@@ -142,7 +142,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   CORRUPT_DATA: {
     meaning: "A snapshot is damaged or belongs to something else, and was not used.",
-    hint: "create a new snapshot: mosaik groups backup GROUP FILE",
+    hint: "create a new backup: mosaik groups backup GROUP FILE",
   },
   HALTED: {
     meaning:

@@ -231,17 +231,17 @@ describe("groups", () => {
     golden("groups-leader", ["groups", "leader", "counter"], ["groups", "leader", "x"]));
   test("log", () =>
     golden("groups-log", ["groups", "log", "counter", "--limit", "5"], ["groups", "log", "x"]));
-  test("snapshot", async () => {
+  test("backup", async () => {
     const cwd = join(emptyFolder, "snapshots");
     mkdirSync(cwd);
-    const snapshot = ["groups", "backup", "counter"];
+    const backUp = ["groups", "backup", "counter"];
     await golden(
-      "groups-snapshot",
-      { args: [...snapshot, "counter.state"], cwd },
-      { args: [...snapshot, "counter.state"], cwd },
-      { args: [...snapshot, "nowhere/counter.state"], cwd },
+      "groups-backup",
+      { args: [...backUp, "counter.state"], cwd },
+      { args: [...backUp, "counter.state"], cwd },
+      { args: [...backUp, "nowhere/counter.state"], cwd },
       { args: ["groups", "backup", "x", "x.state"], cwd },
-      { args: [...snapshot, "again.state", "--json"], cwd },
+      { args: [...backUp, "again.state", "--json"], cwd },
     );
     expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);
     const backup = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);

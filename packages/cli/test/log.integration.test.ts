@@ -54,12 +54,12 @@ test("logs, their groups and their events are listed, and a group is no queue in
 });
 
 test("events are appended, and a group is moved and deleted", async () => {
-  const move = ["event-logs", "seek", "orders", "billing"];
+  const seek = ["event-logs", "seek", "orders", "billing"];
   const remove = ["event-logs", "delete-group", "orders", "billing", ...acting];
   await golden(
     "refusals",
     remove,
-    [...move, "9", ...acting],
+    [...seek, "9", ...acting],
     ["event-logs", "append", "order", "1", ...acting],
   );
   await worker.close();
@@ -74,7 +74,7 @@ test("events are appended, and a group is moved and deleted", async () => {
     "bob",
     ...acting,
   ]);
-  await golden("move", [...move, "1", ...acting]);
+  await golden("seek", [...seek, "1", ...acting]);
   const orders = await node.open(Orders);
   expect((await orders.status()).groups).toMatchObject([{ nextOffset: 1, lag: 2, deadLetters: 0 }]);
   expect((await orders.read({ start: { offset: 2 }, follow: false }).next()).value).toMatchObject({

@@ -42,7 +42,7 @@ test.skipIf(postgresVersion() === undefined)(
     const { data, elect, discovery } = node;
     const client = await pool.connect();
     await client.query("BEGIN");
-    await createOutbox({ name: "former", data, elect, discovery }).add(client, Mails, "ann");
+    await createOutbox({ network: "former", data, elect, discovery }).add(client, Mails, "ann");
     await client.query("COMMIT");
     client.release();
     createOutbox(node).relay(pool);

@@ -12,7 +12,7 @@ import { VersionCommand } from "./machine-versions.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
 import type { NamedCall } from "./named-call.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
-import { settingNames, settingsOf } from "./raft/limits.ts";
+import { type GroupSettings, settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
 import type { MemberId } from "./raft/membership.ts";
 import type { Hash } from "./storage/records.ts";
@@ -21,7 +21,39 @@ const textLengthMax = 512;
 const text = v.pipe(v.string(), v.maxLength(textLengthMax));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-const settings = v.object(v.entriesFromList(settingNames, count));
+/** The key of each setting on the wire. */
+const settingKeys = {
+  heartbeatMs: "heartbeatMs",
+  minElectionMs: "electionMinMs",
+  maxElectionMs: "electionMaxMs",
+  bootstrapDelayMs: "bootstrapDelayMs",
+  demoteAfterMs: "demoteAfterMs",
+  promoteAfterMs: "promoteAfterMs",
+  minVoters: "minVoters",
+  maxVoters: "votersMax",
+} as const satisfies Record<keyof GroupSettings, string>;
+
+const settings = v.object(v.entriesFromList(Object.values(settingKeys), count));
+const someSettings = v.partial(settings);
+type WireSettings = v.InferOutput<typeof settings>;
+type SomeWireSettings = v.InferOutput<typeof someSettings>;
+
+/** Converts settings to the form that {@link GroupsSection} and {@link ConfigureAction} carry. */
+export function settingsToWire(given: GroupSettings): WireSettings;
+export function settingsToWire(given: Partial<GroupSettings>): SomeWireSettings;
+export function settingsToWire(given: Partial<GroupSettings>): SomeWireSettings {
+  const names = settingNames.filter((name) => given[name] !== undefined);
+  return Object.fromEntries(names.map((name) => [settingKeys[name], given[name]]));
+}
+
+/** The inverse of {@link settingsToWire}. */
+export function settingsFromWire(wire: WireSettings): GroupSettings;
+export function settingsFromWire(wire: SomeWireSettings): Partial<GroupSettings>;
+export function settingsFromWire(wire: SomeWireSettings): Partial<GroupSettings> {
+  return settingsOf(
+    Object.fromEntries(settingNames.map((name) => [name, wire[settingKeys[name]]])),
+  );
+}
 
 const member = v.object({
   peer: text,
@@ -40,6 +72,7 @@ const member = v.object({
 
 const membership = v.object({
   machine: text,
+  /** As `JoinOptions.participation`. */
   preference: text,
   me: text,
   state: v.picklist(["running", "halted", "closed"]),
@@ -62,9 +95,11 @@ const membership = v.object({
   machineVersion: v.optional(count),
   /** The settings that all members use, once they have agreed on them. */
   settings: v.optional(settings),
+  /** As `GroupStatus.lastPosition`. */
   lastIndex: count,
   /** The term of the entry at `lastIndex`. */
   lastTerm: count,
+  /** As `GroupStatus.committed`. */
   commit: count,
   applied: count,
   lag: count,
@@ -149,7 +184,7 @@ export const StepDownAction = defineAction("groups.step-down", {
  */
 export const ConfigureAction = defineAction("groups.configure", {
   version: 1,
-  input: v.object({ group: text, settings: v.partial(settings) }),
+  input: v.object({ group: text, settings: someSettings }),
   output: settings,
 });
 
@@ -255,8 +290,8 @@ export function describeGroups(
   });
   addAction(ConfigureAction, async ({ group, settings }) => {
     const member = memberOf(group);
-    await member.operator.configure(settingsOf(settings));
-    return settingsOf(member.limits);
+    await member.operator.configure(settingsFromWire(settings));
+    return settingsToWire(member.limits);
   });
   addAction(JoinInstanceAction, ({ group, instance, position }) => {
     const joined = memberships.get(group as GroupId); // as above
@@ -306,7 +341,7 @@ function findTransferee({ status }: AnyMember, name: string): MemberId {
 }
 
 function describeMembership(
-  { preference, storage }: JoinedGroup,
+  { participation, storage }: JoinedGroup,
   member: AnyMember,
   { names, host }: ServiceContext,
 ): GroupMembership {
@@ -322,6 +357,8 @@ function describeMembership(
     conflicts,
     settings,
     machineVersion,
+    lastPosition,
+    committed,
     ...status
   } = member.status.value;
   const { checkpoint } = member.replica;
@@ -329,7 +366,9 @@ function describeMembership(
   return {
     ...status,
     machine: member.definition.name,
-    preference,
+    preference: participation,
+    lastIndex: lastPosition,
+    commit: committed,
     me: member.id,
     lastTerm: member.lastTerm,
     durable: storage.durable,
@@ -340,7 +379,7 @@ function describeMembership(
     ...(host.id === undefined ? {} : { host: host.id }),
     ...(machineVersion === undefined ? {} : { machineVersion }),
     ...(catchUp === undefined ? {} : { catchUp }),
-    ...(settings === undefined ? {} : { settings }),
+    ...(settings === undefined ? {} : { settings: settingsToWire(settings) }),
     ...(reason === undefined ? {} : { reason: reason.slice(0, textLengthMax) }),
     ...(leader === undefined ? {} : { leader }),
     ...(source === undefined ? {} : { source }),

@@ -7,7 +7,6 @@ import {
   groupIdentity,
   parseGroupKey,
   renewGroupKey,
-  stretchGroupKey,
 } from "./group-key.ts";
 
 describe("a group key", () => {
@@ -42,15 +41,6 @@ describe("a group key", () => {
         expect(String(error)).not.toContain("abab");
       }
     }
-  });
-
-  it("from a passphrase depends only on passphrase and salt, and short passphrases are refused", {
-    tags: "slow",
-  }, () => {
-    const key = formatGroupKey(stretchGroupKey("correct horse", "weather"));
-    expect(formatGroupKey(stretchGroupKey("correct horse", "weather"))).toBe(key);
-    expect(formatGroupKey(stretchGroupKey("correct horse", "traffic"))).not.toBe(key);
-    expect(() => stretchGroupKey("short", "weather")).toThrow(RangeError);
   });
 });
 

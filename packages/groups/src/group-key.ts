@@ -6,7 +6,6 @@ import {
   deriveKey,
   encodeHex,
   equalBytes,
-  stretchKey,
 } from "@mosaik/primitives/internal";
 
 /** Length of a new key: 128 random bits cannot be guessed. */
@@ -97,24 +96,6 @@ function originOf(secret: Uint8Array): Uint8Array {
 export function renewGroupKey(key: GroupKey): GroupKey {
   const bytes = globalThis.crypto.getRandomValues(new Uint8Array(keyBytes));
   return GroupKey.of(bytes, GroupKey.originOf(key));
-}
-
-/**
- * Derives a key from a passphrase. To make guessing expensive, this blocks for about a tenth of a
- * second. Prefer {@link createGroupKey}, because **anyone who guesses the passphrase can join the
- * group.**
- *
- * @param salt - Tells apart groups that have the same passphrase. The network's name is a good
- * choice.
- * @throws `RangeError` if the passphrase is shorter than 8 characters.
- * @example
- * ```ts
- * const key = stretchGroupKey("seven herons wade at dusk", "shop");
- * ```
- */
-export function stretchGroupKey(passphrase: string, salt: string): GroupKey {
-  if (passphrase.length < 8) throw new RangeError("a passphrase has at least 8 characters");
-  return GroupKey.of(stretchKey(passphrase, `mosaik/group-key/1/${salt}`));
 }
 
 /**

@@ -335,9 +335,9 @@ export interface GroupStatus {
    */
   readonly settings: GroupSettings | undefined;
   /** The position of the last entry in the local log. */
-  readonly lastIndex: number;
+  readonly lastPosition: number;
   /** The last position that this member knows to be committed. */
-  readonly commit: number;
+  readonly committed: number;
   /** The last position that this member has applied. */
   readonly applied: number;
   /** How many entries are known to be committed, but are not applied on this member yet. */

@@ -17,7 +17,6 @@ export {
   GroupKey,
   parseGroupKey,
   renewGroupKey,
-  stretchGroupKey,
 } from "./group-key.ts";
 export type {
   CatchUpProgress,

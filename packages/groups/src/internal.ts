@@ -14,6 +14,8 @@ export {
   JoinInstanceAction,
   RecoverAction,
   StepDownAction,
+  settingsFromWire,
+  settingsToWire,
 } from "./diagnostics.ts";
 export { groupIdentity } from "./group-key.ts";
 export type { MachineVersion, RawDefinition } from "./machine-definition.ts";

@@ -180,7 +180,7 @@ describe("a malicious member", () => {
     withStranger(async (cluster, context, victim) => {
       const peer = peerOfGroup(victim);
       if (!peer) throw new Error("no member");
-      const { instance, term, commit } = victim.status.value;
+      const { instance, term, committed: commit } = victim.status.value;
       const envelope = { instance: instance as InstanceId, term };
       const round = { commit, round: 5 };
       const after = { prevIndex: 0, prevTerm: 0, commit, answered: true } as const;
@@ -237,7 +237,7 @@ describe("a peer that may only read", () => {
     const { context } = await cluster.manual();
     await node.discovery.when.discovered({ atLeast: 1 });
     await cluster.sleep(2_000); // until the leader has nothing of its own to append
-    const { instance, term, lastIndex } = group.status.value;
+    const { instance, term, lastPosition } = group.status.value;
     const envelope = { instance: instance as InstanceId, term: term + 1 };
     const send = async (message: Message): Promise<string | undefined> => {
       const bond = await bondByHand(context, node.peer, { ...insider, memberKind: "observer" });
@@ -245,13 +245,13 @@ describe("a peer that may only read", () => {
       await cluster.sleep(500);
       return bond.talk.closed;
     };
-    return { machine, group, envelope, term, lastIndex, send };
+    return { machine, group, envelope, term, lastPosition, send };
   };
 
   it("cannot append to the log, or start an election", () =>
     inCluster(async (cluster) => {
-      const { group, envelope, term, lastIndex, send } = await readOnly(cluster);
-      const index = lastIndex + 1;
+      const { group, envelope, term, lastPosition, send } = await readOnly(cluster);
+      const index = lastPosition + 1;
       const entries = [
         {
           index,
@@ -261,13 +261,20 @@ describe("a peer that may only read", () => {
           configuration: undefined,
         },
       ] as const;
-      const previous = { prevIndex: lastIndex, prevTerm: term };
+      const previous = { prevIndex: lastPosition, prevTerm: term };
       const messages: Message[] = [
         { kind: "append", ...envelope, ...previous, entries, commit: index, answered: true },
-        { kind: "vote-request", ...envelope, pre: false, forced: true, lastIndex, lastTerm: term },
+        {
+          kind: "vote-request",
+          ...envelope,
+          pre: false,
+          forced: true,
+          lastIndex: lastPosition,
+          lastTerm: term,
+        },
       ];
       for (const message of messages) expect(await send(message)).toBe("not-allowed");
-      expect(group.status.value).toMatchObject({ role: "leader", term, lastIndex });
+      expect(group.status.value).toMatchObject({ role: "leader", term, lastPosition });
     }));
 
   it("is told at once that it may not write", () =>

@@ -105,8 +105,8 @@ describe("many observers", () => {
       await leader.execute("add", 1);
       cluster.kill(nodeOf(nodes, leader));
       for (let count = 0; count < 50; count++) await at(rest, 0).execute("add", 1);
-      const { commit } = at(rest, 0).status.value;
-      await cluster.until(() => haveApplied(commit, observers), 20_000);
+      const { committed } = at(rest, 0).status.value;
+      await cluster.until(() => haveApplied(committed, observers), 20_000);
       expect(await totalsOf(observers)).toEqual([51]);
       const sources = new Set(observers.map(({ group }) => group.status.value.source));
       expect(sources.has(leader.me)).toBe(false);
@@ -130,9 +130,9 @@ describe("many observers", () => {
 
         const after = await cluster.group(founders);
         await at(after.members, 0).execute("add", 10);
-        const { instance, commit } = at(after.members, 0).status.value;
+        const { instance, committed } = at(after.members, 0).status.value;
         const follow = ({ group: { status } }: Observer): boolean =>
-          status.value.instance === instance && status.value.applied >= commit;
+          status.value.instance === instance && status.value.applied >= committed;
         await cluster.until(() => observers.every(follow), 30_000);
         expect(await totalsOf(observers)).toEqual([10]);
       }),

@@ -106,7 +106,7 @@ describe("a group is bootstrapped once", () => {
           const cut = cluster.memory.partition([other.peer]);
           const { catalog } = other.discovery;
           await cluster.until(() => !catalog.value.peers.has(one.peer), 60_000);
-          expect(second.status.value).toMatchObject({ online: false, lastIndex: 0 });
+          expect(second.status.value).toMatchObject({ online: false, lastPosition: 0 });
           await cluster.sleep(30_000); // only nodes in memory may go on without the others
           expect(second.status.value.online).toBe(kind === "memory");
           cut[Symbol.dispose]();

@@ -43,8 +43,8 @@ async function sameState(one: Member, other: Member): Promise<boolean> {
 async function joins(cluster: Cluster, node: Node, from: Member, tuning = {}): Promise<Member> {
   const joiner = new Member(node);
   await joiner.join(3, { tuning });
-  const { commit } = from.group.status.value;
-  await cluster.within(120_000, joiner.group.when.committed(commit));
+  const { committed } = from.group.status.value;
+  await cluster.within(120_000, joiner.group.when.committed(committed));
   expect(await sameState(joiner, from)).toBe(true);
   return joiner;
 }

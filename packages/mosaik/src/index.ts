@@ -107,7 +107,6 @@ export {
   type QueryResult,
   Rejection,
   type RoleName,
-  stretchGroupKey,
 } from "@mosaik/groups";
 export {
   type Codec,

@@ -1,6 +1,5 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { hmac } from "@noble/hashes/hmac.js";
-import { scrypt } from "@noble/hashes/scrypt.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { encodeUtf8 } from "./bytes.ts";
 import type { MosaikError } from "./error.ts";
@@ -64,16 +63,6 @@ export function hmacSha256(key: Uint8Array, ...parts: readonly Uint8Array[]): Ui
   const mac = hmac.create(sha256, key);
   for (const part of parts) mac.update(part);
   return mac.digest();
-}
-
-/**
- * Derives a 32-byte key from a passphrase with scrypt (RFC 7914, N = 2^15, r = 8, p = 1). Each
- * call, and so each guess, takes 32 MiB and blocks for a good part of a second. The salt need not
- * be secret.
- */
-export function stretchKey(passphrase: string, salt: string): Uint8Array {
-  const cost = { N: 2 ** 15, r: 8, p: 1, dkLen: 32 };
-  return scrypt(encodeUtf8(passphrase.normalize("NFKC")), encodeUtf8(salt), cost);
 }
 
 /** The facts that a proof of a shared key covers, so that it is valid for one link only. */

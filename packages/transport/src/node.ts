@@ -262,11 +262,11 @@ export interface InviteOptions {
 /** The properties and methods that every node has, whichever services it runs. */
 export interface NodeHandle {
   /** The name of the network, as given in the `network` option. */
-  readonly name: string;
+  readonly network: string;
   /**
    * The id of the network, which is a hash of its name. For the id of this node, see {@link peer}.
    */
-  readonly id: NetworkId;
+  readonly networkId: NetworkId;
   /** The id of this node: its Ed25519 public key, as 64 hexadecimal digits. */
   readonly peer: PeerId;
   /**
@@ -444,8 +444,8 @@ export interface NodeHandle {
 export type NodeWith<M = object> = NodeHandle & ServicesOf<M>;
 
 const reservedNames: readonly string[] = [
-  "name",
-  "id",
+  "network",
+  "networkId",
   "peer",
   "nameOf",
   "addresses",
@@ -688,8 +688,8 @@ async function startNode<const M extends ServiceFactories>(
   const aborting = onAbort(init.signal, () => void close().catch(logFailure));
   cleanup.add(() => aborting[Symbol.dispose]());
   const handle: NodeHandle = {
-    name: init.network,
-    id,
+    network: init.network,
+    networkId: id,
     peer: identity.peer,
     nameOf: (peer) => names.of(peer),
     get addresses() {

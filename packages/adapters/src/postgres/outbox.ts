@@ -35,7 +35,7 @@ import { createStatement, failStatement, insertStatement, parseTableName } from 
 /** What an outbox needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
 export type OutboxNode = Pick<KeyspaceServices, "data" | "elect"> & {
   /** The name of the network. */
-  readonly name: string;
+  readonly network: string;
   readonly discovery: Discovery;
 };
 

@@ -132,7 +132,7 @@ describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () 
       "failed call: it rejects with $code, and the commit throws too",
       async ({ code, name, value, reason }) => {
         const { data, elect, discovery } = node;
-        const mistaken = createOutbox({ name, data, elect, discovery });
+        const mistaken = createOutbox({ network: name, data, elect, discovery });
         const committing = library.transaction(async (tx) => {
           await order(tx);
           await add(tx, "good");

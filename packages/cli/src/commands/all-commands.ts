@@ -71,7 +71,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .action(run(async () => (await import("./init/init.ts")).init)),
 
     command("node", runningNode, "run a seed node, or with --dir a data node (Ctrl-C to stop)")
-      .aliases(["bootstrap", "beacon"])
+      .alias("bootstrap")
       .addOption(
         new Option(
           "--data <where>",
@@ -284,7 +284,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("ban", revoking, "ban a peer from the network on all nodes")
         .argument("<id>", "peer's name, id or id prefix")
         .action(run(async () => (await import("./revoke.ts")).banPeer)),
-    ]).alias("catalog"),
+    ]),
 
     area("streams", "inspect streams, publish and subscribe", [
       command("ls", listing, "list the streams and their rates").action(
@@ -390,17 +390,17 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("log", inspecting, "print decoded entries of a group's log")
         .argument("<group>", groupText)
         .option(
-          "--start <position>",
+          "--from <position>",
           "first position to print (default: the newest entries)",
           parseCount,
         )
         .option("--limit <number>", "number of entries (default: 50)", parseCount)
         .addHelpText("after", examples("mosaik groups log ledger --limit 10"))
         .action(run(async () => (await import("./groups/show.ts")).printLog)),
-      command("snapshot", inspecting, "write a snapshot of a group's state to a file")
+      command("backup", inspecting, "save a group's state to a file")
         .argument("<group>", groupText)
-        .option("--out <file>", "output file; must not exist yet")
-        .action(run(async () => (await import("./groups/snapshot.ts")).writeSnapshot)),
+        .argument("<file>", "file to create; must not exist yet")
+        .action(run(async () => (await import("./groups/snapshot.ts")).backUpGroup)),
       command(
         "keep",
         acting,
@@ -417,15 +417,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<group>", groupText)
         .action(run(async () => (await import("./groups/recover.ts")).recoverGroup)),
-      command(
-        "restore",
-        acting,
-        "replace a group's state with a snapshot (see mosaik groups backup)",
-      )
+      command("restore", acting, "replace a group's state with a backup (see mosaik groups backup)")
         .argument("<group>", groupText)
-        .argument("<file>", "file with the snapshot")
+        .argument("<file>", "file with the backup")
         .option("--save <file>", "file to save the current state to (default: <file>.before)")
-        .option("--from-other-group", "accept a snapshot of another group with the same machine")
+        .option("--from-other-group", "accept a backup of another group with the same machine")
         .action(run(async () => (await import("./groups/recover.ts")).restoreGroup)),
     ]),
 
@@ -767,7 +763,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--id <id>", "event id; a repetition within the duplicate window appends nothing")
         .option("--key <key>", "a group handles the events with the same key in order")
         .action(run(async () => (await import("./log/change.ts")).appendEvent)),
-      command("move", acting, "move a consumer group, to handle events again or to skip them")
+      command("seek", acting, "move a consumer group, to handle events again or to skip them")
         .argument("<name>", logText)
         .argument("<group>", "name of the consumer group")
         .argument("<position>", "first, latest or an offset", parsePosition)
@@ -903,7 +899,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("edit", printing, "open a context in $VISUAL or $EDITOR")
         .argument("<name>", "name of the context")
         .action(run(async () => (await import("./settings.ts")).editContext)),
-      command("rm", printing, "delete a context")
+      command("remove", printing, "delete a context")
         .argument("<name>", "name of the context")
         .option("-y, --yes", "do not ask for confirmation")
         .action(run(async () => (await import("./settings.ts")).forgetContext)),

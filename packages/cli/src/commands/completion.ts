@@ -20,8 +20,8 @@ const namesByArea: Readonly<Record<string, string>> = {
   groups: "groups",
   metrics: "peers",
   peers: "peers",
-  queue: "collections",
-  log: "collections",
+  queues: "collections",
+  "event-logs": "collections",
   collections: "collections",
   streams: "streams",
 };

@@ -33,7 +33,7 @@ export const feedHeaders = {
 export interface FeedInit {
   readonly state: FollowedNetwork;
   readonly request: FeedRequest;
-  readonly node: { readonly name: string; readonly peer: string };
+  readonly node: { readonly network: string; readonly peer: string };
   /** False if the user may only read. */
   readonly mayChange: boolean;
   /** Resolves with the reason why the page may not change stored data, if there is one. It never rejects. */

@@ -34,7 +34,7 @@ export type DashboardEnd = "quit" | "interrupt";
  * @throws The reason of `signal` if it aborts.
  */
 export async function showDashboard(
-  node: Parameters<typeof watchNetwork>[0] & { readonly name: string },
+  node: Parameters<typeof watchNetwork>[0] & { readonly network: string },
   options: DashboardOptions,
 ): Promise<DashboardEnd> {
   const { key, everyMs = 1_000 } = options;

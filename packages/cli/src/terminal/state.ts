@@ -63,7 +63,7 @@ export interface TopPeerRow {
 export interface TopGroupRow extends GroupHealth {
   readonly term: number;
   readonly members: number;
-  readonly commit: number;
+  readonly committed: number;
   readonly lag: number;
 }
 
@@ -127,13 +127,13 @@ function traffic(
 
 function groupRow(health: GroupHealth, group: ObservedGroup): TopGroupRow {
   const { best, reports } = group;
-  const { term, commit } = best;
+  const { term, commit: committed } = best;
   return {
     ...health,
     term,
-    commit,
+    committed,
     members: memberCountOf(group),
-    lag: Math.max(0, ...[...reports.values()].map(({ applied }) => commit - applied)),
+    lag: Math.max(0, ...[...reports.values()].map(({ applied }) => committed - applied)),
   };
 }
 

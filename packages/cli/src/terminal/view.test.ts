@@ -54,7 +54,7 @@ const rowsOf = (text: string): TopRows => ({
       term: 2,
       members: 3,
       voters: 3,
-      commit: 9,
+      committed: 9,
       lag: 0,
     },
   ],

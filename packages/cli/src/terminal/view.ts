@@ -99,7 +99,7 @@ const groupColumns: readonly Sorted<TopGroupRow>[] = [
   },
   countColumn("TERM", ({ term }) => term),
   countColumn("VOTERS", ({ voters }) => voters),
-  countColumn("COMMITTED", ({ commit }) => commit),
+  countColumn("COMMITTED", ({ committed }) => committed),
   countColumn("BEHIND", ({ lag }) => lag),
 ];
 

@@ -553,7 +553,7 @@ function conditions(
     settled: (options) => until(({ settled }) => settled, options),
     offline: (options) => until(({ online }) => !online, options),
     committed: (position, options) =>
-      until(({ commit, applied }) => commit >= position && applied >= position, options),
+      until(({ committed, applied }) => committed >= position && applied >= position, options),
     bonded: (wanted, options) => {
       checkOptions("when.bonded()", wanted, { atLeast: true, peers: true });
       const { atLeast = 0, peers = [] } = wanted;

@@ -43,8 +43,8 @@ const blankStatus: GroupStatus = {
   version: 0,
   machineVersion: undefined,
   settings: undefined,
-  lastIndex: 0,
-  commit: 0,
+  lastPosition: 0,
+  committed: 0,
   applied: 0,
   lag: 0,
   bonds: [],
@@ -64,14 +64,14 @@ const unknownPosition: FollowerPosition = { position: undefined, lag: undefined 
 
 /** The same status with new positions; `before` itself if they are the same. */
 function moved(before: GroupStatus, raft: RaftStatus, applied: number): GroupStatus {
-  const { lastIndex, commit } = raft;
+  const { lastIndex: lastPosition, commit: committed } = raft;
   const lag = lagOf(raft, applied);
   const isSame =
-    before.lastIndex === lastIndex &&
-    before.commit === commit &&
+    before.lastPosition === lastPosition &&
+    before.committed === committed &&
     before.applied === applied &&
     before.lag === lag;
-  return isSame ? before : { ...before, lastIndex, commit, applied, lag };
+  return isSame ? before : { ...before, lastPosition, committed, applied, lag };
 }
 
 function differOnlyInPositions(one: RaftStatus, other: RaftStatus): boolean {
@@ -327,8 +327,8 @@ export class GroupStatusSource {
       version: raft.configuration.level ?? 0,
       machineVersion: this.#init.machineVersion({ online, members }),
       settings: raft.settings,
-      lastIndex,
-      commit,
+      lastPosition: lastIndex,
+      committed: commit,
       applied,
       lag: lagOf(raft, applied),
       bonds,
@@ -511,7 +511,7 @@ function groupCounts(meter: Meter, group: GroupId) {
     if (newAlarm(before, now) !== undefined) alarmed.add();
     gauges.term.set(now.term);
     gauges.leads.set(isLeader ? 1 : 0);
-    gauges.committed.set(now.commit);
+    gauges.committed.set(now.committed);
     gauges.lag.set(now.lag);
     gauges.offline.set(now.online || now.state === "closed" ? 0 : 1);
     gauges.halted.set(now.state === "halted" ? 1 : 0);

@@ -83,9 +83,9 @@ it("a newcomer gets a large state over sockets in chunks from several members, w
     isOver = true;
     await writing;
 
-    const { commit } = leader.group.status.value;
-    await newcomer.group.when.committed(commit);
-    await staying.group.when.committed(commit);
+    const { committed } = leader.group.status.value;
+    await newcomer.group.when.committed(committed);
+    await staying.group.when.committed(committed);
     await closed;
     expect(closing.group.status.value.state).toBe("closed");
     expect(staying.reads).toBeGreaterThan(3);

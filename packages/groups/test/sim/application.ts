@@ -83,8 +83,8 @@ export class Application {
     const operation = ledger.begin(key, command);
     try {
       const output = await this.#group.execute("change", command);
-      const { instance, commit } = this.#group.status.value;
-      ledger.acknowledge(command, { instance, index: commit });
+      const { instance, committed } = this.#group.status.value;
+      ledger.acknowledge(command, { instance, index: committed });
       ledger.finish(operation, { output });
       if (output === 1) this.#lastValue = command.value;
       return true;

@@ -72,11 +72,11 @@ export class InvariantChecker {
       node.isDamaged = false;
       return;
     }
-    const { lastIndex } = status.value;
+    const { lastPosition } = status.value;
     const before = this.#damaged.get(node) ?? 0;
     this.#damaged.delete(node);
-    if (!node.isDamaged || lastIndex >= before - unprovenMax) return;
-    this.#sim.fail(`${node.name} accepts a damaged log: ${lastIndex} of ${before} entries`);
+    if (!node.isDamaged || lastPosition >= before - unprovenMax) return;
+    this.#sim.fail(`${node.name} accepts a damaged log: ${lastPosition} of ${before} entries`);
   }
 
   /**
@@ -131,15 +131,15 @@ export class InvariantChecker {
   /** Checks a new status of a member. */
   statusChanged(node: SimNode, group: RegistersGroup, status: GroupStatus): void {
     const { me } = group;
-    const { role, term, instance, state, conflicts, lastIndex } = status;
+    const { role, term, instance, state, conflicts, lastPosition } = status;
     if (state === "halted") this.#halted(node, status);
     if (conflicts.length > 0) this.#conflictSeen(node, conflicts);
     this.#memberOf.set(node, me);
-    const hadEntries = (this.#statusOf.get(group)?.lastIndex ?? 0) > 0;
+    const hadEntries = (this.#statusOf.get(group)?.lastPosition ?? 0) > 0;
     if (!hadEntries) this.#joinedAtMs.set(node, this.#sim.nowMs);
     if (instance !== "" && node.plan.participation !== "observer") {
       const held = this.#held.get(node) ?? new Map<string, number>();
-      this.#held.set(node, held.set(instance, Math.max(lastIndex, held.get(instance) ?? 0)));
+      this.#held.set(node, held.set(instance, Math.max(lastPosition, held.get(instance) ?? 0)));
     }
     const before = this.#statusOf.get(group);
     if (before?.instance === instance && term < before.term) {
@@ -147,7 +147,8 @@ export class InvariantChecker {
     }
     this.#statusOf.set(group, status);
     if (!node.knowsTwin) this.#despiteTwin.delete(group);
-    else if (before?.online && lastIndex > before.lastIndex) this.#wentOnDespiteTwin(node, group);
+    else if (before?.online && lastPosition > before.lastPosition)
+      this.#wentOnDespiteTwin(node, group);
     if (role !== "leader") return;
     this.#instances.add(instance);
     const key = `${instance}/${term}`;

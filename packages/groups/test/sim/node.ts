@@ -204,9 +204,10 @@ export class SimNode {
   describe(): string {
     const status = this.group?.status.value;
     if (!this.process || !status) return `${this.name} is ${this.process ? "joining" : "down"}`;
-    const { role, term, instance, leader, commit, lastIndex, applied, members, bonds } = status;
+    const { role, term, instance, leader, committed, lastPosition, applied, members, bonds } =
+      status;
     const names = members.map(({ id, voting }) => this.#sim.nameOf(id) + (voting ? "!" : ""));
-    return `${this.name} (${this.plan.participation}${this.plan.durable ? "" : ", in memory"}): ${status.state} ${role} of term ${term} in '${instance.slice(0, 8)}', leader ${leader && this.#sim.nameOf(leader)}, applied ${applied}, commit ${commit} of ${lastIndex}, members ${names.join(" ")}, ${bonds.length} bonds${status.reason ? `, ${status.reason}` : ""}`;
+    return `${this.name} (${this.plan.participation}${this.plan.durable ? "" : ", in memory"}): ${status.state} ${role} of term ${term} in '${instance.slice(0, 8)}', leader ${leader && this.#sim.nameOf(leader)}, applied ${applied}, committed ${committed} of ${lastPosition}, members ${names.join(" ")}, ${bonds.length} bonds${status.reason ? `, ${status.reason}` : ""}`;
   }
 
   /**

@@ -211,10 +211,10 @@ describe("much data", () => {
       const open = (number: number) =>
         client.open(defineMap(`tenant ${number}`, { schema: z.number() }));
       const maps = await Promise.all(numbers(100).map(open));
-      const lastIndex = () => node.dataNode.group.status.value.lastPosition;
-      const before = lastIndex();
+      const lastPosition = () => node.dataNode.group.status.value.lastPosition;
+      const before = lastPosition();
       await Promise.all(maps.map((map) => map.set("key", 1)));
       await cluster.sleep(100);
-      expect(lastIndex() - before).toBe(1);
+      expect(lastPosition() - before).toBe(1);
     }));
 });

@@ -229,7 +229,7 @@ test("a late order of a former planner deletes no replica that has been written 
     await settle(cluster, nodes);
     const [holder, formerPlanner] = nodes as [Server, Server];
     const replica = holder.dataNode.spaces.get("events") ?? expect.unreachable();
-    const { instance, term, lastIndex: position } = replica.group.status.value;
+    const { instance, term, lastPosition: position } = replica.group.status.value;
     await (await holder.open(Events)).set("a", "kept");
     await cluster.until(() => replica.group.status.value.lastPosition > position, 5_000);
 

@@ -54,7 +54,7 @@ async function startHolder(cluster: Cluster) {
     replica.group.propose({ kind: "records", spaces: [], drain: [], undrain: [] });
   await write();
   await started.poll();
-  const { instance, term, lastIndex: position } = replica.group.status.value;
+  const { instance, term, lastPosition: position } = replica.group.status.value;
   const hasFiles = () => started.storage.has?.(replica.group.id);
   return { ...started, replica, write, hasFiles, end: { instance, term, position } };
 }

@@ -216,6 +216,7 @@ export class FanOut {
   describe(): ProducedStream {
     const { all = [], groups } = this.#subscribers ?? {};
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
+    const { policy, maxItems, maxBytes } = this.#settings.lag;
     return {
       name,
       stream,
@@ -224,7 +225,7 @@ export class FanOut {
       sensitive,
       online: this.connected.online,
       ...this.position,
-      lag: this.#settings.lag,
+      lag: { policy, itemsMax: maxItems, bytesMax: maxBytes },
       egress: this.#settings.egress,
       consumers: describeSubscriptions(all),
       lost: this.#stats.lost,

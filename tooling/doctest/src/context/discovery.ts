@@ -12,5 +12,5 @@ export const context = {
   /** The id of some other node. */
   peer: () => ed25519.identity(new Uint8Array(32).fill(2)).peer,
   /** A valid ticket for `node`. */
-  ticket: async ({ name, peer }) => (await issueTicket({ secretKey, network: name, peer })).ticket,
+  ticket: async ({ network, peer }) => (await issueTicket({ secretKey, network, peer })).ticket,
 } satisfies Context;

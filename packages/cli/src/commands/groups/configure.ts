@@ -1,5 +1,5 @@
 import { type GroupSettings, groupTimings, lanTimings } from "@mosaik/groups";
-import { ConfigureAction } from "@mosaik/groups/internal";
+import { ConfigureAction, settingsFromWire, settingsToWire } from "@mosaik/groups/internal";
 import { MosaikError } from "@mosaik/primitives";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -32,12 +32,9 @@ export async function configureGroup(
     await confirm(environment, options, `change the settings of ${shortenId(group.id)}?`);
     const peer = leaderOf(group) ?? group.best.peer;
     await using inspection = await inspectToWrite(environment, options, session, peer);
-    const request = { group: group.id, settings: wanted };
-    print(
-      printer,
-      group,
-      await inspection.act(ConfigureAction, request, { signal: session.deadline }),
-    );
+    const request = { group: group.id, settings: settingsToWire(wanted) };
+    const changed = await inspection.act(ConfigureAction, request, { signal: session.deadline });
+    print(printer, group, settingsFromWire(changed));
   });
 }
 
@@ -52,7 +49,7 @@ function settingsOf({ timings, voters, minVoters }: ConfigureFlags): Partial<Gro
 
 function knownSettings({ id, best }: GroupView): GroupSettings {
   const { settings } = best;
-  if (settings !== undefined) return settings;
+  if (settings !== undefined) return settingsFromWire(settings);
   const message = `the members of ${shortenId(id)} have not agreed on settings yet`;
   throw new MosaikError("TIMEOUT", message, { detail: "settings" });
 }

@@ -27,7 +27,7 @@ interface GroupRow {
   readonly leader: string | undefined;
   readonly leaderName: string | undefined;
   readonly term: number;
-  readonly commit: number;
+  readonly committed: number;
   /**
    * How many more voters can fail before writes stop. It is negative if writes have already
    * stopped.
@@ -58,7 +58,7 @@ function groupRow(group: GroupView): GroupRow {
     leader,
     leaderName: leader === undefined ? undefined : peerLabel(leader),
     term: best.term,
-    commit: best.commit,
+    committed: best.commit,
     mayLose,
     dependsOnOneHost: group.dependsOnOneHost,
     canCommit,
@@ -79,7 +79,7 @@ const groupColumns: readonly Column<GroupRow>[] = [
   { title: "OBSERVERS", of: ({ observers }) => String(observers), align: "right" },
   { title: "LEADER", of: ({ leaderName }) => leaderName ?? "", full: ({ leader }) => leader ?? "" },
   { title: "TERM", of: ({ term }) => String(term), align: "right" },
-  { title: "COMMIT", of: ({ commit }) => String(commit), align: "right" },
+  { title: "COMMITTED", of: ({ committed }) => String(committed), align: "right" },
   { title: "FAULT TOLERANCE", of: formatMargin, style: marginStyle },
 ];
 
@@ -95,8 +95,8 @@ interface MemberRow extends CatchingUp {
   /** Reported only by the member itself. */
   readonly term?: number;
   readonly machineVersion?: number | undefined;
-  readonly lastIndex?: number;
-  readonly commit?: number;
+  readonly lastPosition?: number;
+  readonly committed?: number;
   readonly applied?: number;
   readonly checkpoint?: { readonly position: number; readonly hash: string };
   /** Number of observers that receive committed entries from it. */
@@ -132,8 +132,8 @@ function memberRow(member: ObservedMember, leads: boolean): MemberRow {
   const inside = own && {
     term: own.term,
     machineVersion: own.machineVersion,
-    lastIndex: own.lastIndex,
-    commit: own.commit,
+    lastPosition: own.lastIndex,
+    committed: own.commit,
     applied: own.applied,
     observers: own.observers,
     ...(own.catchUp === undefined ? {} : { catchUp: own.catchUp }),
@@ -162,8 +162,8 @@ const memberColumns: readonly Column<MemberRow>[] = [
   { title: "BOND", of: ({ bonded }) => (bonded ? "yes" : "no") },
   { title: "VERSION", of: ({ machineVersion }) => formatCount(machineVersion), align: "right" },
   { title: "TERM", of: ({ term }) => formatCount(term), align: "right" },
-  { title: "LAST", of: ({ lastIndex }) => formatCount(lastIndex), align: "right" },
-  { title: "COMMIT", of: ({ commit }) => formatCount(commit), align: "right" },
+  { title: "LAST", of: ({ lastPosition }) => formatCount(lastPosition), align: "right" },
+  { title: "COMMITTED", of: ({ committed }) => formatCount(committed), align: "right" },
   { title: "APPLIED", of: ({ applied }) => formatCount(applied), align: "right" },
   { title: "BEHIND LEADER", of: ({ trails }) => formatCount(trails), align: "right" },
   { title: "OBSERVERS", of: ({ observers }) => formatCount(observers), align: "right" },
@@ -181,7 +181,7 @@ export async function printLog(
   environment: Environment,
   nameOrId: string,
   options: InspectFlags & {
-    readonly start?: number | undefined;
+    readonly from?: number | undefined;
     readonly limit?: number | undefined;
   },
 ): Promise<void> {
@@ -193,7 +193,7 @@ export async function printLog(
     const signal = session.deadline;
     await using inspection = await inspectToRead(environment, options, session, peer);
     const entries: GroupLogEntry[] = [];
-    let from = options.start ?? Math.max(1, lastIndex - limit + 1);
+    let from = options.from ?? Math.max(1, lastIndex - limit + 1);
     while (entries.length < limit) {
       const query = { group: group.id, from };
       const page = await inspection.read(GroupLogSection, { query, signal });

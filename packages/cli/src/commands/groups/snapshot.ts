@@ -6,7 +6,7 @@ import type { SnapshotHead } from "@mosaik/groups";
 import { type GroupMembership, streamSnapshot } from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
 import { abortable, formatBytes } from "@mosaik/primitives/internal";
-import { type InspectFlags, requireOption } from "../../config/options.ts";
+import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, systemCodeOf, unwritable } from "../../errors.ts";
 import { inspectToRead } from "../../network/inspect.ts";
@@ -20,13 +20,14 @@ import { findGroup, type GroupInstance, type GroupView, readGroupViews } from ".
  * Writes the current state of a group to a file for `readSnapshot` of `@mosaik/groups`. `--timeout`
  * applies to each chunk. The file appears only after the whole snapshot was received and verified.
  */
-export async function writeSnapshot(
+export async function backUpGroup(
   environment: Environment,
   nameOrId: string,
-  options: InspectFlags & { readonly out?: string | undefined },
+  path: string,
+  options: InspectFlags,
 ): Promise<void> {
   const printer = new Printer(environment, options);
-  const file = resolve(environment.cwd, requireOption(options.out, "--out"));
+  const file = resolve(environment.cwd, path);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
     const { head, size, peer } = await saveSnapshot(environment, options, session, group, file);

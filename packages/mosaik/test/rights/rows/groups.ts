@@ -37,8 +37,8 @@ export const rows: readonly Row[] = [
         const copy = await groups.join(counter(), observing);
         return async () => {
           await group.execute("increment");
-          const { commit } = group.status.value;
-          return scene.comesTrue(() => copy.status.value.applied >= commit);
+          const { committed } = group.status.value;
+          return scene.comesTrue(() => copy.status.value.applied >= committed);
         };
       };
     },

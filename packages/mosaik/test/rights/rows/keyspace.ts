@@ -195,8 +195,8 @@ export const rows: readonly Row[] = [
       });
       return async () => {
         await pricesOf(db).increment("nail");
-        const { commit } = db.dataNode?.group.status.value ?? { commit: Number.NaN };
-        return scene.comesTrue(() => copy.status.value.applied >= commit);
+        const { committed } = db.dataNode?.group.status.value ?? { committed: Number.NaN };
+        return scene.comesTrue(() => copy.status.value.applied >= committed);
       };
     }),
     protocols: ["groups"],

@@ -570,7 +570,8 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     if (failure !== undefined) return this.context.names.inText(failure);
     if (!status.online) {
       const remedy = this.#remedy ?? this.#whyNotJoined();
-      const isWaiting = this.#exists.value && status.lastIndex === 0 && status.leader === undefined;
+      const isWaiting =
+        this.#exists.value && status.lastPosition === 0 && status.leader === undefined;
       const why = isWaiting ? whyBlank(this.#name) : whyOffline(status, remedy);
       return this.#others.refusal ?? this.context.names.inText(why);
     }

@@ -456,9 +456,11 @@ export function isBlank(running: RunningSpace): boolean {
  */
 function isSafeToDelete(running: RunningSpace, { completeAt }: ReleaseOrder): boolean {
   if (hasEmptyLog(running)) return isBlank(running);
-  const { instance, term, lastIndex } = running.group.status.value;
+  const { instance, term, lastPosition } = running.group.status.value;
   if (completeAt?.instance !== instance) return false;
-  return term < completeAt.term || (term === completeAt.term && lastIndex <= completeAt.position);
+  return (
+    term < completeAt.term || (term === completeAt.term && lastPosition <= completeAt.position)
+  );
 }
 
 function isUnfounded({ state }: SpaceRecord): boolean {
@@ -471,13 +473,13 @@ function demandOf({ running, reservedBytes = 0 }: LocalReplica): StorageDemand {
 }
 
 function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
-  const { role, term, lastIndex, members, settings, settled } = group.status.value;
+  const { role, term, lastPosition, members, settings, settled } = group.status.value;
   if (role !== "leader" || settings === undefined || !isServing) return undefined;
   const { move } = machine.head;
   const voters = members.filter(({ voting, bonded }) => voting && bonded);
   return {
     term,
-    position: lastIndex,
+    position: lastPosition,
     members: members.map(({ peer, voting, bonded }) => ({ peer, voting, bonded })),
     replicas: settings.maxVoters,
     isComplete: settled && group.areMembersCommitted && voters.length >= settings.maxVoters,

@@ -1,4 +1,4 @@
-import { type GroupKey, lanTimings, stretchGroupKey } from "@mosaik/groups";
+import { type GroupKey, lanTimings, parseGroupKey } from "@mosaik/groups";
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import {
@@ -56,7 +56,9 @@ class Builders implements WorkloadRun {
   readonly #sim: Simulation;
   readonly #plan: Plan;
   readonly #dice: Dice;
-  readonly #key: GroupKey = stretchGroupKey("the passphrase of the builders", "simulation");
+  readonly #key: GroupKey = parseGroupKey(
+    "mosaik-key:0d11d130de0936a52c9792b7bf027d4d8524b5188736caeddb129ed9f144cfa7",
+  );
   readonly #machines: Machine[];
   readonly #reader: Machine;
   readonly #chains = new Map<Process, ChainGroup>();

@@ -275,7 +275,7 @@ export class PlacementModel {
     const name = this.#namesOfGroups.get(group);
     if (name === undefined || machine.process === undefined) return;
     const { statuses, completeWithout } = this.#space(name);
-    if (!statuses.get(machine)?.lastIndex) return; // it has stored nothing
+    if (!statuses.get(machine)?.lastPosition) return; // it has stored nothing
     this.#sim.trace(`${machine.name} deletes ${name}`);
     this.#sim.count("deletions");
     // An order may be late, but none outlives a process.

@@ -64,9 +64,9 @@ describe("members that are not full voters", () => {
           await first.execute("add", 1);
           const rest = members.slice(1);
           // The member with the longer log must lead, whatever its priority.
-          const { lastIndex } = first.status.value;
+          const { lastPosition } = first.status.value;
           await cluster.until(() =>
-            rest.every(({ status: { value } }) => value.committed === lastIndex),
+            rest.every(({ status: { value } }) => value.committed === lastPosition),
           );
           cluster.kill(at(nodes, 0));
           await cluster.until(
