@@ -17,6 +17,8 @@ interface Release {
   readonly fee?: number;
   /** The text with which it rejects an overdraft. */
   readonly refusal?: string;
+  /** Called before each withdrawal is applied. */
+  readonly onWithdraw?: () => void;
 }
 
 type State = StateMachine<number, number, "all", number>;
@@ -32,6 +34,7 @@ export function account(release: Release = {}): Account {
   const { form = "initial", fee = 0, refusal = "overdrawn" } = release;
   const initial = () => ({ balance: 100 });
   const withdraw = (state: { balance: number }, amount: number): number => {
+    release.onWithdraw?.();
     if (amount > state.balance) throw new Rejection(refusal);
     state.balance -= amount + fee;
     return state.balance;

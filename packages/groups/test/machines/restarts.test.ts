@@ -1,4 +1,4 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { systemSha256 } from "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
 import { snapshotOfStopped } from "../../src/backup/stopped-member.ts";
@@ -35,6 +35,18 @@ describe.each(forms)("with `%s`", (form) => {
       for (let count = 0; count < 4; count++)
         await expect(host.start(changed, { tuning })).rejects.toMatchObject(refusal);
       expect(await read(await host.start(old))).toBe(90);
+    }));
+
+  it("changed rules are refused after a crash, even if the replay starts from a snapshot", () =>
+    withHosts(async (network) => {
+      const { host } = network;
+      await (await host.start(old)).execute("withdraw", 10);
+      await host.close(); // takes the snapshot
+      await (await host.start(old)).execute("withdraw", 10);
+      await network.sleep(1_000);
+      host.crash();
+      await expect(host.start(changed)).rejects.toMatchObject(refusal);
+      expect(await read(await host.start(old))).toBe(80);
     }));
 
   it("changed rules cannot make a backup from the folder of a crashed member", () =>
@@ -107,6 +119,28 @@ it("the next write records the results, without a second of idleness", () =>
     await member.execute("withdraw", 10);
     host.crash();
     await expect(host.start(account({ fee: 1 }))).rejects.toMatchObject(refusal);
+  }));
+
+it("a member whose files fail at the start of its replay still shows its group, and recovers", () =>
+  withHosts(async (network) => {
+    const { host } = network;
+    const before = await host.start(account({ form: "open" }));
+    await before.execute("withdraw", 10);
+    await before.execute("withdraw", 10);
+    const { instance } = before.status.value;
+    host.crash();
+    const failures = [new MosaikError("STORAGE_FAILED", "a page cannot be read")];
+    const onWithdraw = (): void => {
+      if (failures.length > 0) throw failures.pop();
+    };
+    const member = await host.start(account({ form: "open", onWithdraw }));
+    expect(member.status.value).toMatchObject({
+      state: "halted",
+      instance,
+      members: [{ id: member.me }],
+    });
+    await member.when.online();
+    expect(await read(member)).toBe(80);
   }));
 
 it("an acknowledgement waits for the sync of its command, but not for that of its result", () =>
