@@ -30,7 +30,7 @@ import type {
   QueryOptions,
 } from "../groups.ts";
 import type { RawDefinition } from "../machine-definition.ts";
-import { MachineUpgrade, type VersionCommand } from "../machine-versions.ts";
+import type { VersionCommand } from "../machine-versions.ts";
 import { checkName, type NamedCall } from "../named-call.ts";
 import { commandFrameSize } from "../peers/frames.ts";
 import { UnsupportedValueError } from "../plain-state/values.ts";
@@ -42,6 +42,7 @@ import { encodeStart, PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 import { lead } from "./lead.ts";
+import { MachineUpgrade } from "./machine-upgrade.ts";
 import { watchQuery } from "./watch-query.ts";
 
 type Member = GroupNode<unknown, unknown, NamedCall, unknown>;

@@ -2,8 +2,8 @@ import type { GroupId, PeerId, Timer, Watch } from "@mosaik/primitives";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { switchReportMs } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
-import { isNeededForSwitch } from "../machine-versions.ts";
 import { SwitchDelayed } from "../problems.ts";
+import { isNeededForSwitch } from "./machine-upgrade.ts";
 
 interface SwitchWatchInit {
   readonly context: Pick<ServiceContext, "clock" | "diagnostics" | "names">;
