@@ -3,7 +3,7 @@ import type { ChangeStream, Condition, GroupId, LogFacts, PeerId, Watch } from "
 import type { Grant, Service } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
-import type { MachineDefinition } from "./machine-definition.ts";
+import type { MachineDefinition } from "./machine/machine-definition.ts";
 import type {
   BatchCommand,
   BatchOutput,
@@ -14,7 +14,7 @@ import type {
   QueryInput,
   QueryName,
   QueryOutput,
-} from "./machine-types.ts";
+} from "./machine/machine-types.ts";
 import type { GroupSettings } from "./raft/limits.ts";
 import type { MemberId, MemberKind } from "./raft/membership.ts";
 import type { Placement, RoleName } from "./raft/node.ts";

@@ -10,7 +10,6 @@
  */
 
 export { type GroupTimings, type GroupTuning, groupTimings, lanTimings } from "./config.ts";
-export { defineMachine, noMachine } from "./define-machine.ts";
 export {
   createGroupKey,
   formatGroupKey,
@@ -33,12 +32,13 @@ export type {
   Preference,
   QueryOptions,
 } from "./groups.ts";
+export { defineMachine, noMachine } from "./machine/define-machine.ts";
 export type {
   GroupPolicy,
   MachineDefinition,
   PlainMachineDefinition,
-} from "./machine-definition.ts";
-export type { MachineOptions, PlainMachineOptions } from "./machine-options.ts";
+} from "./machine/machine-definition.ts";
+export type { MachineOptions, PlainMachineOptions } from "./machine/machine-options.ts";
 export type {
   BatchCommand,
   CommandInput,
@@ -47,8 +47,9 @@ export type {
   QueryInput,
   QueryName,
   QueryOutput,
-} from "./machine-types.ts";
-export type { MachineFiles, PersistentState } from "./persistent-machine.ts";
+} from "./machine/machine-types.ts";
+export type { MachineFiles, PersistentState } from "./machine/persistent-machine.ts";
+export { type ApplyContext, type CustomState, Rejection } from "./machine/state-machine.ts";
 export type { GroupSettings } from "./raft/limits.ts";
 export type { EntryKind, HardState, RaftEntry, SnapshotMeta } from "./raft/log.ts";
 export type { Configuration, Member, MemberId, MemberKind } from "./raft/membership.ts";
@@ -62,7 +63,6 @@ export {
   verifySnapshot,
 } from "./snapshot.ts";
 export type { SnapshotHead } from "./snapshots/snapshot-file.ts";
-export { type ApplyContext, type CustomState, Rejection } from "./state-machine.ts";
 export type {
   GroupLog,
   LogBatch,

@@ -16,17 +16,19 @@ export {
   StepDownAction,
 } from "./diagnostics.ts";
 export { groupIdentity } from "./group-key.ts";
-export type { MachineVersion, RawDefinition } from "./machine-definition.ts";
-export { VersionCommand, VersionedMachine } from "./machine-versions.ts";
+export type { MachineVersion, RawDefinition } from "./machine/machine-definition.ts";
+export { VersionCommand, VersionedMachine } from "./machine/machine-versions.ts";
+export type { NamedCall } from "./machine/named-call.ts";
+export type { PersistentMachine } from "./machine/persistent-machine.ts";
+export { copyPlain } from "./machine/plain-state/copy.ts";
+export { findDifference } from "./machine/plain-state/difference.ts";
+export { hashState } from "./machine/plain-state/hash.ts";
+export { UnsupportedValueError } from "./machine/plain-state/values.ts";
+export { defineRawMachine, type RawMachine } from "./machine/raw-machine.ts";
+export type { StateMachine } from "./machine/state-machine.ts";
 export { failureDomainOf } from "./member/failure-domains.ts";
 export { groupsMetrics } from "./member/metrics.ts";
-export type { NamedCall } from "./named-call.ts";
 export { writerOf } from "./peers/frames.ts";
-export type { PersistentMachine } from "./persistent-machine.ts";
-export { copyPlain } from "./plain-state/copy.ts";
-export { findDifference } from "./plain-state/difference.ts";
-export { hashState } from "./plain-state/hash.ts";
-export { UnsupportedValueError } from "./plain-state/values.ts";
 export {
   GroupAlarmRaised,
   GroupDiverged,
@@ -36,8 +38,6 @@ export {
 } from "./problems.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { isMemoryInstance, peerOf } from "./raft/membership.ts";
-export { defineRawMachine, type RawMachine } from "./raw-machine.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";
 export { peekSnapshot, streamSnapshot } from "./snapshot.ts";
-export type { StateMachine } from "./state-machine.ts";
 export { snapshotChunkBytesMax, snapshotStagesMax } from "./storage/port.ts";

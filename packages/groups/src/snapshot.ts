@@ -5,10 +5,10 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import type { OpenTransfer } from "@mosaik/transport/internal";
 import { corrupt, SnapshotFileReader } from "./backup/snapshot-reader.ts";
 import { SnapshotDownload, SnapshotUpload } from "./diagnostics.ts";
-import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
-import type { CallArguments, QueryInput, QueryName, QueryOutput } from "./machine-types.ts";
-import { VersionedMachine } from "./machine-versions.ts";
-import { checkName } from "./named-call.ts";
+import type { MachineDefinition, RawDefinition } from "./machine/machine-definition.ts";
+import type { CallArguments, QueryInput, QueryName, QueryOutput } from "./machine/machine-types.ts";
+import { VersionedMachine } from "./machine/machine-versions.ts";
+import { checkName } from "./machine/named-call.ts";
 import { SnapshotRestore } from "./replica/replica.ts";
 import type { SnapshotHead } from "./snapshots/snapshot-file.ts";
 

@@ -27,7 +27,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/peers/dialing.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/snapshots/chunk-scheduler.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/snapshots/snapshot-file.ts": ["@mosaik/primitives", "@mosaik/transport"],
-  "packages/groups/src/plain-state/": ["@mosaik/primitives"],
+  "packages/groups/src/machine/plain-state/": ["@mosaik/primitives"],
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],

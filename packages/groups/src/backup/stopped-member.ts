@@ -1,5 +1,5 @@
 import { type Clock, type GroupId, MosaikError, silentLogger } from "@mosaik/primitives";
-import type { RawDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
 import { Checkpoints, type SnapshotLoader } from "../replica/checkpoints.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import { ReplayCheck } from "../replica/replay-check.ts";

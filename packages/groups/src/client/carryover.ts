@@ -1,7 +1,7 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { backoffMs, equalBytes } from "@mosaik/primitives/internal";
 import { submitBytesMax } from "../config.ts";
-import type { RawDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
 import { decodeCommandFrame } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import { type Applied, type Outcome, Replica } from "../replica/replica.ts";

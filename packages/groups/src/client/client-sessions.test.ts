@@ -1,7 +1,7 @@
 import { type Codec, type PeerId, superjsonCodec } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { defineRawMachine } from "../raw-machine.ts";
+import { defineRawMachine } from "../machine/raw-machine.ts";
 import { Replica } from "../replica/replica.ts";
 import { type ClientSession, ClientSessions } from "./client-sessions.ts";
 

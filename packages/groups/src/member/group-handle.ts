@@ -29,16 +29,16 @@ import type {
   GroupStatus,
   QueryOptions,
 } from "../groups.ts";
-import type { RawDefinition } from "../machine-definition.ts";
-import type { VersionCommand } from "../machine-versions.ts";
-import { checkName, type NamedCall } from "../named-call.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
+import type { VersionCommand } from "../machine/machine-versions.ts";
+import { checkName, type NamedCall } from "../machine/named-call.ts";
+import { UnsupportedValueError } from "../machine/plain-state/values.ts";
+import { encodeStart, PreparedCommand } from "../machine/versioned-command.ts";
 import { commandFrameSize } from "../peers/frames.ts";
-import { UnsupportedValueError } from "../plain-state/values.ts";
 import type { GroupSettings } from "../raft/limits.ts";
 import { type MemberId, peerOf } from "../raft/membership.ts";
 import type { Placement } from "../raft/node.ts";
 import type { Outcome } from "../replica/replica.ts";
-import { encodeStart, PreparedCommand } from "../versioned-command.ts";
 import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 import { lead } from "./lead.ts";

@@ -20,9 +20,9 @@ import {
 } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupStatus } from "../groups.ts";
-import type { GroupPolicy, RawDefinition } from "../machine-definition.ts";
-import { UnknownVersion } from "../machine-versions.ts";
-import { outlinesOf, UsedOutlines } from "../outline.ts";
+import type { GroupPolicy, RawDefinition } from "../machine/machine-definition.ts";
+import { UnknownVersion } from "../machine/machine-versions.ts";
+import { outlinesOf, UsedOutlines } from "../machine/outline.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import { digestOutlines } from "../peers/signature-check.ts";

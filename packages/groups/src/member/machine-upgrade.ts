@@ -1,5 +1,5 @@
 import type { GroupMember, GroupStatus } from "../groups.ts";
-import { VersionCommand, type VersionedMachine } from "../machine-versions.ts";
+import { VersionCommand, type VersionedMachine } from "../machine/machine-versions.ts";
 import type { MemberId } from "../raft/membership.ts";
 
 /** True if the group does not switch to a version until this member knows it. */

@@ -3,7 +3,7 @@ import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
-import type { UsedOutlines } from "../outline.ts";
+import type { UsedOutlines } from "../machine/outline.ts";
 import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
 import type { Company } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";

@@ -1,8 +1,8 @@
 import type { ChangeStream } from "@mosaik/primitives";
 import { changeStream } from "@mosaik/primitives/internal";
 import type { Answered } from "../groups.ts";
-import { copyPlain } from "../plain-state/copy.ts";
-import { findDifference } from "../plain-state/difference.ts";
+import { copyPlain } from "../machine/plain-state/copy.ts";
+import { findDifference } from "../machine/plain-state/difference.ts";
 
 interface WatchedQuery<Answer> {
   readonly ask: (signal: AbortSignal) => Promise<Answered<Answer>>;

@@ -12,7 +12,7 @@ import type {
 } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
-import type { GroupPolicy } from "../machine-definition.ts";
+import type { GroupPolicy } from "../machine/machine-definition.ts";
 import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts";
 import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";

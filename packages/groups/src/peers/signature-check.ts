@@ -2,10 +2,10 @@ import type { GroupId, MosaikError, PeerId, Timer } from "@mosaik/primitives";
 import { encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { bondLimits } from "../config.ts";
-import { needsNewVersion } from "../outline.ts";
+import { needsNewVersion } from "../machine/outline.ts";
+import { cannotContinue } from "../machine/signature.ts";
 import { GroupMismatch } from "../problems.ts";
 import type { VersionOutline } from "../raft/log.ts";
-import { cannotContinue } from "../signature.ts";
 import type { Hash } from "../storage/records.ts";
 import type { Introduction } from "./handshake.ts";
 

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "@mosaik/primitives";
 import { backoffMs, detached, inspectable } from "@mosaik/primitives/internal";
 import { applyTurnBytes, applyTurnMs, snapshotBackoff, snapshotPauseFactor } from "../config.ts";
-import { UnknownVersion } from "../machine-versions.ts";
+import { UnknownVersion } from "../machine/machine-versions.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import { entryBytes, rangeBytes } from "../raft/log.ts";

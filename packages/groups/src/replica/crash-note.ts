@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, equalBytes } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
-import type { RawDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
 import { decodeCommandFrame, writerOf } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";

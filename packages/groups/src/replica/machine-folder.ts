@@ -1,7 +1,7 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { detached } from "@mosaik/primitives/internal";
-import type { RawDefinition } from "../machine-definition.ts";
-import type { PersistentMachine } from "../persistent-machine.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
+import type { PersistentMachine } from "../machine/persistent-machine.ts";
 import { storageFailure } from "../storage/backend.ts";
 import type { LogFolder } from "../storage/port.ts";
 

@@ -2,14 +2,14 @@ import { jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { defineRawMachine } from "../machine/raw-machine.ts";
 import { encodeCommandFrames } from "../peers/frames.ts";
 import type { RaftEntry } from "../raft/log.ts";
-import { defineRawMachine } from "../raw-machine.ts";
 import { Replica } from "./replica.ts";
 
 // A bundler may give the application another copy of this class than the node has.
-const secondCopy = new URL("../state-machine.ts?copy", import.meta.url).href;
-const { Rejection }: typeof import("../state-machine.ts") = await import(secondCopy);
+const secondCopy = new URL("../machine/state-machine.ts?copy", import.meta.url).href;
+const { Rejection }: typeof import("../machine/state-machine.ts") = await import(secondCopy);
 
 const codecs = { commandCodec: superjsonCodec, resultCodec: superjsonCodec };
 

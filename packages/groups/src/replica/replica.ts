@@ -7,21 +7,21 @@ import {
   invariant,
 } from "@mosaik/primitives/internal";
 import { fingerprintInterval } from "../config.ts";
-import type { RawDefinition } from "../machine-definition.ts";
+import type { RawDefinition } from "../machine/machine-definition.ts";
 import {
   checkFirstChunk,
   copyChunk,
   UnknownVersion,
   VersionCommand,
   VersionedMachine,
-} from "../machine-versions.ts";
+} from "../machine/machine-versions.ts";
+import { copyPlain } from "../machine/plain-state/copy.ts";
+import { asynchronousApply, Rejection, type StateMachine } from "../machine/state-machine.ts";
+import { decodeVersionedCommand } from "../machine/versioned-command.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
-import { copyPlain } from "../plain-state/copy.ts";
 import { type HashRecord, noData, type RaftEntry } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
-import { asynchronousApply, Rejection, type StateMachine } from "../state-machine.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
-import { decodeVersionedCommand } from "../versioned-command.ts";
 import type {
   AnyPersistentMachine,
   FailureLatch,

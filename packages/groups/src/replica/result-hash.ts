@@ -6,9 +6,9 @@ import {
   isPlainObject,
   viewBytes,
 } from "@mosaik/primitives/internal";
-import { Digest } from "../plain-state/digest.ts";
-import { Tag } from "../plain-state/format.ts";
-import { Kind } from "../plain-state/values.ts";
+import { Digest } from "../machine/plain-state/digest.ts";
+import { Tag } from "../machine/plain-state/format.ts";
+import { Kind } from "../machine/plain-state/values.ts";
 
 /**
  * True for the built-in codecs whose bytes depend on the order of fields; those of CBOR do not. The id decides, because

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { fingerprintInterval, stateHashing } from "../config.ts";
-import { hashState } from "../plain-state/hash.ts";
+import { hashState } from "../machine/plain-state/hash.ts";
 import type { HashRecord } from "../raft/log.ts";
 import type { Replica } from "./replica.ts";
 

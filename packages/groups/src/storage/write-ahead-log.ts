@@ -1,10 +1,10 @@
 import { MosaikError } from "@mosaik/primitives";
 import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
-import { checkOutlines } from "../outline.ts";
+import { checkOutlines } from "../machine/outline.ts";
+import { cannotContinue } from "../machine/signature.ts";
 import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
-import { cannotContinue } from "../signature.ts";
 import { writeBuffers } from "../write-buffers.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
 import { ChunkDigests, type ChunkHashing } from "./chunk-digests.ts";

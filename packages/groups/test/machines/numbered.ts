@@ -1,8 +1,8 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect } from "vitest";
-import { defineMachine } from "../../src/define-machine.ts";
-import type { MachineDefinition } from "../../src/machine-definition.ts";
-import { VersionCommand, VersionedMachine } from "../../src/machine-versions.ts";
+import { defineMachine } from "../../src/machine/define-machine.ts";
+import type { MachineDefinition } from "../../src/machine/machine-definition.ts";
+import { VersionCommand, VersionedMachine } from "../../src/machine/machine-versions.ts";
 
 /** A version that answers with its number. */
 export function versionOf(

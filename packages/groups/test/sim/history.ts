@@ -1,7 +1,7 @@
 import { fail, MosaikError, ok } from "@mosaik/primitives";
 import { type ApplyContext, defineMachine, type MachineDefinition } from "../../src/index.ts";
-import type { MachineFiles } from "../../src/persistent-machine.ts";
-import type { StateMachine } from "../../src/state-machine.ts";
+import type { MachineFiles } from "../../src/machine/persistent-machine.ts";
+import type { StateMachine } from "../../src/machine/state-machine.ts";
 import { type ModelOptions, openModel } from "../model-machine.ts";
 
 /** A command to the replicated registers. */

@@ -4,8 +4,8 @@ import { MosaikError, type PeerId } from "@mosaik/primitives";
 import { checkOptions, encodeHex } from "@mosaik/primitives/internal";
 import { systemClock, systemRandom, systemSha256 } from "@mosaik/primitives/system";
 import { type GroupKey, groupIdentity } from "../../group-key.ts";
-import type { MachineDefinition } from "../../machine-definition.ts";
-import { outlinesOf } from "../../outline.ts";
+import type { MachineDefinition } from "../../machine/machine-definition.ts";
+import { outlinesOf } from "../../machine/outline.ts";
 import { fileStorage } from "../../storage/node/file-storage.ts";
 import { type StoredSnapshot, snapshotOfStopped } from "../stopped-member.ts";
 

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { createMachine, First, versionOf } from "../test/machines/numbered.ts";
+import { createMachine, First, versionOf } from "../../test/machines/numbered.ts";
 import { defineMachine } from "./define-machine.ts";
 import { UnknownVersion, VersionCommand } from "./machine-versions.ts";
 import { Rejection } from "./state-machine.ts";

@@ -2,7 +2,7 @@
 // would find fields missing in the stored state, or send commands that other members cannot apply.
 
 import { MosaikError } from "@mosaik/primitives";
-import type { VersionOutline } from "./raft/log.ts";
+import type { VersionOutline } from "../raft/log.ts";
 
 interface Definition {
   readonly versions: readonly {
