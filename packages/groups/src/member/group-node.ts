@@ -566,7 +566,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
       status,
       isBonded: (member) => this.bonds.has(member),
       isLeaving: (member) => this.#driver.isLeaving(member),
-      company: this.#driver.company,
+      restartCandidates: this.#driver.restartCandidates,
       founders: this.limits.founders,
     });
   }
@@ -918,7 +918,7 @@ export class GroupNode<Command, Result, Query, Answer> implements PeerLinksListe
     this.#obstacle = obstacle;
     this.#init.context.log.debug("before the group begins", { obstacle });
     const { wallMs } = this.#init.discovery.clock;
-    this.#driver.post({ kind: "surroundings", obstacle, exists, wallMs });
+    this.#driver.post({ kind: "bootstrap-conditions", obstacle, exists, wallMs });
   }
 
   #carryOver({ logs, instance, position }: Predecessor, retryMs: number): Carryover {

@@ -25,7 +25,7 @@ it("a member remembers only the nodes that have left last", async () => {
       status: { members } as unknown as GroupStatus,
       isBonded: () => false,
       isLeaving: () => false,
-      company: { nodes: 1, hasNamedFounders: true, hasLeader: false },
+      restartCandidates: { nodes: 1, hasNamedFounders: true, hasLeader: false },
       founders: 1,
     });
   };

@@ -2,7 +2,7 @@ import type { Discovery, DuplicateNode } from "@mosaik/discovery";
 import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import { departedNodesMax } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
-import type { Company } from "../raft/bootstrap.ts";
+import type { RestartCandidates } from "../raft/bootstrap.ts";
 import {
   areTooFarApart,
   hasReplaced,
@@ -81,7 +81,7 @@ interface Orphan extends Pick<SwitchingMember, "id" | "status"> {
   readonly isBonded: (member: MemberId) => boolean;
   /** True if a member has said that it stops. */
   readonly isLeaving: (member: MemberId) => boolean;
-  readonly company: Company;
+  readonly restartCandidates: RestartCandidates;
   /** The number of nodes that must agree to bootstrap the group. */
   readonly founders: number;
 }
@@ -99,10 +99,17 @@ export class DepartedNodes {
   /**
    * True if a group in memory that has had no leader for long may start again from this member (R22).
    */
-  mayStartAgain({ id: me, status, isBonded, isLeaving, company, founders }: Orphan): boolean {
+  mayStartAgain({
+    id: me,
+    status,
+    isBonded,
+    isLeaving,
+    restartCandidates,
+    founders,
+  }: Orphan): boolean {
     const voters = status.members.filter(({ voting }) => voting);
     if (voters.length === 0) return false; // it has just joined and has no log yet
-    if (company.hasLeader || company.nodes < founders) return false;
+    if (restartCandidates.hasLeader || restartCandidates.nodes < founders) return false;
     const isAbsent = ({ id }: GroupMember): boolean => id !== me && !isBonded(id);
     // A voter has ended if it said so, or if its node has left the network or is back as a new
     // member.
@@ -118,11 +125,11 @@ export class DepartedNodes {
     const { peers } = this.#discovery.catalog.value;
     const isGone = ({ peer, bonded }: GroupMember): boolean => bonded || !peers.has(peer);
     if (absent.length < voters.length || !absent.every(isGone)) return false;
-    if (!company.hasNamedFounders) return false;
+    if (!restartCandidates.hasNamedFounders) return false;
     // The silent voters could all be running in a deployment of the size that `founders` protects.
-    if (company.nodes + absent.length - ended.length < 2 * founders) return false;
+    if (restartCandidates.nodes + absent.length - ended.length < 2 * founders) return false;
     const silent = status.members.filter((member) => isAbsent(member) && !hasEnded(member));
-    return company.nodes > 1 && company.nodes >= silent.length;
+    return restartCandidates.nodes > 1 && restartCandidates.nodes >= silent.length;
   }
 
   async #follow(signal: AbortSignal): Promise<void> {

@@ -5,7 +5,7 @@ import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
 import type { UsedOutlines } from "../machine/outline.ts";
 import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
-import type { Company } from "../raft/bootstrap.ts";
+import type { RestartCandidates } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { HardState, HashRecord, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -149,8 +149,8 @@ export class RaftDriver {
   }
 
   /** The nodes that this member could start its group again with. */
-  get company(): Company {
-    return this.#init.node.company;
+  get restartCandidates(): RestartCandidates {
+    return this.#init.node.restartCandidates;
   }
 
   /** True if a member has said that it is about to stop. */

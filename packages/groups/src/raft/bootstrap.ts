@@ -476,7 +476,7 @@ export function adoptAccepted(core: Core, instance: InstanceId): boolean {
 }
 
 /** The nodes that a member without a leader could start its group again with. */
-export interface Company {
+export interface RestartCandidates {
   /** The number of nodes in sight that can vote, including this node. */
   readonly nodes: number;
   /** True if every named founder is among them, or the founders have no names. */
@@ -485,8 +485,8 @@ export interface Company {
   readonly hasLeader: boolean;
 }
 
-/** The company of a member, as the bonds and the latest hellos show it. */
-export function companyOf(core: Core): Company {
+/** Finds a member's restart candidates from its bonds and the latest hellos. */
+export function restartCandidatesOf(core: Core): RestartCandidates {
   const { bonds, logEnds, namedFounders: named, limits } = core;
   const others = [...bonds].filter(
     ([id, kind]) => kind !== "observer" && !core.leaving.has(id) && !core.mixedMembers.has(id),

@@ -145,9 +145,9 @@ export type Input =
     }
   /** The failure domains of the members that are known, by peer id, for the choice of voters. */
   | { readonly kind: "domains"; readonly domains: ReadonlyMap<string, string> }
-  /** An external reason against a bootstrap here; absent if there is none. */
+  /** What the node knows that bears on a bootstrap. `obstacle` is the reason not to bootstrap here, if there is one. */
   | {
-      readonly kind: "surroundings";
+      readonly kind: "bootstrap-conditions";
       readonly obstacle: string | undefined;
       /** True if the group is known to exist. This node then helps nobody to bootstrap it either. */
       readonly exists?: boolean;

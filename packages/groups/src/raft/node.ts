@@ -2,13 +2,13 @@ import { invariant } from "@mosaik/primitives/internal";
 import {
   adoptAccepted,
   announceRestore,
-  type Company,
-  companyOf,
   continueAlone,
   GroupBootstrap,
   greetUnmetMembers,
   introduce,
   onHello,
+  type RestartCandidates,
+  restartCandidatesOf,
   sayHello,
 } from "./bootstrap.ts";
 import { refusalOf } from "./codec.ts";
@@ -189,8 +189,8 @@ export class RaftNode {
   }
 
   /** The nodes that this member could start its group again with. */
-  get company(): Company {
-    return companyOf(this.#core);
+  get restartCandidates(): RestartCandidates {
+    return restartCandidatesOf(this.#core);
   }
 
   /** True if a member has said that it is about to stop. */
@@ -283,7 +283,7 @@ export class RaftNode {
       case "domains":
         core.domains = input.domains;
         return;
-      case "surroundings":
+      case "bootstrap-conditions":
         core.obstacle = input.obstacle;
         core.knowsOfGroup = input.exists === true;
         core.wallOffsetMs = Math.max(core.wallOffsetMs, input.wallMs - core.now);

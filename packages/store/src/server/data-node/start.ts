@@ -15,7 +15,6 @@ import { placement, requestTimeoutMs } from "../../config.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
-import { AttendanceKeeper } from "../placement/attendance-keeper.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import {
   blankFile,
@@ -23,6 +22,7 @@ import {
   type DataNodeFile,
   readNodeFile,
 } from "../placement/node-file.ts";
+import { NodeHealthKeeper } from "../placement/node-health-keeper.ts";
 import type { PlacementNodeReport, PlacementOrder } from "../placement/planner/reports.ts";
 import { Readiness } from "../placement/readiness.ts";
 import { isBlank, LocalReplicas } from "../placement/replicas.ts";
@@ -72,7 +72,7 @@ export class RunningDataNode implements DataNode {
   readonly #readiness: Readiness;
   readonly #isReady = new WatchSource(false);
   /** Only data nodes on disk are placed, so only they have it. */
-  readonly #attendance: AttendanceKeeper | undefined;
+  readonly #healthKeeper: NodeHealthKeeper | undefined;
   readonly #links = new Set<PlacementLink>();
   readonly #resources: Disposable[];
   #coordinator: { readonly running: Coordinator; readonly term: number } | undefined;
@@ -111,8 +111,8 @@ export class RunningDataNode implements DataNode {
     ];
     if (init.storage.durable) {
       const hasRestarted = file.records.length > 0;
-      this.#attendance = new AttendanceKeeper(context.clock, { hasRestarted });
-      this.#resources.push(this.#attendance);
+      this.#healthKeeper = new NodeHealthKeeper(context.clock, { hasRestarted });
+      this.#resources.push(this.#healthKeeper);
     }
     // A client that sees the default space must also see that it stands in, so this offer comes first.
     if (options.servesEverySpace && !file.hasMetOtherSpace)
@@ -346,7 +346,7 @@ export class RunningDataNode implements DataNode {
         running,
         orders.filter((order) => order.space === space),
       );
-    const remembered = this.#attendance?.exchange(attendance);
+    const remembered = this.#healthKeeper?.exchange(attendance);
     await this.#replicas.change(orders);
     return { ...this.#report(), ...remembered };
   }

@@ -225,7 +225,7 @@ export class Coordinator implements Disposable {
     const peers = this.#dataNodes();
     for (const [peer, { link }] of this.#channels) if (!peers.includes(peer)) link.close();
     const askedAtMs = context.clock.monotonic();
-    const memory = before && { attendance: before.plan.attendance };
+    const memory = before && { attendance: before.plan.healthHistory };
     const answers = await Promise.all(
       peers.map((peer) => this.#ask(peer, { ...this.#pollFor(peer), ...memory })),
     );

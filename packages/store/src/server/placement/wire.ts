@@ -3,8 +3,8 @@ import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import { messageBytesMax } from "../../config.ts";
 import {
-  attendanceSchema,
   drainSchema,
+  nodeHealthSchema,
   nodeReportSchema,
   orderSchema,
   recordsSchema,
@@ -25,7 +25,7 @@ const poll = v.object({
   /** Present if this data node is drained, or wants to leave. */
   drain: v.optional(drainSchema),
   /** Which data nodes were absent or sick. A new planner sends none, and gets the last record back. */
-  attendance: v.optional(attendanceSchema),
+  attendance: v.optional(nodeHealthSchema),
 });
 
 /** What the planner sends to a data node in each round. The data node carries it out, and answers with its report. */

@@ -6,7 +6,6 @@ import {
   type NetworkRecords,
   type SpaceRecord,
 } from "../../../engine/spaces/records.ts";
-import { Attendance } from "./attendance.ts";
 import { bestCopy, bestHandOver, leastSuited, successorsOf } from "./balance.ts";
 import {
   type ActiveSpace,
@@ -18,9 +17,10 @@ import {
   votes,
 } from "./cluster-state.ts";
 import { planFounding } from "./founding.ts";
+import { NodeHealthHistory } from "./node-health-history.ts";
 import type {
-  AttendanceRecord,
   Drain,
+  NodeHealthRecord,
   Obstacle,
   PlacementNodeReport,
   PlacementOrder,
@@ -56,7 +56,7 @@ export interface PlacementPlan {
   readonly obstacles: Obstacle[];
   readonly drains: Map<string, Drain>;
   /** What the data nodes keep for the next planner. */
-  readonly attendance: AttendanceRecord;
+  readonly healthHistory: NodeHealthRecord;
 }
 
 /** The target of a copy, and the progress that it has reported. */
@@ -70,7 +70,7 @@ interface CopyProgress {
  * Decides where the replicas of the spaces on disk go.
  *
  * 1. It starts from the Raft configurations in each round. It remembers only timers and the copies that it has just
- *    ordered, so another planner can take over at any step. Only the {@link Attendance} is passed on.
+ *    ordered, so another planner can take over at any step. Only the {@link NodeHealthHistory} is passed on.
  * 2. A replica moves by adding a holder, and dismissing one when all have caught up.
  * 3. Each space has one copy under way at a time, and so has each target.
  * 4. A holder that does not answer keeps its place until its absences add up to `replaceAfterMs`.
@@ -83,7 +83,7 @@ interface CopyProgress {
  */
 export class Planner {
   readonly #replaceAfterMs: number;
-  readonly #attendance: Attendance;
+  readonly #healthHistory: NodeHealthHistory;
   /** Since when each space that has replicas has had no leader. */
   #leaderlessSinceMs = new Map<string, number>();
   /** The copies that were ordered and have not begun, by space. */
@@ -96,7 +96,7 @@ export class Planner {
   #stable = { health: new Map<string, PlacementNodeReport["health"]>(), sinceMs: 0 };
 
   constructor(replaceAfterMs: number, probationMs: number = placement.probationMs) {
-    this.#attendance = new Attendance({ replaceAfterMs, probationMs });
+    this.#healthHistory = new NodeHealthHistory({ replaceAfterMs, probationMs });
     this.#replaceAfterMs = replaceAfterMs;
   }
 
@@ -113,7 +113,7 @@ export class Planner {
       ({ name, state }) => state === "founding" && !obstacles.some(({ space }) => space === name),
     );
     const busy = new Set(starting.map(({ name }) => name));
-    this.#attendance.observe(cluster, silent, nowMs);
+    this.#healthHistory.observe(cluster, silent, nowMs);
     const plan: PlacementPlan = {
       spaces,
       orders: new Map(),
@@ -123,7 +123,7 @@ export class Planner {
       isWaiting: false,
       obstacles,
       drains: new Map(),
-      attendance: this.#attendance.toRecord(),
+      healthHistory: this.#healthHistory.toRecord(),
     };
     const retired = spaces.filter(({ state }) => state === "retired").map(({ name }) => name);
     const active = [...cluster.spaces.values()].filter(({ name }) => !retired.includes(name));
@@ -190,16 +190,16 @@ export class Planner {
   /** Takes the next step that a space needs. */
   #reconcile(space: ActiveSpace, cluster: ClusterState, plan: PlacementPlan, nowMs: number): void {
     const { name, holders, leader } = space;
-    const attendance = this.#attendance;
+    const healthHistory = this.#healthHistory;
     const desired = desiredReplicas(space, cluster);
     // The data node that asks for the higher number may be restarting, and need not be a holder.
-    const replicas = attendance.expectsReturn(cluster)
+    const replicas = healthHistory.expectsReturn(cluster)
       ? Math.max(desired, space.replicas)
       : desired;
     plan.isWaiting ||= replicas !== desired;
     if (replicas !== space.replicas)
       return order(plan, leader, { kind: "resize", space: name, replicas });
-    const isOverdue = (peer: string): boolean => attendance.isOverdue(peer, name);
+    const isOverdue = (peer: string): boolean => healthHistory.isOverdue(peer, name);
     const isDead = (peer: string): boolean => isOverdue(peer) && !isPresent(peer, space, cluster);
     const isUnwanted = (peer: string): boolean =>
       cluster.isDrained(peer) || isOutgrown(peer, space, cluster);
@@ -224,7 +224,7 @@ export class Planner {
       if (leaving === undefined || votes(leaving, space)) return;
     }
     plan.isWaiting ||=
-      holders.some((peer) => attendance.hasAbsences(peer, name)) &&
+      holders.some((peer) => healthHistory.hasAbsences(peer, name)) &&
       cluster.candidates(space).length > 0;
     if (holders.length <= replicas) return;
     // An overdue holder goes even if it has returned during the copy, or its next absence would start another copy.
@@ -308,7 +308,7 @@ export class Planner {
     // A leader forgets a dismissal when its term ends. So a leader that has to go first transfers its leadership.
     const others = peer === space.leader ? successorsOf(cluster, space) : [];
     const isAvoided = (other: string): boolean =>
-      !cluster.isDrained(peer) && this.#attendance.isOnProbation(other);
+      !cluster.isDrained(peer) && this.#healthHistory.isOnProbation(other);
     const successor = lowest(others, (other) => [
       Number(isAvoided(other)),
       cluster.leaderships(other),
@@ -335,10 +335,10 @@ export class Planner {
     plan: PlacementPlan,
     nowMs: number,
   ): void {
-    const attendance = this.#attendance;
+    const healthHistory = this.#healthHistory;
     const awaitsHolder = (space: ActiveSpace): boolean =>
       space.holders.some(
-        (peer) => !isPresent(peer, space, cluster) && !attendance.isOverdue(peer, space.name),
+        (peer) => !isPresent(peer, space, cluster) && !healthHistory.isOverdue(peer, space.name),
       );
     if (active.some(awaitsHolder)) return;
     const whole = active.filter(
@@ -356,9 +356,9 @@ export class Planner {
     // There is something to gain, now or once the data nodes have been steady for long enough.
     plan.isWaiting = true;
     if (nowMs - this.#stable.sinceMs < placement.stableMs) return;
-    const mayLead = (peer: string): boolean => !attendance.isOnProbation(peer);
+    const mayLead = (peer: string): boolean => !healthHistory.isOnProbation(peer);
     const mayCopy = (space: ActiveSpace, peer: string): boolean =>
-      isReachable(space, peer) && !attendance.isUnreliable(peer);
+      isReachable(space, peer) && !healthHistory.isUnreliable(peer);
     const copy = bestCopy(cluster, whole, mayCopy, mayLead);
     const handOver = bestHandOver(cluster, whole, mayLead);
     if (copy !== undefined) this.#copy(copy.space, copy.peer, cluster, plan, nowMs);

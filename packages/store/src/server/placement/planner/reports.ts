@@ -28,8 +28,8 @@ export const recordsSchema = list(
   }),
 );
 
-/** The schema of an {@link AttendanceRecord}. */
-export const attendanceSchema = v.object({
+/** The schema of a {@link NodeHealthRecord}. */
+export const nodeHealthSchema = v.object({
   /** How long ago each data node was last absent or sick, and whether its absences had reached `replaceAfterMs`. */
   lapses: list(v.object({ peer: text, agoMs: duration, wasOverdue: v.boolean() })),
   /** The sum of each holder's absences. A holder that has returned has been present for `presentMs`. */
@@ -44,7 +44,7 @@ export const attendanceSchema = v.object({
 });
 
 /** What one planner passes on to the next. */
-export type AttendanceRecord = v.InferOutput<typeof attendanceSchema>;
+export type NodeHealthRecord = v.InferOutput<typeof nodeHealthSchema>;
 
 const leaderReport = v.object({
   term: count,
@@ -114,7 +114,7 @@ export const nodeReportSchema = v.object({
   /** How long ago it last restarted or woke from a freeze. Only the planner is told. */
   interruptedAgoMs: v.optional(duration),
   /** The last record that it was sent, in answer to a poll that has none. */
-  attendance: v.optional(v.object({ record: attendanceSchema, ageMs: duration })),
+  attendance: v.optional(v.object({ record: nodeHealthSchema, ageMs: duration })),
   /** True while it waits to be drained, because of `leave()` or `leaveOnClose`. */
   wantsToLeave: v.boolean(),
   /** True if that drain is to end with its process, so that it is never committed. */

@@ -1,9 +1,9 @@
 import { placement } from "../../../config.ts";
 import { type ClusterState, isPresent } from "./cluster-state.ts";
-import type { AttendanceRecord } from "./reports.ts";
+import type { NodeHealthRecord } from "./reports.ts";
 
 /** How long absences count, in milliseconds. */
-export interface AttendanceLimits {
+export interface NodeHealthLimits {
   readonly replaceAfterMs: number;
   readonly probationMs: number;
 }
@@ -20,8 +20,8 @@ interface Absence {
  * The planner's memory of which data nodes were absent or sick. Every data node keeps a copy, from which the next
  * planner starts. The copy has durations instead of times, so no clocks are compared.
  */
-export class Attendance {
-  readonly #limits: AttendanceLimits;
+export class NodeHealthHistory {
+  readonly #limits: NodeHealthLimits;
   /** The absences that still count, by space and then by the peer id of the holder. */
   readonly #absences = new Map<string, Map<string, Absence>>();
   /** When each data node on probation was last absent or sick, and whether it has been overdue. */
@@ -30,7 +30,7 @@ export class Attendance {
   #answered: readonly string[] | undefined;
   #nowMs = 0;
 
-  constructor(limits: AttendanceLimits) {
+  constructor(limits: NodeHealthLimits) {
     this.#limits = limits;
   }
 
@@ -89,7 +89,7 @@ export class Attendance {
     );
   }
 
-  toRecord(): AttendanceRecord {
+  toRecord(): NodeHealthRecord {
     return {
       lapses: [...this.#lapses].map(([peer, { wasOverdue }]) => ({
         peer,

@@ -13,7 +13,8 @@ describe.each(["stays", "moves"])("while the planner %s", (mode) => {
   /** Returns the orders of the last round. A planner that moves does so between the two lists of rounds. */
   function ordersAfter(earlier: PollRound[], later: PollRound[]): string[] {
     const first = new Planner(replaceAfterMs);
-    const record = earlier.map((one) => first.plan(one)).at(-1)?.attendance ?? expect.unreachable();
+    const record =
+      earlier.map((one) => first.plan(one)).at(-1)?.healthHistory ?? expect.unreachable();
     const ageMs = (later[0]?.nowMs ?? 0) - (earlier.at(-1)?.nowMs ?? 0);
     const stale = { record: { lapses: [], absences: [] }, ageMs: ageMs + 1 };
     const withCopy = ([peer, report]: [string, PlacementNodeReport]) =>

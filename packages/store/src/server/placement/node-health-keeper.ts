@@ -1,18 +1,18 @@
 import type { Clock } from "@mosaik/primitives";
 import { every } from "@mosaik/primitives/internal";
 import { placement } from "../../config.ts";
-import type { AttendanceRecord, PlacementNodeReport } from "./planner/reports.ts";
+import type { NodeHealthRecord, PlacementNodeReport } from "./planner/reports.ts";
 
 /**
  * A data node's part in the planner's memory. It keeps a copy for the next planner, and notices its own freezes and
  * restarts. The planner can miss those, because they may fit between two polls, or hit the planner's own machine.
  */
-export class AttendanceKeeper implements Disposable {
+export class NodeHealthKeeper implements Disposable {
   readonly #clock: Clock;
   readonly #stop: () => void;
   #ranAtMs: number;
   #interruptedAtMs: number | undefined;
-  #copy: { readonly record: AttendanceRecord; readonly atMs: number } | undefined;
+  #copy: { readonly record: NodeHealthRecord; readonly atMs: number } | undefined;
 
   constructor(clock: Clock, { hasRestarted }: { readonly hasRestarted: boolean }) {
     this.#clock = clock;
@@ -23,7 +23,7 @@ export class AttendanceKeeper implements Disposable {
 
   /** Keeps the record of a poll, and returns what to add to the report. A planner without a record is given the copy. */
   exchange(
-    record: AttendanceRecord | undefined,
+    record: NodeHealthRecord | undefined,
   ): Pick<PlacementNodeReport, "interruptedAgoMs" | "attendance"> {
     this.#noteRunning(); // after a freeze, a poll may be handled before the timer
     const nowMs = this.#ranAtMs;
