@@ -324,7 +324,7 @@ function describeMembership(
     machineVersion,
     ...status
   } = member.status.value;
-  const { checkpoint } = member.replica;
+  const { checkpoint } = member.machine.replica;
   const { diskWrites } = member;
   return {
     ...status,

@@ -273,7 +273,7 @@ class GroupsService implements Groups {
       givesWay,
       readiness: options.readiness ?? true,
       hash: systemSha256,
-      create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
+      create: ({ log, stored, crashNote }, predecessor, joinsOnly, listener) =>
         new code.GroupNode({
           context,
           discovery: this.#discovery,
@@ -286,6 +286,7 @@ class GroupsService implements Groups {
           lacksStorage: options.lacksStorage,
           predecessor,
           joinsOnly,
+          listener,
           placed,
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
@@ -318,7 +319,8 @@ class GroupsService implements Groups {
   ): Promise<UntypedGroup> {
     const release = membership.retain();
     try {
-      await (await membership.opened).started;
+      const member = await membership.opened;
+      await member.machine.startup.done;
       return new code.GroupHandle({
         id: identity.id,
         definition: machine,

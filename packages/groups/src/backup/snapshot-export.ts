@@ -42,7 +42,7 @@ export class SnapshotExport {
   async send(member: AnyMember, group: string, stream: TransferStream): Promise<void> {
     if (this.#captures >= capturesMax)
       throw new Error(`${capturesMax} snapshots are already being read: try again later`);
-    const copy = member.checkpoints && new GrowingCopy(member.checkpoints);
+    const copy = member.machine.checkpoints && new GrowingCopy(member.machine.checkpoints);
     this.#captures++;
     try {
       const { position, term, chunks } =
@@ -62,7 +62,8 @@ export class SnapshotExport {
     }
   }
 
-  #capture({ replica, status }: AnyMember): Capture {
+  #capture({ machine, status }: AnyMember): Capture {
+    const { replica } = machine;
     const buffer = new Uint8Array(snapshotBufferBytes);
     const slices = new TimeSlicer(this.#clock);
     const captured = replica.snapshot(undefined, () => buffer);

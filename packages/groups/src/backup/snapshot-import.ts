@@ -107,7 +107,7 @@ class SnapshotImport {
       this.#chain = extendChain(this.#hash, this.#chain, bytes);
       if (detached(() => [...trial.take(bytes)]).includes(false)) throw unreadable();
       // A persistent machine keeps the files that it has loaded, so the log needs no copy of the chunks.
-      await (this.#member.checkpoints ? trial.drain?.() : this.#stage.write(bytes));
+      await (this.#member.machine.checkpoints ? trial.drain?.() : this.#stage.write(bytes));
       return undefined;
     }
     if (hash !== encodeHex(this.#chain)) throw new RangeError("the chunks do not match their hash");
@@ -131,7 +131,7 @@ class SnapshotImport {
  * state finishes the stage.
  */
 async function startTrial(
-  { checkpoints, definition }: AnyMember,
+  { machine: { checkpoints }, definition }: AnyMember,
   stage: SnapshotStage,
 ): Promise<SnapshotLoader> {
   if (checkpoints !== undefined) return checkpoints.startImport(stage);

@@ -57,6 +57,13 @@ export class Departure {
     this.#init = init;
   }
 
+  /** On the leader, tells a member that its removal or demotion is committed. */
+  confirm(member: MemberId): void {
+    const { id, bonds, driver } = this.#init;
+    if (member === id) this.confirmed();
+    else bonds.send(member, { kind: "left", instance: driver.status.instance });
+  }
+
   /** Called when the leader has confirmed the removal or demotion. */
   confirmed(): void {
     this.#hasLeft.resolve(true);

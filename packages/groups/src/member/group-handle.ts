@@ -113,7 +113,7 @@ export class GroupHandle implements UntypedGroup {
     this.#shown = member;
     this.#status = new WatchSource(member.status.value);
     this.#overview = new WatchSource(member.status.value);
-    this.#session = member.commands.open();
+    this.#session = member.requests.commands.open();
     this.when = conditions(this.#status, () => this.#member.failure);
     this.#follow(member);
     this.#upgrade(); // a member that has replayed its log may be online already
@@ -160,9 +160,9 @@ export class GroupHandle implements UntypedGroup {
   propose(command: unknown, options?: { readonly startsEntry?: boolean }): Promise<unknown> {
     try {
       this.#checkMayWrite();
-      const encoded = this.#prepare(command).encode(this.#member.presentVersion);
+      const encoded = this.#prepare(command).encode(this.#member.version.present);
       this.#checkSize([encoded]);
-      return this.#member.commands.proposer.propose(encoded, options?.startsEntry);
+      return this.#member.requests.commands.proposer.propose(encoded, options?.startsEntry);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -173,8 +173,8 @@ export class GroupHandle implements UntypedGroup {
     if (this.#closing === undefined && member.mayReadAtOnce) return undefined;
     return new Promise((resolve, failed) => {
       this.#checkOpen();
-      if (member.blockedBy) throw member.blockedBy;
-      member.reads.read(resolve, failed);
+      if (member.machine.blockedBy) throw member.machine.blockedBy;
+      member.requests.reads.read(resolve, failed);
     });
   }
 
@@ -195,16 +195,22 @@ export class GroupHandle implements UntypedGroup {
     this.#checkOpen();
     const waits = consistency === "strong" || !this.#shown.isReadable;
     if (waits) {
-      if (member.blockedBy) throw member.blockedBy;
-      const ready = new Promise<void>((resolve, failed) => member.reads.read(resolve, failed));
+      if (member.machine.blockedBy) throw member.machine.blockedBy;
+      const ready = new Promise<void>((resolve, failed) =>
+        member.requests.reads.read(resolve, failed),
+      );
       await (signal === undefined ? ready : abortable(ready, signal));
       this.#member.caughtUp();
     }
     const shown = waits ? this.#member : this.#shown;
     const staleMs = waits ? 0 : shown.stateAgeMs;
-    checkName(shown.definition, "query", name, shown.presentVersion);
+    checkName(shown.definition, "query", name, shown.version.present);
     try {
-      return { value: shown.replica.query({ name, input }), position: shown.position, staleMs };
+      return {
+        value: shown.machine.replica.query({ name, input }),
+        position: shown.machine.position,
+        staleMs,
+      };
     } catch (cause) {
       if (isMosaikError(cause, "STORAGE_FAILED")) throw cause;
       const why =
@@ -222,7 +228,7 @@ export class GroupHandle implements UntypedGroup {
     const hasChanged = (position: number): boolean => {
       const shown = this.#shown;
       if (this.#member.failure !== undefined) return true; // the query reports it
-      return shown.isReadable && (shown !== asked || shown.position !== position);
+      return shown.isReadable && (shown !== asked || shown.machine.position !== position);
     };
     return watchQuery({
       ask: (signal) => {
@@ -311,7 +317,7 @@ export class GroupHandle implements UntypedGroup {
 
   async #end(): Promise<void> {
     this.#aborting?.[Symbol.dispose]();
-    this.#member.commands.end(this.#session, closed());
+    this.#member.requests.commands.end(this.#session, closed());
     await this.#init.release();
     this.#replacing[Symbol.dispose]();
     this.#unfollow();
@@ -362,7 +368,7 @@ export class GroupHandle implements UntypedGroup {
       }),
     ];
     show();
-    void member.settled.then(() => {
+    void member.requests.serving.then(() => {
       if (this.#member !== member || this.#shown === member) return;
       this.#shown = member;
       this.#status.set({ ...this.#status.value }); // wakes the watches, which now read another state
@@ -371,16 +377,17 @@ export class GroupHandle implements UntypedGroup {
 
   /** Takes part in the switch of the group to a later version of the machine. */
   #upgrade(): void {
-    const { replica, id, overview } = this.#member;
+    const { id, overview } = this.#member;
+    const { replica } = this.#member.machine;
     if (replica.versions === undefined || this.#closing) return;
-    if (this.#member.shouldBegin && !this.#isBeginning) void this.#begin();
+    if (this.#member.version.shouldBegin && !this.#isBeginning) void this.#begin();
     const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
   }
 
   async #begin(): Promise<void> {
     this.#isBeginning = true;
-    await this.#tryExecute(encodeStart(this.#member.presentVersion));
+    await this.#tryExecute(encodeStart(this.#member.version.present));
     this.#isBeginning = false;
   }
 
@@ -421,15 +428,16 @@ export class GroupHandle implements UntypedGroup {
       const calls = commands.map((pair) => this.#callOf(pair));
       const prepared = calls.map((call) => this.#prepare(call));
       const send = (): void => {
-        const { definition, presentVersion } = this.#member;
+        const { definition } = this.#member;
+        const presentVersion = this.#member.version.present;
         for (const { name } of calls) checkName(definition, "command", name, presentVersion);
         this.#session.send(this.#encode(prepared), awaits(resolve, failed));
       };
-      if (this.#held.length === 0 && this.#member.knowsVersion) return send();
+      if (this.#held.length === 0 && this.#member.version.isKnown) return send();
       if (this.#held.length >= commandsMax) throw tooManyPending(method);
       if (this.#held.push({ send, failed }) > 1) return;
       // A read ends when the member has caught up, or fails as a command would without a leader.
-      this.#member.reads.read(
+      this.#member.requests.reads.read(
         () => this.#releaseHeld(),
         (error) => this.#releaseHeld(error),
       );
@@ -465,12 +473,12 @@ export class GroupHandle implements UntypedGroup {
   }
 
   #prepare(command: unknown): PreparedCommand {
-    const { definition, oldestVersion } = this.#member;
-    return new PreparedCommand(definition, command, oldestVersion);
+    const { definition, version } = this.#member;
+    return new PreparedCommand(definition, command, version.oldest);
   }
 
   #encode(commands: readonly PreparedCommand[]): Uint8Array[] {
-    const { presentVersion } = this.#member;
+    const presentVersion = this.#member.version.present;
     const complete = commands.map((command) => command.encode(presentVersion));
     if (commandFrameSize(complete) <= this.#init.commandBytesMax) return complete;
     // An upgrade must not halve the limit, so large commands go without their variants for other versions.
@@ -481,7 +489,7 @@ export class GroupHandle implements UntypedGroup {
 
   #checkMayWrite(): void {
     this.#checkOpen();
-    if (this.#member.blockedBy) throw this.#member.blockedBy;
+    if (this.#member.machine.blockedBy) throw this.#member.machine.blockedBy;
     if (!this.#member.bonds.mayWrite) {
       const message = `this node may not write the group of "${this.#init.definition.name}": it lacks what \`allow.write\` asks for, such as a ticket`;
       throw new MosaikError("NOT_ALLOWED", message);

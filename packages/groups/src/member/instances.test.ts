@@ -6,18 +6,16 @@ import { type InstanceId, instanceName, memberId, successorName } from "../raft/
 import { DepartedNodes, decideMove } from "./instances.ts";
 
 it("a member remembers only the nodes that have left last", async () => {
-  const hasRead = Promise.withResolvers<void>();
   const discovery = {
     catalog: { value: { peers: new Map() } },
     async *events() {
       for (let node = 0; node <= departedNodesMax; node++) {
         yield { kind: "departed", reason: "left", entry: { peer: `${node}` } };
       }
-      hasRead.resolve();
     },
   } as unknown as Discovery; // no more is used
-  const departed = new DepartedNodes(discovery, new AbortController().signal);
-  await hasRead.promise;
+  const departed = new DepartedNodes(discovery);
+  await departed.follow(new AbortController().signal);
   const mayStartWithout = (peer: string): boolean => {
     const members = [{ id: memberId(peer, "1"), peer, voting: true, bonded: false }];
     return departed.mayStartAgain({

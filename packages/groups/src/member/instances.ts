@@ -1,5 +1,5 @@
-import type { Discovery, DuplicateNode } from "@mosaik/discovery";
-import { type Clock, condition, type Digest, MosaikError, type PeerId } from "@mosaik/primitives";
+import type { Discovery } from "@mosaik/discovery";
+import type { PeerId } from "@mosaik/primitives";
 import { departedNodesMax } from "../config.ts";
 import type { GroupMember, GroupStatus } from "../groups.ts";
 import type { RestartCandidates } from "../raft/bootstrap.ts";
@@ -91,9 +91,8 @@ export class DepartedNodes {
   readonly #discovery: Discovery;
   readonly #peers = new Set<PeerId>();
 
-  constructor(discovery: Discovery, signal: AbortSignal) {
+  constructor(discovery: Discovery) {
     this.#discovery = discovery;
-    void this.#follow(signal);
   }
 
   /**
@@ -132,7 +131,8 @@ export class DepartedNodes {
     return restartCandidates.nodes > 1 && restartCandidates.nodes >= silent.length;
   }
 
-  async #follow(signal: AbortSignal): Promise<void> {
+  /** Notes who leaves, until the signal aborts. */
+  async follow(signal: AbortSignal): Promise<void> {
     for await (const event of this.#discovery.events({ signal })) {
       if (event.kind === "discovered") this.#peers.delete(event.entry.peer);
       if (event.kind !== "departed" || event.reason !== "left") continue;
@@ -141,75 +141,4 @@ export class DepartedNodes {
       if (oldest !== undefined && this.#peers.size > departedNodesMax) this.#peers.delete(oldest);
     }
   }
-}
-
-export interface DuplicateWatchInit {
-  readonly duplicate: Discovery["duplicate"];
-  readonly clock: Clock;
-  /** True if the other node concerns this member. */
-  readonly isRival: (other: DuplicateNode) => boolean;
-  /** True if the member that this one replaces had met the other node. */
-  readonly wasMet: boolean;
-  /** Called when another node was met. */
-  readonly met: () => void;
-  /** Called when this node must stop until the other one is gone. */
-  readonly mustStop: (error: MosaikError, mayContinue: Promise<void>) => void;
-}
-
-/** True if a node with the identity of this one may have acted as a member of a group. */
-export function mayBeMember({ otherOffers }: DuplicateNode, announced: Digest): boolean {
-  const groups = otherOffers.get("group.member");
-  return groups === "many" || groups?.has(announced) === true;
-}
-
-/** Watches for another node with this node's identity, such as a clone of this machine. */
-export class DuplicateWatch implements Disposable {
-  /** True while such a node exists. It may have confirmed entries in this member's name. */
-  isMet: boolean;
-  readonly #init: DuplicateWatchInit;
-  readonly #subscription: Disposable;
-  #isClosed = false;
-
-  constructor(init: DuplicateWatchInit) {
-    this.#init = init;
-    this.isMet = init.wasMet;
-    this.#subscription = init.duplicate.subscribe(() => this.#look());
-    init.clock.soon(() => this.#look());
-  }
-
-  [Symbol.dispose](): void {
-    this.#isClosed = true;
-    this.#subscription[Symbol.dispose]();
-  }
-
-  #look(): void {
-    const { duplicate, isRival, met, mustStop } = this.#init;
-    if (this.#isClosed) return;
-    const rivalOf = (node: DuplicateNode | undefined) => (node && isRival(node) ? node : undefined);
-    const other = rivalOf(duplicate.value);
-    const isNew = other !== undefined && !this.isMet;
-    this.isMet = other !== undefined;
-    if (isNew) met();
-    if (!givesWay(other)) return;
-    const reason =
-      `another node with the secret key of this one runs at ${other?.otherAddresses.join(" ")}; stop ` +
-      "one of them, and start it with a key and a folder of its own";
-    const isAlone = condition(duplicate, (value) => !givesWay(rivalOf(value)));
-    mustStop(
-      new MosaikError("HALTED", reason, { data: { reason } }),
-      Promise.resolve(isAlone).catch(() => {}),
-    );
-  }
-}
-
-/**
- * True if this node must not act as a member, because another node with its identity is running.
- * The two nodes compare their addresses, so exactly one of them continues.
- */
-function givesWay(duplicate: DuplicateNode | undefined): boolean {
-  if (duplicate === undefined) return false;
-  const [own = "", other = ""] = [duplicate.addresses, duplicate.otherAddresses].map(
-    (addresses) => [...addresses].sort()[0],
-  );
-  return own >= other;
 }

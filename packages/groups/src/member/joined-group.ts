@@ -23,6 +23,7 @@ import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
+import type { MemberListener } from "./member-init.ts";
 import { countStorageError, groupMeter, removeMetrics, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
@@ -81,6 +82,7 @@ export interface JoinedGroupInit {
     opened: OpenedStorage,
     predecessor: Predecessor | undefined,
     joinsOnly: boolean,
+    listener: MemberListener,
   ) => AnyMember;
   /** Called when the member has stopped: the group may be joined again. */
   readonly over: () => void;
@@ -186,7 +188,7 @@ export class JoinedGroup {
     this.#ending ??= this.#end({
       before: async (member) => {
         await this.#settle(member);
-        if (member.keepsResults) await this.#catchUp(member);
+        if (member.machine.keepsResults) await this.#catchUp(member);
         if (this.preference !== "observer") await this.#handOver(member);
       },
     });
@@ -293,7 +295,14 @@ export class JoinedGroup {
     }
     let member: AnyMember;
     try {
-      member = create(opened, predecessor, joinsOnly);
+      member = create(opened, predecessor, joinsOnly, {
+        conflict: (conflict) => this.#met(member, conflict),
+        mixed: (other) => this.#problems.showMix(other, this.storage.durable),
+        outdated: () => this.#rejoin(member),
+        groupEnded: () => this.#forgetGroup(member),
+        needsSuccessor: (cause, mayContinue) => this.#reopen(member, cause, mayContinue),
+      });
+      member.start();
     } catch (error) {
       // The machine's `create` may throw. A log that stayed open would be locked until the process ends.
       await opened.stored?.folder.close();
@@ -301,11 +310,6 @@ export class JoinedGroup {
       await opened.log.close().catch(() => {}); // report the first failure
       throw error;
     }
-    member.onConflict = (conflict) => this.#met(member, conflict);
-    member.onMixed = (other) => this.#problems.showMix(other, this.storage.durable);
-    member.onOutdated = () => this.#rejoin(member);
-    member.onGroupEnded = () => this.#forgetGroup(member);
-    member.onStopped = (cause, mayContinue) => this.#reopen(member, cause, mayContinue);
     reportChanges(
       { diagnostics: context.diagnostics, meter: this.#meter },
       group,
@@ -405,9 +409,9 @@ export class JoinedGroup {
    * applied, because no other process has them.
    */
   async #settle(member: AnyMember): Promise<void> {
-    if (!member.bringsCommands) return;
+    if (!member.requests.bringsCommands) return;
     const { clock, lifecycle } = this.#init.context;
-    await waitAtMost(clock, lifecycle.limitMs(settleWaitMs), member.settled);
+    await waitAtMost(clock, lifecycle.limitMs(settleWaitMs), member.requests.serving);
   }
 
   /**
@@ -423,7 +427,7 @@ export class JoinedGroup {
     using _watching = member.overview.subscribe((status) => {
       if (!hasQuorum(status)) resolve();
     });
-    member.reads.read(resolve, () => resolve());
+    member.requests.reads.read(resolve, () => resolve());
     await waitAtMost(clock, lifecycle.limitMs(member.limits.heartbeatMs), promise);
   }
 
@@ -524,7 +528,7 @@ export class JoinedGroup {
     const { instance } = member.status.value;
     const reason =
       "the data of this member is older than what it had confirmed, as after a restore";
-    if (this.storage.archive === undefined) return member.broken(`${reason}: delete it`);
+    if (this.storage.archive === undefined) return member.halt(`${reason}: delete it`);
     this.#init.context.log.warn(`${reason}: it joins as a new member`, { instance });
     this.#track(this.#moveTo(member, instance as InstanceId)); // the status has an instance's id
   }
@@ -564,7 +568,8 @@ export class JoinedGroup {
    * fails to open, but a persistent machine may open, and then fail at the same entry or checkpoint again.
    */
   #pauseAfterFailure(member: AnyMember, cause: unknown): number {
-    if (member.checkpoints === undefined || !isMosaikError(cause, "STORAGE_FAILED")) return 0;
+    if (member.machine.checkpoints === undefined || !isMosaikError(cause, "STORAGE_FAILED"))
+      return 0;
     const nowMs = this.#init.context.clock.monotonic();
     const isRepeated = nowMs - this.#failedAtMs < 2 * reopenBackoff.longestMs;
     this.#repeatedFailures = isRepeated ? this.#repeatedFailures + 1 : 0;

@@ -41,8 +41,6 @@ export interface OperatorActionsInit {
   readonly limits: RaftLimits;
   readonly commands: Pick<ClientSessions<never>, "abandon">;
   readonly log: Logger;
-  /** Time since the leader was last heard, ms. */
-  readonly staleMs: () => number;
   readonly status: Watch<GroupStatus>;
   /** Asks the leader to change settings. */
   readonly askLeader: (settings: Partial<GroupSettings>) => void;
@@ -138,10 +136,10 @@ export class OperatorActions {
    * @throws RangeError if the group has a leader, or this member cannot continue it.
    */
   async recover(): Promise<InstanceId> {
-    const { context, driver, kind, staleMs, status } = this.#init;
+    const { context, driver, kind, status } = this.#init;
     const hasLeader = (): boolean => driver.leader !== undefined;
     const { electionMaxMs, heartbeatMs } = driver.status.limits;
-    const waitMs = 2 * electionMaxMs - staleMs();
+    const waitMs = 2 * electionMaxMs - driver.staleMs;
     if (!hasLeader() && waitMs > 0) await sleep(context.clock, waitMs);
     // The survivors only begin to report their logs after the same two timeouts.
     for (let waitedMs = 0; waitedMs < electionMaxMs; waitedMs += heartbeatMs) {

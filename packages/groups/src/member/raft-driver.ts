@@ -127,6 +127,11 @@ export class RaftDriver {
     return this.#heardLeader.clockMs;
   }
 
+  /** How long ago the leader was last heard, in milliseconds. It is 0 on the leader. */
+  get staleMs(): number {
+    return this.status.role === "leader" ? 0 : this.#init.clock.monotonic() - this.leaderContactMs;
+  }
+
   /**
    * The last position at which a member's log matches this leader's; `undefined` at other members.
    */

@@ -171,6 +171,11 @@ export class GroupStatusSource {
     this.#init = init;
   }
 
+  /** True until the first status is published. */
+  get isBlank(): boolean {
+    return this.overview.value === blankStatus;
+  }
+
   /** Peers of all members in the configuration. */
   get peers(): PeerId[] {
     return this.watch.value.members.map(({ peer }) => peer);

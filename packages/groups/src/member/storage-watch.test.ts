@@ -30,6 +30,7 @@ it("a watch on a log reports low space once, and a damaged log within a day", as
     },
     failed: (error) => seen.push(String(error)),
   });
+  watch.start();
   await world.settle(
     (async () => {
       await world.sleep(hourMs);
@@ -76,6 +77,7 @@ it("an idle disk that refuses every probe counts as hanging until a probe succee
     },
     failed: () => expect.unreachable(),
   });
+  watch.start();
   await world.run(20_000);
   expect([...alarms]).toEqual(["hung-disk"]);
   isWritable = true;

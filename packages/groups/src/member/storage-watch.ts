@@ -50,7 +50,7 @@ export class StorageWatch {
   /** The timer of the next run of each check. */
   readonly #timers = new Map<() => Promise<void>, Timer>();
   #alarm: string | undefined;
-  readonly #eventLoop: EventLoopWatch;
+  #eventLoop: EventLoopWatch | undefined;
   #delay: keyof typeof delays | undefined;
   #announcement: Disposable | undefined;
   #slowAtMs = Number.NEGATIVE_INFINITY;
@@ -63,18 +63,22 @@ export class StorageWatch {
 
   constructor(init: StorageWatchInit) {
     this.#init = init;
-    this.#eventLoop = init.host.watchEventLoop();
     this.#writtenAtMs = init.clock.monotonic();
+  }
+
+  start(): void {
+    const { host, storage, checkpoints, failed } = this.#init;
+    this.#eventLoop = host.watchEventLoop();
     const verify = async (): Promise<void> => {
-      await init.storage.verify();
-      await init.checkpoints?.verify();
+      await storage.verify();
+      await checkpoints?.verify();
     };
-    this.#repeat(verifyEveryMs, verify, init.checkpoints ? verifyFirstMs : verifyEveryMs);
+    this.#repeat(verifyEveryMs, verify, checkpoints ? verifyFirstMs : verifyEveryMs);
     void this.#checkSpace();
     this.#repeat(spaceEveryMs, () => this.#checkSpace());
     this.#repeat(slowWriteEveryMs, async () => {
       this.#review();
-      this.#probeIfIdle().catch(init.failed);
+      this.#probeIfIdle().catch(failed);
     });
   }
 
@@ -85,7 +89,7 @@ export class StorageWatch {
 
   close(): void {
     this.#isClosed = true;
-    this.#eventLoop.close();
+    this.#eventLoop?.close();
     this.#announcement?.[Symbol.dispose]();
     for (const timer of this.#timers.values()) timer.cancel();
   }
@@ -102,7 +106,11 @@ export class StorageWatch {
 
   /** How much of a wait that lasts until now is the fault of the disk. */
   #diskShareMs(waitedMs: number): number {
-    return waitedMs - sum(this.#eventLoop.stalls(waitedMs));
+    return waitedMs - sum(this.#stalls(waitedMs));
+  }
+
+  #stalls(withinMs: number): readonly number[] {
+    return this.#eventLoop?.stalls(withinMs) ?? [];
   }
 
   #review(): void {
@@ -110,7 +118,7 @@ export class StorageWatch {
     const now = clock.monotonic();
     const pendingMs = this.#diskShareMs(Math.max(writingMs(), now - (this.#probingSinceMs ?? now)));
     if (pendingMs >= slowWriteMs) this.#slowAtMs = now;
-    const stalls = this.#eventLoop.stalls(starvation.withinMs);
+    const stalls = this.#stalls(starvation.withinMs);
 
     let delay: keyof typeof delays | undefined;
     if (pendingMs >= hungWriteMs) delay = "hung-disk";

@@ -17,22 +17,25 @@ interface SwitchWatchInit {
  * Names the members that keep a group from switching to a later version of its machine. Only the leader reports them,
  * because its bonds decide. Every member keeps the time, so that an election does not hide the problem.
  */
-export class SwitchWatch implements Disposable {
+export class SwitchWatch {
   readonly #init: SwitchWatchInit;
   readonly #problems: ProblemReporter;
-  readonly #watching: Disposable;
+  #watching: Disposable | undefined;
   #timer: Timer | undefined;
   #isOverdue = false;
 
   constructor(init: SwitchWatchInit) {
     this.#init = init;
     this.#problems = init.context.diagnostics.problems();
-    this.#watching = init.status.subscribe(() => this.#review());
   }
 
-  [Symbol.dispose](): void {
+  start(): void {
+    this.#watching = this.#init.status.subscribe(() => this.#review());
+  }
+
+  close(): void {
     this.#timer?.cancel();
-    this.#watching[Symbol.dispose]();
+    this.#watching?.[Symbol.dispose]();
     this.#problems[Symbol.dispose]();
   }
 

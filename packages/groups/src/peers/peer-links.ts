@@ -73,7 +73,7 @@ export class PeerLinks {
    */
   readonly #toRead: Right<PeerInfo>;
   readonly #toWrite: Right<PeerInfo>;
-  readonly #reviews: Disposable | undefined;
+  #reviews: Disposable | undefined;
   /** Authenticated links, by peer. */
   readonly #bonds = new Map<PeerId, PeerLink>();
   readonly #byMember = new Map<MemberId, PeerLink>();
@@ -89,15 +89,15 @@ export class PeerLinks {
   readonly #lists = new BondedPeers();
   #revision = 0;
   /** The offer in the catalog by which others find this member. An observer has none. */
-  readonly #offer: Disposable | undefined;
+  #offer: Disposable | undefined;
   /**
    * Members whose release is incompatible with ours, and how often that has prevented a bond with
    * each.
    */
   readonly #incompatible = new Map<PeerId, number>();
-  readonly #watching: Disposable;
+  #watching: Disposable | undefined;
   /** Ends the search of an observer for better members. */
-  readonly #stopComparing: (() => void) | undefined;
+  #stopComparing: (() => void) | undefined;
   #timer: Timer | undefined;
   #announcement: Timer | undefined;
   /** When a part of a large frame last arrived, or a full link last drained. */
@@ -106,23 +106,27 @@ export class PeerLinks {
   #closed = false;
 
   constructor(init: PeerLinksInit) {
-    const { context, discovery, identity, memberKind } = init;
-    const isObserver = memberKind === "observer";
+    const { context, identity, memberKind, grant, allow } = init;
     this.#init = init;
-    this.#plan = new BondDialer(context.peer, context.random, isObserver);
+    this.#plan = new BondDialer(context.peer, context.random, memberKind === "observer");
     this.#problems = context.diagnostics.problems();
     this.#signatures = new SignatureCheck(context, identity.id, init.machine);
-    const { clock, gate } = context;
-    if (isObserver && init.preferred) {
-      this.#stopComparing = every(clock, bondLimits.compareMs, () => this.#preferBetter());
-    }
-    const { grant, allow } = init;
     this.#toRead = { grant, rule: allow.read };
     this.#toWrite = { grant, rule: allow.write };
+  }
+
+  /** Announces this member in the catalog, and begins to dial the others. */
+  start(): void {
+    const { context, discovery, identity, grant, allow, preferred, listener } = this.#init;
+    const { clock, gate } = context;
+    const isObserver = this.#init.memberKind === "observer";
+    if (isObserver && preferred) {
+      this.#stopComparing = every(clock, bondLimits.compareMs, () => this.#preferBetter());
+    }
     if ((grant !== undefined && gate.checksGrants) || allow.read || allow.write) {
       this.#reviews = gate.onReview(() => {
         this.review();
-        init.listener.candidatesChanged();
+        listener.candidatesChanged();
       });
     }
     if (!isObserver) this.#offer = discovery.offer("group.member", identity.announced);
@@ -350,7 +354,7 @@ export class PeerLinks {
     this.#timer?.cancel();
     this.#announcement?.cancel();
     this.#offer?.[Symbol.dispose]();
-    this.#watching[Symbol.dispose]();
+    this.#watching?.[Symbol.dispose]();
     this.#stopComparing?.();
     this.#signatures.close();
     this.#problems[Symbol.dispose]();

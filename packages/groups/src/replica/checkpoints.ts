@@ -103,13 +103,18 @@ export class Checkpoints {
   #isStopped = false;
 
   constructor(init: CheckpointsInit) {
-    const { folder, current, checkpoint } = init.stored;
+    const { current, checkpoint } = init.stored;
     this.#init = init;
     this.#current = current;
     this.#meta = checkpoint?.meta ?? beforeFirstEntry;
     this.#startedIndex = this.#meta.index;
+  }
+
+  /** Reports failures of the machine's files from now on. */
+  start(): void {
+    const { stored, clock, failed } = this.#init;
     // The failure is reported from inside the machine, whose caller does not expect the member to stop under it.
-    folder.latch.onFailure = (error) => init.clock.soon(() => init.failed(error));
+    stored.folder.latch.onFailure = (error) => clock.soon(() => failed(error));
   }
 
   /** While the machine's buffer is full, a promise for the moment at which entries may be applied again. */

@@ -411,8 +411,8 @@ export const mutants: readonly Mutant[] = [
     patches: [
       { from: "return own >= other;", to: 'return own === "" && other === "";' },
       {
-        from: "if (isNew) met();",
-        to: "void [isNew, met];",
+        from: "if (!hadRival &&",
+        to: "if (false &&",
       },
       {
         from: 'isCopy: storage.isCopy || (kind !== "observer" && predecessor?.hadDuplicate === true),',

@@ -98,8 +98,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a command that was refused during a rollout is sent after the switch",
     patches: [
       {
-        from: "&& this.#member.knowsVersion) return send();",
-        to: `&& this.#member.knowsVersion) try { return send(); } catch (error) {
+        from: "&& this.#member.version.isKnown) return send();",
+        to: `&& this.#member.version.isKnown) try { return send(); } catch (error) {
           condition(this.#status, (now) => now.machineVersion === 2).then(send).catch(ignore);
           throw error;
         }`,
