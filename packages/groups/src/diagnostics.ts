@@ -7,10 +7,10 @@ import * as v from "valibot";
 import { SnapshotExport } from "./backup/snapshot-export.ts";
 import { SnapshotUploads } from "./backup/snapshot-import.ts";
 import type { GroupStatus } from "./groups.ts";
-import type { RawDefinition } from "./machine-definition.ts";
-import { VersionCommand } from "./machine-versions.ts";
+import type { RawDefinition } from "./machine/machine-definition.ts";
+import { VersionCommand } from "./machine/machine-versions.ts";
+import type { NamedCall } from "./machine/named-call.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
-import type { NamedCall } from "./named-call.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { type GroupSettings, settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
@@ -361,7 +361,7 @@ function describeMembership(
     committed,
     ...status
   } = member.status.value;
-  const { checkpoint } = member.replica;
+  const { checkpoint } = member.machine.replica;
   const { diskWrites } = member;
   return {
     ...status,

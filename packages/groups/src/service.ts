@@ -16,15 +16,15 @@ import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, type GroupKey, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, MemberWiring, Participation } from "./groups.ts";
-import type { MachineDefinition, RawDefinition } from "./machine-definition.ts";
+import type { MachineDefinition, RawDefinition } from "./machine/machine-definition.ts";
+import { checkOutlines, outlinesOf } from "./machine/outline.ts";
+import { cannotContinue } from "./machine/signature.ts";
 import type { UntypedGroup } from "./member/group-handle.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
-import { checkOutlines, outlinesOf } from "./outline.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";
 import type { MemberKind } from "./raft/membership.ts";
 import type { NamedFounders } from "./raft/node.ts";
-import { cannotContinue } from "./signature.ts";
 import { volatileStorage } from "./storage/memory/memory-storage.ts";
 import { type LogStorage, storageRemedy } from "./storage/port.ts";
 import { version } from "./version.ts";
@@ -274,7 +274,7 @@ class GroupsService implements Groups {
       givesWay,
       readiness: options.readiness ?? true,
       hash: systemSha256,
-      create: ({ log, stored, crashNote }, predecessor, joinsOnly) =>
+      create: ({ log, stored, crashNote }, predecessor, joinsOnly, listener) =>
         new code.GroupNode({
           context,
           discovery: this.#discovery,
@@ -287,6 +287,7 @@ class GroupsService implements Groups {
           lacksStorage: options.lacksStorage,
           predecessor,
           joinsOnly,
+          listener,
           placed,
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
@@ -319,7 +320,8 @@ class GroupsService implements Groups {
   ): Promise<UntypedGroup> {
     const release = membership.retain();
     try {
-      await (await membership.opened).started;
+      const member = await membership.opened;
+      await member.machine.startup.done;
       return new code.GroupHandle({
         id: identity.id,
         definition: machine,

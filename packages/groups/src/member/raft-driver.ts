@@ -3,9 +3,9 @@ import { encodeHex } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
-import type { UsedOutlines } from "../outline.ts";
+import type { UsedOutlines } from "../machine/outline.ts";
 import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
-import type { Company } from "../raft/bootstrap.ts";
+import type { RestartCandidates } from "../raft/bootstrap.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { HardState, HashRecord, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -127,6 +127,11 @@ export class RaftDriver {
     return this.#heardLeader.clockMs;
   }
 
+  /** How long ago the leader was last heard, in milliseconds. It is 0 on the leader. */
+  get staleMs(): number {
+    return this.status.role === "leader" ? 0 : this.#init.clock.monotonic() - this.leaderContactMs;
+  }
+
   /**
    * The last position at which a member's log matches this leader's; `undefined` at other members.
    */
@@ -149,8 +154,8 @@ export class RaftDriver {
   }
 
   /** The nodes that this member could start its group again with. */
-  get company(): Company {
-    return this.#init.node.company;
+  get restartCandidates(): RestartCandidates {
+    return this.#init.node.restartCandidates;
   }
 
   /** True if a member has said that it is about to stop. */
