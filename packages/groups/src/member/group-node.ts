@@ -14,12 +14,12 @@ import { type MemberId, memberId, noInstance, votersOf } from "../raft/membershi
 import type { Input, Placement, RaftEvent } from "../raft/node.ts";
 import { SnapshotTransfer } from "../snapshots/snapshot-transfer.ts";
 import { Departure, type Predecessor } from "./departure.ts";
+import { DiscoveryWatch } from "./discovery-watch.ts";
 import { DuplicateWatch } from "./duplicate-watch.ts";
 import { MemberLifecycle } from "./lifecycle.ts";
 import { type MachineListener, MachineRunner } from "./machine-runner.ts";
 import type { MemberInit, MemberListener } from "./member-init.ts";
 import { MemberRequests } from "./member-requests.ts";
-import { NetworkWatch } from "./network-watch.ts";
 import { OperatorActions } from "./operator-actions.ts";
 import { OrphanWatch } from "./orphan-watch.ts";
 import { createRaftNode, type DriverListener, RaftDriver } from "./raft-driver.ts";
@@ -63,7 +63,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   readonly #leaderClient: LeaderClient;
   readonly #snapshots: SnapshotTransfer;
 
-  readonly #networkWatch: NetworkWatch;
+  readonly #discoveryWatch: DiscoveryWatch;
   readonly #storageWatch: StorageWatch;
   readonly #orphanWatch: OrphanWatch;
   readonly #duplicateWatch: DuplicateWatch;
@@ -91,7 +91,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     this.version = this.#createVersion();
     this.operator = this.#createOperator();
     this.departure = new Departure(this.#shared());
-    this.#networkWatch = new NetworkWatch(this.#shared());
+    this.#discoveryWatch = new DiscoveryWatch(this.#shared());
     this.#storageWatch = this.#createStorageWatch();
     this.#orphanWatch = this.#createOrphanWatch();
     this.#duplicateWatch = this.#createDuplicateWatch();
@@ -117,7 +117,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       () => this.#driver.start(),
       () => this.#storageWatch.start(),
       () => this.#membersChanged(),
-      () => this.#networkWatch.start(),
+      () => this.#discoveryWatch.start(),
       () => this.#duplicateWatch.start(),
       () => this.#switchWatch.start(),
     ];
@@ -159,7 +159,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   /** Stops all parts, including those that have not started. It may be called again. */
   #stop(error: MosaikError, reason: "going-away" | "internal"): void {
     this.#lifecycle.stop(error);
-    this.#networkWatch.close();
+    this.#discoveryWatch.close();
     this.#duplicateWatch.close();
     this.machine.stop();
     this.#switchWatch.close();
@@ -327,17 +327,17 @@ export class GroupNode<Command, Result, Query, Answer> {
         this.#driver.post({ kind: "bond", member, memberKind, level, up: true });
         this.#snapshots.bonded(member, memberKind);
         this.machine.checks.repeat();
-        this.#networkWatch.review();
+        this.#discoveryWatch.review();
       },
       down: (member) => {
         this.#snapshots.lost(member);
         this.#driver.post({ kind: "bond", member, memberKind: "data", up: false });
-        this.#networkWatch.review();
+        this.#discoveryWatch.review();
       },
       received: (from, frames) => this.#received(from, frames),
       receiving: (from) => this.#snapshots.receiving(from),
       drained: () => this.#snapshots.drained(),
-      candidatesChanged: () => this.#networkWatch.review(),
+      candidatesChanged: () => this.#discoveryWatch.review(),
       alarm: (peer, reason) => this.#statusSource.raiseAlarm(peer, "peer", reason),
     };
   }
@@ -461,7 +461,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   }
 
   #membersChanged(): void {
-    this.#networkWatch.reviewDomains();
+    this.#discoveryWatch.reviewDomains();
     const { level, settings } = this.#driver.status.configuration;
     this.bonds.setMembers(this.#statusSource.peers, level);
     this.operator.compareSettings(settings);

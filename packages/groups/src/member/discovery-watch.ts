@@ -7,7 +7,7 @@ import type { GroupStatusSource } from "./status.ts";
 
 const existsObstacle = "it exists on other nodes, and this node has not been given a copy";
 
-interface NetworkWatchInit
+interface DiscoveryWatchInit
   extends Pick<MemberInit, "context" | "discovery" | "kind" | "lacksStorage" | "placed"> {
   readonly driver: RaftDriver;
   readonly bonds: PeerLinks;
@@ -15,15 +15,15 @@ interface NetworkWatchInit
 }
 
 /** Tells the Raft core what discovery knows: the members' failure domains, and whether it may bootstrap the group. */
-export class NetworkWatch {
-  readonly #init: NetworkWatchInit;
+export class DiscoveryWatch {
+  readonly #init: DiscoveryWatchInit;
   readonly #domains: FailureDomains;
   #subscriptions: Disposable[] = [];
   /** What the core was last told about bootstrapping. */
   #reported: { readonly obstacle: string | undefined } | undefined;
   #isClosed = false;
 
-  constructor(init: NetworkWatchInit) {
+  constructor(init: DiscoveryWatchInit) {
     this.#init = init;
     this.#domains = new FailureDomains(init.discovery, (domains) =>
       init.driver.post({ kind: "domains", domains }),
