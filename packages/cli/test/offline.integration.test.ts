@@ -86,7 +86,7 @@ describe("tickets", () => {
     expect(claims.limits).toEqual({
       quotaBytes: 4_096,
       requestsPerSecond: 200,
-      leaseMsMax: 30_000,
+      maxLeaseMs: 30_000,
     });
   });
 
