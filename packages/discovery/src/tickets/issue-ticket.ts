@@ -11,7 +11,6 @@ import { ed25519, systemClock } from "@mosaik/primitives/system";
 import type { Grant, TicketLimits } from "@mosaik/transport";
 import { checkGrants, checkTicketLimits, ticketId } from "@mosaik/transport/internal";
 import { base64url, importJWK, type JSONWebKeySet, SignJWT } from "jose";
-import { limitsToClaim } from "./limits-claim.ts";
 
 /** The content of a ticket, and the key to sign it with. */
 export interface TicketContent {
@@ -118,12 +117,7 @@ export async function issueTicket(content: TicketContent): Promise<IssuedTicket>
   }
   return signTicket({
     ...content,
-    claims: {
-      ...claims,
-      network,
-      ...(grants && { grants }),
-      ...(limits && { limits: limitsToClaim(limits) }),
-    },
+    claims: { ...claims, network, ...(grants && { grants }), ...(limits && { limits }) },
   });
 }
 

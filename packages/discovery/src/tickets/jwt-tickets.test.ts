@@ -80,7 +80,7 @@ describe("a rule for tickets", () => {
   it("reports the limits of a ticket, even if it has no grants", async () => {
     const limits = { quotaBytes: 1_000, requestsPerSecond: 5, maxLeaseMs: 9_000 };
     const { ticket } = await issueTicket({ ...content, limits });
-    expect(decodeJwt(ticket)).toMatchObject({ limits: { leaseMsMax: 9_000 } });
+    expect(decodeJwt(ticket)).toMatchObject({ limits: { maxLeaseMs: 9_000 } });
     expect(await rule(holder(ticket), now)).toMatchObject({ grants: [{ ticket, limits }] });
   });
 

@@ -6,7 +6,7 @@ import {
   isId,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { TicketGrants, TicketHolder, TicketRule } from "@mosaik/transport";
+import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
   errors,
@@ -16,7 +16,6 @@ import {
   jwtVerify,
 } from "jose";
 import { issuerKeySet } from "./issue-ticket.ts";
-import { type LimitsClaim, limitsFromClaim } from "./limits-claim.ts";
 
 /** Options of {@link jwtTickets}. */
 export interface JwtTicketsOptions {
@@ -124,7 +123,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
         ticket,
         until: clampedDate(exp * 1_000),
         grants,
-        ...(limits !== undefined && { limits: limitsFromClaim(limits) }),
+        ...(limits !== undefined && { limits }),
       };
     } catch (error) {
       const isInvalid = error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout);
@@ -178,7 +177,7 @@ interface Claims {
   readonly class?: unknown;
   readonly grants?: unknown;
   /** The gate checks them, and refuses the peer if they are malformed. */
-  readonly limits?: LimitsClaim;
+  readonly limits?: TicketLimits;
 }
 
 /** True if a ticket is meant for its holder, for this network and for this rule. */
