@@ -1,6 +1,6 @@
 // A custom service consists of a protocol and a factory, and becomes a property of the node.
 import { defineMessage, type PeerId } from "@mosaik/primitives";
-import { composeNode, defineProtocol, type Service, type ServiceFactory } from "@mosaik/transport";
+import { composeNode, defineProtocol, type ServiceFactory } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import * as v from "valibot";
 
@@ -9,7 +9,8 @@ const EchoProtocol = defineProtocol("example/echo", {
   message: defineMessage("example/echo", { maxBytes: 1024, schema: v.string() }),
 });
 
-interface Echo extends Service {
+/** What the application sees as `node.echo`. The service also has a `close`, which the node calls. */
+interface Echo {
   /** Connects to the peer at an address and returns its id. */
   find(address: string): Promise<PeerId>;
   /** Sends a text to a peer and returns its answer. */

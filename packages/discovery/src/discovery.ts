@@ -7,7 +7,6 @@ import type {
   Result,
   Watch,
 } from "@mosaik/primitives";
-import type { Service } from "@mosaik/transport";
 
 /**
  * What a peer says about itself in the catalog. The peer signs its entry, so nobody else can change
@@ -171,7 +170,7 @@ export interface DuplicateNode {
  * Finds the other nodes of the network and keeps a catalog of them. It is available as
  * `node.discovery`.
  */
-export interface Discovery extends Service {
+export interface Discovery {
   /**
    * The peers that this node knows. The value is a new snapshot whenever a peer joins, leaves,
    * restarts or changes its entry.
@@ -393,6 +392,8 @@ export interface Discovery extends Service {
    * reason of `signal` if it aborts.
    */
   sync(peer: PeerId, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  /** @internal Lets tests stop discovery while the node goes on. */
+  close(): Promise<void>;
 }
 
 /** The reason why a catalog refuses an entry. */

@@ -10,7 +10,7 @@ import {
   hideOptions,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import { afterIdle } from "@mosaik/transport/internal";
 import { Caller, type CallFunction, type CallOptions, type PeerResult } from "./caller/caller.ts";
 import { handlerEntries } from "./caller/known-handlers.ts";
@@ -113,7 +113,7 @@ export interface FunctionConditions {
 }
 
 /** Serves and calls functions. It is available as `node.functions`. */
-export class Functions implements Service {
+export class Functions {
   /** Conditions for waiting until a function has handlers. */
   readonly when: FunctionConditions;
   readonly #environment: FunctionsEnvironment;
@@ -268,6 +268,7 @@ export class Functions implements Service {
   /**
    * Closes all served functions, and then ends this node's pending calls. `node.close()` calls this
    * for you. Calling it again has no effect.
+   * @internal
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

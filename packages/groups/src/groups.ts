@@ -1,6 +1,6 @@
 import type { PeerPreference, PeerRule } from "@mosaik/discovery";
 import type { ChangeStream, Condition, GroupId, LogFacts, PeerId, Watch } from "@mosaik/primitives";
-import type { Grant, Service } from "@mosaik/transport";
+import type { Grant } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
 import type { MachineDefinition } from "./machine/machine-definition.ts";
@@ -21,7 +21,7 @@ import type { Placement, RoleName } from "./raft/node.ts";
 import type { LogStorage } from "./storage/port.ts";
 
 /** Joins groups, which replicate a state machine. Available as `node.groups`. */
-export interface Groups extends Service {
+export interface Groups {
   /**
    * Joins a group, or bootstraps it if it does not exist yet. Resolves once the storage is open, so
    * wait for `when.online()` before you rely on a leader.

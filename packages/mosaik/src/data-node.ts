@@ -18,7 +18,12 @@ import {
   readNodeFile,
   wiredDataNode,
 } from "@mosaik/store/internal";
-import type { ComposeNodeOptions, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type {
+  ComposeNodeOptions,
+  Service,
+  ServiceContext,
+  ServiceFactory,
+} from "@mosaik/transport";
 import { checkSecrets } from "@mosaik/transport/internal";
 import { usesMdns } from "@mosaik/transport/internal/libp2p";
 import type { Libp2pTransportOptions } from "@mosaik/transport/libp2p";
@@ -330,9 +335,9 @@ async function meet(
 /** Keeps the register up to date for as long as the data node runs. */
 function keepRegistered(
   context: ServiceContext,
-  node: DataNode,
+  node: DataNode & Service,
   registrations: ReadonlyMap<string, LocalRegistration>,
-): DataNode {
+): DataNode & Service {
   for (const [space, { group }] of node.spaces) {
     const registration = registrations.get(space);
     if (registration === undefined) continue;

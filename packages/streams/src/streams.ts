@@ -10,7 +10,7 @@ import {
   onAbort,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import {
   closeDeadlineMsDefault,
   maxQueuedBytesDefault,
@@ -99,7 +99,7 @@ interface Produced {
 }
 
 /** Produces and consumes streams. Available as `node.streams`. */
-export class Streams implements Service {
+export class Streams {
   readonly #environment: StreamsEnvironment;
   readonly #producers = new Map<StreamId, Produced>();
   /** The consumers, each with the number by which diagnostics identify it. */
@@ -373,6 +373,7 @@ export class Streams implements Service {
    * Closes all workers, consumers and producers. Running handlers finish first, and producers then
    * send what is queued. `node.close()` calls this method for you. It is safe to call more than
    * once.
+   * @internal
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -19,7 +19,7 @@ import type { Lifecycle } from "./lifecycle.ts";
 import type { PeerNames } from "./peer-names.ts";
 import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
-/** A running part of a node, such as streams, discovery or a service of your own. */
+/** What a node needs from each of its running parts, such as streams, discovery or a service of your own. */
 export interface Service {
   /** True once the service can work with other nodes. `composeNode` with `joinWithinMs` waits for it. */
   readonly ready?: Watch<boolean>;
@@ -30,16 +30,19 @@ export interface Service {
 }
 
 /**
- * Creates a service when a node starts. `Dependencies` are the other services of the node that it
- * needs.
+ * Creates a service when a node starts. `Self` is what the application sees of the service, and need not include the
+ * members of {@link Service}. `Dependencies` are the other services of the node that it needs.
  */
-export interface ServiceFactory<Self extends Service, Dependencies extends object = object> {
+export interface ServiceFactory<Self extends object, Dependencies extends object = object> {
   /** The package that provides the service. It is shown in diagnostics. */
   readonly package?: { readonly name: string; readonly version: string };
   /** The names of the services that it depends on. */
   readonly dependencies: readonly (keyof Dependencies & string)[];
   /** Creates and starts the service. */
-  create(context: ServiceContext, dependencies: Dependencies): Self | Promise<Self>;
+  create(
+    context: ServiceContext,
+    dependencies: Dependencies,
+  ): (Self & Service) | Promise<Self & Service>;
 }
 
 /** What a node gives to each of its services: its identity, clock, logger and connections. */
@@ -237,18 +240,18 @@ export interface ConnectionInfo {
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: a factory with any dependencies
-type AnyFactory = ServiceFactory<Service, any>;
+type AnyFactory = ServiceFactory<object, any>;
 
 /** Service factories by the names that their services have on the node. */
 export type ServiceFactories = Readonly<Record<string, AnyFactory>>;
 
 /** The services that a map of factories creates, by the same names. */
 export type ServicesOf<M> = {
-  readonly [K in keyof M]: M[K] extends ServiceFactory<infer Self, infer _> ? Self : never;
+  readonly [K in keyof M]: M[K] extends ServiceFactory<infer Self, infer _> ? Awaited<Self> : never;
 };
 
 type DependenciesOf<F> =
-  F extends ServiceFactory<Service, infer Dependencies> ? Dependencies : never;
+  F extends ServiceFactory<object, infer Dependencies> ? Dependencies : never;
 
 /**
  * `M` itself if the dependencies of each service are in `M` or among the services that are `Present` already.

@@ -1,6 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import { isMosaikError, type PeerId, peerId } from "@mosaik/primitives";
 import { encodeUtf8, randomInteger, sha256 } from "@mosaik/primitives/internal";
+import type { Service } from "@mosaik/transport";
 import { checkpointBytes } from "../../src/config.ts";
 import { GroupKey, type Groups, groups, type LogStorage } from "../../src/index.ts";
 import {
@@ -70,7 +71,7 @@ export class SimNode {
   crashAtCall = Number.POSITIVE_INFINITY;
   readonly #sim: Simulation;
   readonly #disk: MemoryDisk;
-  #service: Groups | undefined;
+  #service: (Groups & Service) | undefined;
   #view: View | undefined;
   /** Number of starts of its process. */
   epoch = 0;

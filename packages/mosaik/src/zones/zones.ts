@@ -3,7 +3,7 @@ import type { Functions } from "@mosaik/functions";
 import { MosaikError } from "@mosaik/primitives";
 import { abortable, checkDefinition, checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
-import type { Right, Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { Right, ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
 import type { ZoneDefinition } from "./define-zone.ts";
 import { Zone } from "./zone.ts";
@@ -33,7 +33,7 @@ export interface ZoneServices {
 }
 
 /** Joins zones. Available as `node.zones` on a node that has the {@link zones} service. */
-export class Zones implements Service {
+export class Zones {
   readonly #context: ServiceContext;
   readonly #services: ZoneServices;
   readonly #closing = new AbortController();
@@ -68,7 +68,7 @@ export class Zones implements Service {
     return new Zone(definition, this.#services);
   }
 
-  /** Rejects the calls of {@link Zones.join} that are still waiting. Idempotent. */
+  /** @internal Rejects the calls of {@link Zones.join} that are still waiting. Idempotent. */
   async close(): Promise<void> {
     this.#closing.abort(new MosaikError("CLOSED", "the zones service is closed"));
   }

@@ -1,7 +1,7 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError } from "@mosaik/primitives";
 import { checkInteger, checkOptions, checkType, waitOptions } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import { requestTimeoutMs, reservedPrefix, writeTimeoutMsMin } from "../config.ts";
 import {
   dropCollection,
@@ -27,7 +27,7 @@ import { searchSpaces } from "./search-spaces.ts";
  * The type of `node.data`, which manages the shared data of a network as a whole. To use a
  * collection, call `node.open`.
  */
-export interface Keyspace extends Service {
+export interface Keyspace {
   /**
    * Lists the application's collections and queues, sorted by name.
    *

@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import { getBounds } from "../engine/bound-operations.ts";
 import { createCollection } from "../engine/common-operations.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
@@ -12,7 +12,7 @@ import type { Keyspace } from "./keyspace.ts";
 import { waitOutOutage } from "./patience.ts";
 
 /** The type of `node.open`. */
-export interface Open extends Service {
+export interface Open {
   /**
    * Opens a collection, a job queue or an event log, and creates it if it does not exist. The handle holds no
    * data and needs no closing, so you can open it once at startup. The same calls work on a data

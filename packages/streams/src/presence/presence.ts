@@ -1,5 +1,4 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { Service } from "@mosaik/transport";
 import type { PresenceDefinition } from "./define-presence.ts";
 
 /**
@@ -79,7 +78,7 @@ export interface PresenceReadOptions {
 }
 
 /** Tracks who is online, and where. It is `node.presence`. */
-export interface Presence extends Service {
+export interface Presence {
   /**
    * Adds an entry for a key under a subject. The entry lasts until you close it or this node stops.
    * Once the call has resolved, `list` shows the entry on every connected node.

@@ -8,7 +8,7 @@ import {
   readTuning,
   waitUnlessAborted,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
 import { type TopicsOptions, topicsDefaults } from "./config.ts";
 import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
@@ -61,7 +61,7 @@ export function topics(
 }
 
 /** Publishes messages to topics and subscribes to them (pub/sub). It is `node.topics`. */
-export class Topics implements Service {
+export class Topics {
   /** For the presence service. */
   readonly [exchange]: Exchange;
   /** The clock, the log and the other ports of the node, for adapters that build on topics. */
@@ -167,6 +167,7 @@ export class Topics implements Service {
   /**
    * Ends all subscriptions, whose waiting messages can still be read. Then waits up to 5 seconds until other nodes have
    * received what this node published. Idempotent.
+   * @internal
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

@@ -6,7 +6,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
-import type { Service, ServiceContext, ServiceFactory } from "../service.ts";
+import type { ServiceContext, ServiceFactory } from "../service.ts";
 import { version } from "../version.ts";
 import { proofKey } from "./access.ts";
 import { connectClient, type DiagnosticsClient } from "./client.ts";
@@ -103,7 +103,7 @@ export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<Di
 }
 
 /** The diagnostics of a running node: see {@link diagnostics}. */
-export class DiagnosticsService implements Service {
+export class DiagnosticsService {
   /** @internal The clock of this node, which is virtual in a test. */
   readonly clock: Clock;
   /** @internal The context of this node, by whose gate the tools judge the sources of reports. */
@@ -181,7 +181,7 @@ export class DiagnosticsService implements Service {
     return client;
   }
 
-  /** Ends all incoming and outgoing diagnostics connections. Calling it again does nothing. */
+  /** @internal Ends all incoming and outgoing diagnostics connections. Calling it again does nothing. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;

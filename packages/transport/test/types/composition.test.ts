@@ -24,6 +24,23 @@ describe("the type of a network", () => {
     expectTypeOf<Awaited<ReturnType<typeof compose>>["bell"]>().toEqualTypeOf<Bell>();
   });
 
+  it("infers a service that is written in place", () => {
+    const create = () => ({ count: 1, close: async () => {} });
+    const services = {
+      atOnce: { dependencies: [], create },
+      later: { dependencies: [], create: async () => create() },
+    };
+    expectTypeOf<NodeWith<typeof services>["atOnce" | "later"]>().toEqualTypeOf<
+      ReturnType<typeof create>
+    >();
+  });
+
+  it("refuses a service that the node cannot close", () => {
+    // @ts-expect-error `close` is missing
+    const create: ServiceFactory<{ count: number }>["create"] = () => ({ count: 1 });
+    expectTypeOf(create).toBeFunction();
+  });
+
   it("says which service is missing", () => {
     // @ts-expect-error service 'bell' needs: clockwork
     const missing = () => composeNode({ network: "n", transport, services: { bell } });

@@ -1,5 +1,5 @@
 import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import { electionsCollection } from "../../engine/lock/operations.ts";
 import type { Keyspace } from "../keyspace.ts";
 import { Campaigns, type ElectionOptions } from "./campaigns.ts";
@@ -8,7 +8,7 @@ import type { Leadership } from "./lock.ts";
 const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true, space: true };
 
 /** The type of `node.elect`. */
-export interface Elections extends Service {
+export interface Elections {
   /**
    * Runs a function on one node at a time, elected among the nodes that use this name (leader
    * election).

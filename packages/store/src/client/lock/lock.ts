@@ -6,7 +6,7 @@ import {
   type OptionNames,
   onAbort,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import { lockWaitMsDefault } from "../../config.ts";
 import { locksCollection } from "../../engine/lock/operations.ts";
 import type { KeyspaceClient } from "../client.ts";
@@ -88,7 +88,7 @@ const optionNames: OptionNames<LockOptions> = {
 };
 
 /** The type of `node.lock`. */
-export interface Locks extends Service {
+export interface Locks {
   /**
    * Takes a distributed lock, and renews it until you release it. Waiters get the lock in the order
    * in which they asked. Taking a free lock costs one commit.

@@ -7,7 +7,7 @@ import {
   inSpan,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../client.ts";
 import { type CollectionDefinition, checkCollectionDefinition } from "../definition.ts";
 import type { Keyspace } from "../keyspace.ts";
@@ -72,7 +72,7 @@ const transactionOptions: OptionNames<TransactionOptions> = {
 };
 
 /** The type of `node.transaction`. */
-export interface Transact extends Service {
+export interface Transact {
   /**
    * Runs a serializable transaction over any collections and queues. It resolves with the
    * callback's result once the writes are committed. All reads in the callback see one version of

@@ -1,6 +1,5 @@
 import type { GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
 import type { Condition } from "@mosaik/primitives";
-import type { Service } from "@mosaik/transport";
 import type { DataEngine } from "../../engine/disk/disk-machine.ts";
 import type { KeyspaceGroup } from "./member.ts";
 
@@ -78,7 +77,7 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
 }
 
 /** The part of a node that keeps shared data and serves it to clients: `node.dataNode`. */
-export interface DataNode extends Service {
+export interface DataNode {
   /**
    * True if every replica here serves requests, has caught up, reaches every voter, and has no disk that hangs, and no
    * other space that this node may hold is being moved, or lacks founders or a holder. Before you stop a data node, ask them all with `mosaik data can-stop`.

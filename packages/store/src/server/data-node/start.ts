@@ -8,7 +8,7 @@ import {
   waitAtMost,
   waitOptions,
 } from "@mosaik/primitives/internal";
-import type { ProblemReporter } from "@mosaik/transport";
+import type { ProblemReporter, Service } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placementOffer } from "../../client/offers.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
@@ -49,7 +49,7 @@ type Wait = { readonly signal?: AbortSignal | undefined };
 export async function startDataNode(
   init: DataNodeInit,
   spaces: readonly string[],
-): Promise<DataNode> {
+): Promise<DataNode & Service> {
   const { storage } = init;
   const file = storage.durable ? await readNodeFile(storage) : blankFile;
   await checkHeldSpaces(storage, file, spaces);

@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { checkDefinition, checkOptions, closeOnAbort } from "@mosaik/primitives/internal";
 import type { Streams } from "@mosaik/streams";
-import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { Keyspace } from "../../client/keyspace.ts";
 import { version } from "../../version.ts";
@@ -48,7 +48,7 @@ interface Folded {
 }
 
 /** Computes materialized views. Available as `node.views`. */
-export class Views implements Service {
+export class Views {
   readonly #context: ServiceContext;
   readonly #streams: Streams;
   readonly #client: KeyspaceClient;
@@ -122,7 +122,7 @@ export class Views implements Service {
     return view;
   }
 
-  /** Closes all views. `node.close()` calls this method for you. It is safe to call more than once. */
+  /** @internal Closes all views. `node.close()` calls this method for you. It is safe to call more than once. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#folded.values()].map(({ view }) => view.close()));

@@ -4,7 +4,7 @@ import {
   type OptionNames,
   waitOptions,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceFactory } from "@mosaik/transport";
+import type { ServiceFactory } from "@mosaik/transport";
 import type { WaitOptions } from "../../../client/client.ts";
 import type { Keyspace } from "../../../client/keyspace.ts";
 import { Campaigns, type ElectionOptions } from "../../../client/lock/campaigns.ts";
@@ -41,7 +41,7 @@ const optionNames: OptionNames<ScheduledRunOptions> = {
 };
 
 /** The type of `node.schedule`, which is a function with the methods `list` and `delete`. */
-export interface Schedules extends Service {
+export interface Schedules {
   /**
    * Runs a function on a cron schedule, on one node that is elected among the nodes that use this
    * name. The data nodes remember which times have run, so each time runs once, even across
