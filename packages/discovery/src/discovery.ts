@@ -99,8 +99,7 @@ export interface Catalog {
   /**
    * Returns the other peers that offer an id. The result can be incomplete at first: this node has
    * to ask the peers whose offers do not fit into their entries, and, if its catalog is partial, a
-   * peer with the full catalog. The catalog changes when they have answered. See
-   * {@link Discovery.isAsking}.
+   * peer with the full catalog. The catalog changes when they have answered.
    */
   offering(kind: string, id: Digest): readonly PeerEntry[];
 }
@@ -190,6 +189,7 @@ export interface Discovery {
   /**
    * True while this node has not joined yet, but is connecting to a seed or exchanging catalogs with one. It is false
    * while all seeds refuse or do not answer, although the node keeps trying them.
+   * @internal
    */
   readonly isJoining: boolean;
   /**
@@ -201,32 +201,26 @@ export interface Discovery {
   /**
    * Why this node is not connected to any peer, as the end of a sentence such as "This node is alone, because …". It is
    * `undefined` while a peer is connected.
+   * @internal
    */
   readonly whyAlone: string | undefined;
   /**
    * Keeps a connection to each seed from now on, and dials a lost seed every second. A seed that restarts without any
    * memory of its peers then meets this node at once. Data nodes in memory call it.
-   *
-   * @example
-   * ```ts
-   * node.discovery.keepSeedsConnected();
-   * ```
+   * @internal
    */
   keepSeedsConnected(): void;
   /**
    * Resolves the names among the seeds and dials the seeds now, because the known peers are of no use. A seed that may
    * be a load balancer is dialled even while it is connected. Call it a few times a second for as long as the need
    * lasts: it backs off by itself, to one round every one or two seconds. Data nodes and their clients call it.
-   *
-   * @example
-   * ```ts
-   * node.discovery.redialSeeds();
-   * ```
+   * @internal
    */
   redialSeeds(): void;
   /**
    * True once the nodes that answered the first query by mDNS are in the catalog, which takes 0.3 to 1.5 seconds.
    * Without mDNS it is true from the start. `joined` does not wait for this, so that a lone node starts at once.
+   * @internal
    */
   readonly searched: Watch<boolean>;
   /** How the clock of this node compares with the clocks of its peers. */
@@ -269,6 +263,7 @@ export interface Discovery {
    *
    * @param counts - Questions to peers for which this returns false are ignored, so that a peer
    * whose answer does not matter cannot keep you waiting. Default: all peers count.
+   * @internal
    */
   isAsking(kind: string, id: Digest, counts?: (peer: PeerId) => boolean): boolean;
   /**

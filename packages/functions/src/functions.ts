@@ -127,6 +127,7 @@ export class Functions {
   #onLinksClosed: (() => void) | undefined;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(environment: FunctionsEnvironment) {
     const { context, discovery } = environment;
     this.#environment = environment;

@@ -33,6 +33,7 @@ export class GroupKey {
    * @param origin - To replace the key of an existing group, that key's {@link GroupKey.originOf}.
    * Default: the key starts a new group.
    * @throws `RangeError` unless there are 16 to 64 bytes.
+   * @internal
    */
   static of(bytes: Uint8Array, origin?: Uint8Array): GroupKey {
     if (bytes.byteLength < keyBytes || bytes.byteLength > 64) {
@@ -41,7 +42,7 @@ export class GroupKey {
     return new GroupKey(bytes, origin);
   }
 
-  /** Returns the secret bytes. Use them to derive other keys, and never send them. */
+  /** @internal Returns the secret bytes. Use them to derive other keys, and never send them. */
   static bytesOf(key: GroupKey): Uint8Array {
     return key.#bytes;
   }
@@ -49,6 +50,7 @@ export class GroupKey {
   /**
    * Returns the bytes from which the group's ids are derived. They are the same for all keys that a
    * group has ever had.
+   * @internal
    */
   static originOf(key: GroupKey): Uint8Array {
     return key.#origin;

@@ -61,7 +61,7 @@ export interface Groups {
     options: JoinOptions,
     wiring: MemberWiring,
   ): Promise<Group<Machine>>;
-  /** The storage that `join` uses by default. If none was chosen, it is the memory in which observers keep their copies. */
+  /** @internal The storage that `join` uses by default. If none was chosen, it is the memory in which observers keep their copies. */
   readonly storage: LogStorage;
   /** The ids of the groups that this node has joined. */
   readonly joined: readonly GroupId[];
@@ -72,6 +72,7 @@ export interface Groups {
   /**
    * The ids of the groups that `/readyz` waits for, because they are not {@link GroupStatus.ready | ready}. Groups that
    * were joined with `readiness: false` are left out.
+   * @internal
    */
   readonly unready: readonly GroupId[];
   /** @internal The id that `join` gives the group of a key and the name of a machine. */
@@ -443,6 +444,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   /**
    * Like `status`, but positions such as `commit` and `lag` are brought up to date only about once per heartbeat.
    * Subscribe to it to follow the leader or the members without being called for every command.
+   * @internal
    */
   readonly overview: Watch<GroupStatus>;
   /** Conditions that you can wait for, such as `when.online()`. */
@@ -608,10 +610,7 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Returns `undefined` if there is nothing to wait for, because this member is the only voter and is up to date.
    *
    * @throws The errors of a strong query, through the promise.
-   * @example
-   * ```ts
-   * await group.readBarrier();
-   * ```
+   * @internal
    */
   readBarrier(): Promise<void> | undefined;
   /**

@@ -101,6 +101,7 @@ export class WatchSource<Value> implements Watch<Value> {
   /**
    * Sets a value that is computed only when it is first read, or immediately if there are
    * listeners. `make` is given the last value that was computed.
+   * @internal
    */
   setLater(make: (before: Value) => Value): void {
     if (this.#subscriptions.size > 0) this.set(make(this.#value));

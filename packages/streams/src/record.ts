@@ -39,5 +39,8 @@ export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "signal">
 
 /** An event log, as `node.open` returns it. This package cannot import its type. */
 export interface RecordingLog<Item> {
+  /** The log must accept the items of the stream. */
+  readonly append: (event: Item) => Promise<{ readonly offset: number }>;
+  /** @internal */
   readonly "~record": (recording: Recording<Item>) => Recorder;
 }

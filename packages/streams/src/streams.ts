@@ -115,6 +115,7 @@ export class Streams {
   #reviewedPeers: Catalog["peers"] | undefined;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(environment: StreamsEnvironment) {
     this.#nextReview = new OncePerTurn(environment.context.clock, () => this.#review());
     const { context, discovery } = environment;

@@ -409,6 +409,7 @@ it("record() leaves no consumer open if the log refuses the recording", () =>
     const node = await cluster.node();
     const Readings = defineStream<number>("readings");
     const log = {
+      append: async () => ({ offset: 0 }),
       "~record": () => {
         throw new Error("refused");
       },

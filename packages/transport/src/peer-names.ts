@@ -25,7 +25,7 @@ export class PeerNames {
     });
   }
 
-  /** Notes the name in the tags of a peer. */
+  /** @internal Notes the name in the tags of a peer. */
   learn(peer: PeerId, tags: Iterable<string>): void {
     const all = [...tags];
     const found = nodeName(all, peer);
@@ -41,7 +41,7 @@ export class PeerNames {
     if (!this.#tools.has(peer)) remember(this.#tools, peer, undefined);
   }
 
-  /** True if this node or a peer is a command or an inspector, whose coming and going is not worth an event. */
+  /** @internal True if this node or a peer is a command or an inspector, whose coming and going is not worth an event. */
   isTool(id: string): boolean {
     return id === this.#own?.peer ? this.#own.isTool : this.#tools.has(id);
   }
@@ -52,7 +52,7 @@ export class PeerNames {
     this.#own = { peer, name: nodeName(all, peer), isTool: isTool(all) };
   }
 
-  /** Returns the name of a peer if it is known. */
+  /** @internal Returns the name of a peer if it is known. */
   find(id: string): string | undefined {
     return id === this.#own?.peer ? this.#own.name : (this.#names.get(id) ?? this.#tools.get(id));
   }

@@ -60,7 +60,7 @@ export interface ServiceContext {
    * on virtual time.
    */
   readonly clock: Clock;
-  /** The machine and the event loop on which the node runs. */
+  /** @internal The machine and the event loop on which the node runs. */
   readonly host: Host;
   /** The source of randomness, which is seeded in simulations. */
   readonly random: Random;
@@ -87,11 +87,12 @@ export interface ServiceContext {
   readonly tags: readonly string[];
   /** The tickets with which the node has started. */
   readonly tickets: readonly string[];
-  /** Reads the current tickets, if `composeNode` was given a function for them. */
+  /** @internal Reads the current tickets, if `composeNode` was given a function for them. */
   readonly readTickets?: (() => Promise<readonly string[]>) | undefined;
   /**
    * Sets the tickets that this node shows to its current and future peers, replacing the previous
    * list.
+   * @internal
    */
   showTickets(tickets: readonly string[]): void;
   /** Decides what peers may do. */
@@ -106,6 +107,7 @@ export interface ServiceContext {
   readonly connections: Watch<ReadonlyMap<PeerId, ConnectionInfo>>;
   /**
    * The network coordinates of this node, from which round-trip times to other nodes are estimated.
+   * @internal
    */
   readonly coordinates: Coordinates;
   /**

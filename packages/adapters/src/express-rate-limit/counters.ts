@@ -29,7 +29,11 @@ export function defineCounters(
   space: string | undefined,
 ): CollectionDefinition<Counters> {
   const map = defineMap(name, { schema: v.number(), limit, space });
-  return { ...map, createHandle: (client) => new Counters(client, map, map.createHandle(client)) };
+  const withoutHandleTypes: Omit<typeof map, symbol> = map;
+  return {
+    ...withoutHandleTypes,
+    createHandle: (client) => new Counters(client, map, map.createHandle(client)),
+  };
 }
 
 /** Counters that start with their first hit and expire when their window ends. */

@@ -6,5 +6,5 @@
  */
 
 export { defineZone, type ZoneDefinition, type ZoneRules } from "./define-zone.ts";
-export { Zone } from "./zone.ts";
-export { type ZoneServices, Zones, zones } from "./zones.ts";
+export type { Zone } from "./zone.ts";
+export { type ZoneServices, type Zones, zones } from "./zones.ts";

@@ -32,6 +32,7 @@ export class Zone {
   /** The names, ids and rules of functions in the zone, by their definitions. */
   readonly #functions = new WeakMap<object, Pick<FunctionIdentity, "name" | "id" | "allow">>();
 
+  /** @internal */
   constructor(
     definition: ZoneDefinition,
     services: { readonly streams: Streams; readonly functions: Functions },

@@ -38,6 +38,7 @@ export class Zones {
   readonly #services: ZoneServices;
   readonly #closing = new AbortController();
 
+  /** @internal */
   constructor(context: ServiceContext, services: ZoneServices) {
     this.#context = context;
     this.#services = services;

@@ -75,10 +75,12 @@ export interface Keyspace {
    * ```
    */
   acceptDataLoss(): void;
-  /**
-   * The low-level client on which collections, transactions and locks are built. Applications do
-   * not need it.
-   */
+  /** @internal The low-level client on which collections, transactions and locks are built. */
+  readonly client: KeyspaceClient;
+}
+
+/** What our tools need of `node.data`. */
+export interface ClientHolder {
   readonly client: KeyspaceClient;
 }
 

@@ -32,7 +32,7 @@ export interface Lease {
    * pause of the process.
    */
   readonly isHeld: boolean;
-  /** A call that fails a write with `LEASE_LOST`, unless the lease is held when the write is applied. */
+  /** @internal A call that fails a write with `LEASE_LOST`, unless the lease is held when the write is applied. */
   readonly check: Call<void>;
   /** Aborts `signal`, and gives the lease back. It never rejects: if no data node answers, the lease ends later. */
   release(): Promise<void>;
@@ -40,6 +40,7 @@ export interface Lease {
    * Aborts `signal` with `LEASE_LOST`, and tells the data nodes that the lease was lost rather than released.
    *
    * @param reason - completes the sentence "the lease was lost, because".
+   * @internal
    */
   lose(reason: string, cause?: unknown): void;
 }

@@ -20,7 +20,7 @@ export interface CollectionRef extends Placed {
   readonly kind: string;
   /** The id of the codec of its values. Data nodes only compare it. */
   readonly codec: string;
-  /** The bounds that its definition states. They count only for a write that creates the collection. */
+  /** @internal The bounds that its definition states. They count only for a write that creates the collection. */
   readonly bounds?: Bounds | undefined;
 }
 

@@ -495,8 +495,9 @@ describe("a transaction", () => {
   test("carries out fences and deferred calls with its commit, and only with it", () =>
     withNode(async (node, accounts) => {
       const put = (key: string) => call(Accounts, putEntry, { key, value: encodeData(1) });
+      const withoutHandleTypes: Omit<typeof Accounts, symbol> = Accounts;
       const Deferring: CollectionDefinition<unknown, (key: string) => void> = {
-        ...Accounts,
+        ...withoutHandleTypes,
         createTransactionHandle: (executor) => (key) => executor.defer(put(key)),
       };
       let attempts = 0;

@@ -68,6 +68,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   readonly #owner: LoopOwner;
   readonly #spans: ConsumerSpans | undefined;
 
+  /** @internal */
   constructor(
     definition: StreamDefinition<Item, never>,
     inbox: Inbox<Item>,

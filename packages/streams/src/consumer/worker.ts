@@ -34,6 +34,7 @@ export class StreamWorker {
   readonly #work: Disposable;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(
     pool: Pick<HandlerPool<never>, "counts" | "leave">,
     raw: RawConsumer,

@@ -38,6 +38,7 @@ export class Producer<Item, Input = Item> {
   readonly #tracing: { readonly tracer: Tracer; readonly span: SpanDescription } | undefined;
   #sends: PendingCalls<PendingSend<Item>> | undefined;
 
+  /** @internal */
   constructor(
     definition: StreamDefinition<Item, Input>,
     fanOut: FanOut,

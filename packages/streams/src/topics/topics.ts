@@ -62,20 +62,21 @@ export function topics(
 
 /** Publishes messages to topics and subscribes to them (pub/sub). It is `node.topics`. */
 export class Topics {
-  /** For the presence service. */
+  /** @internal For the presence service. */
   readonly [exchange]: Exchange;
-  /** The clock, the log and the other ports of the node, for adapters that build on topics. */
+  /** @internal The clock, the log and the other ports of the node, for adapters that build on topics. */
   readonly context: ServiceContext;
   readonly #buffers: Buffers;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
     this.context = context;
     this[exchange] = new Exchange(context, discovery, tuning);
     this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
   }
 
-  /** The memory that this node's messages take while they wait to be sent, in bytes. */
+  /** @internal The memory that this node's messages take while they wait to be sent, in bytes. */
   get unsentBytes(): number {
     return this[exchange].unsentBytes;
   }

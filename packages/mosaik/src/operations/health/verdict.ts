@@ -41,7 +41,7 @@ export interface NetworkHealth {
   readonly roles: readonly RoleHealth[];
   /** True if something looks like a problem but has not lasted long enough to be reported. */
   readonly inDoubt: boolean;
-  /** Internal state for the next call of `assessNetwork`. */
+  /** @internal The state for the next call of `assessNetwork`. */
   readonly history: ProblemHistory;
 }
 

@@ -14,7 +14,9 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 /** What {@link serveHealth} needs of a node. Every node from `createNode` has it. */
 export interface ProbedNode extends Pick<NodeHandle, "closing" | "status"> {
   readonly discovery: Pick<Discovery, "joined">;
+  /** @internal */
   readonly groups?: Pick<Groups, "unready">;
+  /** @internal */
   readonly dataNode?: Pick<DataNode, "unreadySpace" | "awaitsHolders"> | undefined;
 }
 

@@ -43,6 +43,7 @@ export class ListReplica<Value> extends CollectionReplica {
   readonly #values: FrozenValues<Value>;
   #array: { table: ReplicaTable; version: number; entries: Entry[] } | undefined;
 
+  /** @internal */
   constructor(source: ReplicaSource, values: FrozenValues<Value>) {
     super(source);
     this.#name = source.collection.name;

@@ -20,6 +20,7 @@ export type CellView<Value> = Omit<CellReplica<Value>, keyof CollectionReplica>;
 export class CellReplica<Value> extends CollectionReplica {
   readonly #values: FrozenValues<Value>;
 
+  /** @internal */
   constructor(source: ReplicaSource, values: FrozenValues<Value>) {
     super(source);
     this.#values = values;

@@ -36,6 +36,7 @@ export class MapReplica<K extends CollectionKey, Value> extends CollectionReplic
   readonly #keys: Keys<K>;
   readonly #values: FrozenValues<Value>;
 
+  /** @internal */
   constructor(source: ReplicaSource, keys: Keys<K>, values: FrozenValues<Value>) {
     super(source);
     this.#name = source.collection.name;

@@ -22,6 +22,7 @@ export class SetReplica<Value extends CollectionKey> extends CollectionReplica {
   readonly #name: string;
   readonly #members: Keys<Value>;
 
+  /** @internal */
   constructor(source: ReplicaSource, members: Keys<Value>) {
     super(source);
     this.#name = source.collection.name;

@@ -85,6 +85,7 @@ export class SetHandle<Value extends CollectionKey> {
   readonly #table: KeyedTable;
   readonly #members: Keys<Value>;
 
+  /** @internal */
   constructor(executor: Executor, collection: CollectionRef, members: Keys<Value>) {
     this.name = collection.name;
     this.#table = new KeyedTable(executor, collection);
@@ -267,6 +268,7 @@ export class SharedSet<Value extends CollectionKey = string> extends SetHandle<V
   readonly #collection: CollectionRef;
   readonly #members: Keys<Value>;
 
+  /** @internal */
   constructor(client: KeyspaceClient, collection: CollectionRef, members: Keys<Value>) {
     super(client, collection, members);
     this.#client = client;

@@ -74,6 +74,7 @@ export class PriorityQueueReplica<K extends CollectionKey, Value> extends Collec
   readonly #keys: Keys<K>;
   readonly #read: ReadItem<K, Value>;
 
+  /** @internal */
   constructor(source: ReplicaSource, keys: Keys<K>, read: ReadItem<K, Value>) {
     super(source);
     this.#name = source.collection.name;

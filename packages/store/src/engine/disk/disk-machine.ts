@@ -8,7 +8,12 @@ import type { DiskEngine } from "./disk-engine.ts";
 /**
  * Opens the files in which a data node keeps its data: `sqliteEngine` of `@mosaik/store/node`.
  */
-export type DataEngine = (files: MachineFiles) => Promise<DiskEngine>;
+export interface DataEngine {
+  /** @internal */
+  (files: MachineFiles): Promise<DiskEngine>;
+  /** Only a data node can use the result. */
+  (files: MachineFiles): Promise<unknown>;
+}
 
 /**
  * The state machine of the key space on the disk engine. The entries and the inventory stay on the disk. The head and the

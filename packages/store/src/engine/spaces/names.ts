@@ -69,7 +69,7 @@ export interface Placed {
   readonly name: string;
   /** The space in which a client looks for it first. Default: `"default"`. Data nodes never see it. */
   readonly space?: string | undefined;
-  /** For one of mosaik's own collections, the lock or the queue that a call is about, and whose space it goes to. */
+  /** @internal For one of mosaik's own collections, the lock or the queue that a call is about, and whose space it goes to. */
   readonly subject?: Subject | undefined;
 }
 

@@ -1,7 +1,6 @@
-import type { GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
+import type { Group, GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
 import type { Condition } from "@mosaik/primitives";
 import type { DataEngine } from "../../engine/disk/disk-machine.ts";
-import type { KeyspaceGroup } from "./member.ts";
 
 /** How a space that does not exist yet is started. */
 export interface Founding {
@@ -87,9 +86,10 @@ export interface DataNode {
    * A space that keeps this data node from being ready, or `undefined` if it is ready. A space that it holds must have
    * caught up here, and any other that it may hold must have answered once. A data node on disk that has never been
    * ready also waits until all holders of those spaces are present and have caught up. `/readyz` reports this.
+   * @internal
    */
   readonly unreadySpace: string | undefined;
-  /** True while this data node has never been ready, and waits for the holders of {@link DataNode.unreadySpace}. */
+  /** @internal True while this data node has never been ready, and waits for the holders of {@link DataNode.unreadySpace}. */
   readonly awaitsHolders: boolean;
   /** The spaces that it holds at the moment, by name and in the order of the option `space`. */
   readonly spaces: ReadonlyMap<string, ServedSpace>;
@@ -98,7 +98,9 @@ export interface DataNode {
   /** Conditions that you can wait for. They reject with `CLOSED` once the node is closed. */
   readonly when: {
     /**
-     * Waits, without a time limit, until {@link DataNode.unreadySpace} is `undefined`.
+     * Waits, without a time limit, until this data node is ready, as `/readyz` reports it: the spaces that it holds have
+     * caught up here, and any other that it may hold has answered once. A data node on disk that has never been ready
+     * also waits until all holders of those spaces are present and have caught up.
      *
      * @example
      * ```ts
@@ -131,8 +133,5 @@ export interface ServedSpace {
   /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
   /** This node's membership of the group that replicates the space. It is closed when the space moves away. */
-  readonly group: Pick<
-    KeyspaceGroup,
-    "id" | "me" | "status" | "when" | "configure" | "transferLeadership"
-  >;
+  readonly group: Pick<Group, "id" | "me" | "status" | "when" | "configure" | "transferLeadership">;
 }

@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import { inventoryPages, type Keyspace } from "../../client/keyspace.ts";
+import { type ClientHolder, inventoryPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
 import { dropCollection, inventoryCollection, probe } from "../../engine/common-operations.ts";
 import { type CollectionInfo, type CollectionRef, call } from "../../engine/operation.ts";
@@ -21,7 +21,7 @@ import {
  * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `list:data`.
  */
 export async function* listCollections(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   options?: WaitOptions & SpaceOptions & { readonly onlyQueuesAndLogs?: boolean | undefined },
 ): AsyncGenerator<CollectionReport[], void> {
   for await (const page of inventoryPages(client, options)) {
@@ -52,7 +52,7 @@ export async function describeListed(
  * @throws `NOT_ALLOWED` if the network uses tickets and this node may not read it.
  */
 export async function describeCollection(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   name: string,
   options?: FindOptions,
 ): Promise<CollectionReport | undefined> {
@@ -62,7 +62,7 @@ export async function describeCollection(
 
 /** Drops a collection as `node.data.drop` does, but only from the given `space` if there is one. */
 export async function dropByName(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   name: string,
   options?: FindOptions,
 ): Promise<boolean> {
@@ -77,10 +77,7 @@ export async function dropByName(
 }
 
 /** Resolves once a space has answered a read. */
-export async function probeSpace(
-  { client }: Pick<Keyspace, "client">,
-  space: string,
-): Promise<void> {
+export async function probeSpace({ client }: ClientHolder, space: string): Promise<void> {
   await client.run(call({ ...inventoryCollection, space }, probe, null));
 }
 

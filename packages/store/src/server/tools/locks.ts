@@ -1,5 +1,5 @@
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
-import type { Keyspace } from "../../client/keyspace.ts";
+import type { ClientHolder } from "../../client/keyspace.ts";
 import { nameKey } from "../../client/lock/names.ts";
 import { revokeLease } from "../../engine/lock/ending-operations.ts";
 import { leasesCollection } from "../../engine/lock/lease-operations.ts";
@@ -21,7 +21,7 @@ import { findCollection, toolsCollection } from "./operations.ts";
  * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `list:data`.
  */
 export function listLocks(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   options?: WaitOptions & SpaceOptions,
 ): Promise<LockListing> {
   return client.run(call({ ...toolsCollection, ...spaceIn(options) }, readLocks, null), options);
@@ -47,7 +47,7 @@ export interface LeaseChoice extends SpaceOptions {
  * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `operate:node`.
  */
 export async function endLeases(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   choice: LeaseChoice,
   options?: WaitOptions,
 ): Promise<number> {
@@ -62,7 +62,7 @@ export async function endLeases(
 
 /** The number of leases that {@link endLeases} would end. It needs the same grant. */
 export async function countLeases(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   choice: LeaseChoice,
   options?: WaitOptions,
 ): Promise<number> {

@@ -1,6 +1,6 @@
 import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
-import type { Keyspace } from "../../client/keyspace.ts";
+import type { ClientHolder } from "../../client/keyspace.ts";
 import { defineList, type SharedList } from "../../collections/list/list.ts";
 import { defineCell, type SharedCell } from "../../collections/map/cell.ts";
 import { mapDefinition, type SharedMap } from "../../collections/map/map.ts";
@@ -72,7 +72,7 @@ export type Opened = {
  * ```
  */
 export async function openByName(
-  { client }: Pick<Keyspace, "client">,
+  { client }: ClientHolder,
   name: string,
   options?: FindOptions,
 ): Promise<Opened> {
@@ -144,7 +144,7 @@ export async function openByName(
  * @throws `INCOMPATIBLE` if the name belongs to something else.
  */
 export async function openQueueByName(
-  data: Pick<Keyspace, "client">,
+  data: ClientHolder,
   name: string,
   options?: FindOptions,
 ): Promise<NamedQueue> {
@@ -159,7 +159,7 @@ export async function openQueueByName(
  * @throws `INCOMPATIBLE` if the name belongs to something else.
  */
 export async function openLogByName(
-  data: Pick<Keyspace, "client">,
+  data: ClientHolder,
   name: string,
   options?: FindOptions,
 ): Promise<NamedLog> {

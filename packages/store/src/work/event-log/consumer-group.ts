@@ -57,7 +57,7 @@ export class ConsumerGroup<Value> {
   readonly #queue: CollectionRef;
   readonly #format: EventFormat<Value>;
 
-  /** Use {@link EventLog.consumerGroup} instead. */
+  /** @internal Use {@link EventLog.consumerGroup} instead. */
   constructor(
     client: KeyspaceClient,
     log: CollectionRef,

@@ -52,7 +52,7 @@ export class EventLog<Value, Input = Value> {
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
 
-  /** Use `node.open` instead. */
+  /** @internal Use `node.open` instead. */
   constructor(client: KeyspaceClient, log: CollectionRef, format: EventFormat<Value>) {
     this.name = log.name;
     this.#client = client;
@@ -221,12 +221,12 @@ export class EventLog<Value, Input = Value> {
     return configure(this.#client, this.#log, settings, options);
   }
 
-  /** Use `node.streams.record` instead. */
+  /** @internal For `node.streams.record`. */
   "~record"(recording: Recording<Input>): Recorder {
     return new StreamRecorder(this.#client, this.#log, this.#format, recording);
   }
 
-  /** Use `node.views.fold` instead. */
+  /** @internal For `node.views.fold`. */
   "~read"(
     options: ReadEventsOptions,
     onFallback: FallbackListener | undefined,

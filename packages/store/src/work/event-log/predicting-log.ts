@@ -25,8 +25,9 @@ interface PredictingLog<Input> {
 export function predictingLog<Input>(
   log: EventLogDefinition<unknown, Input>,
 ): CollectionDefinition<unknown, PredictingLog<Input>> {
+  const withoutHandleTypes: Omit<typeof log, symbol> = log;
   return {
-    ...log,
+    ...withoutHandleTypes,
     createTransactionHandle: (transaction, client) => ({
       appendMany: async (events) => {
         const handle = log.createTransactionHandle(transaction, client);

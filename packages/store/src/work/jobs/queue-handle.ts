@@ -70,6 +70,7 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
   readonly #format: JobFormat<Value, Result>;
   readonly #rules: WorkerRules;
 
+  /** @internal */
   constructor(
     client: KeyspaceClient,
     queue: CollectionRef,

@@ -44,7 +44,7 @@ export class LogView<Value> extends View<Value> {
   /** Set while the entries rest on a fallback of the schema. A release that can read the event must not inherit them. */
   #fallback: MosaikError | undefined;
 
-  /** Use `node.views.fold` instead. */
+  /** @internal Use `node.views.fold` instead. */
   constructor(
     client: KeyspaceClient,
     definition: LogViewDefinition<unknown, Value>,

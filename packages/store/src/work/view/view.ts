@@ -94,6 +94,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
    */
   readonly unchecked: ViewEntries<Value>;
 
+  /** @internal */
   constructor(context: ServiceContext, definition: AnyViewDefinition<Value>, onClose: () => void) {
     this.#name = definition.name;
     this.#entries = new Entries(definition);
@@ -245,26 +246,28 @@ export abstract class View<Value> implements ViewEntries<Value> {
     return this.close();
   }
 
-  /** Aborts when the view stops or is closed. */
+  /** @internal Aborts when the view stops or is closed. */
   protected get ended(): AbortSignal {
     return this.#ended.signal;
   }
 
+  /** @internal */
   protected get isReady(): boolean {
     return this.#isReady;
   }
 
+  /** @internal */
   protected setReady(isReady: boolean): void {
     this.#isReady = isReady;
     this.#changed();
   }
 
-  /** Iterates over the stored values as they are now, which costs nothing until they change. */
+  /** @internal Iterates over the stored values as they are now, which costs nothing until they change. */
   protected snapshot(): Iterable<[string, Value]> {
     return this.#entries.stored();
   }
 
-  /** Folds one event into the entries. @throws What the functions of the view throw. */
+  /** @internal Folds one event into the entries. @throws What the functions of the view throw. */
   protected fold(event: unknown, info: unknown): void {
     const key = this.#entries.fold(event, info);
     if (key === undefined) return;
@@ -276,6 +279,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
     this.#changed();
   }
 
+  /** @internal */
   protected replace(entries: Entries<Value>): void {
     this.#entries = entries;
     this.#revision++;
@@ -288,7 +292,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
     this.#nextTurn.schedule();
   }
 
-  /** A condition that is met while the view can be read and passes a test. */
+  /** @internal A condition that is met while the view can be read and passes a test. */
   protected until(test: () => boolean, options: WaitOptions | undefined): Condition {
     const isMet = (): boolean => !this.ended.aborted && this.#isReady && test();
     // Awaiting it must reject with the error, but reading `met` must not throw.
@@ -305,7 +309,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
     return Object.assign(read, { then, catch: onFailed, finally: onSettled });
   }
 
-  /** Stops the view for good, unless it has ended. Its readers get an error with the code and the data of the reason. */
+  /** @internal Stops the view for good, unless it has ended. Its readers get an error with the code and the data of the reason. */
   protected stop(reason: MosaikError): void {
     if (this.ended.aborted) return;
     const view = this.#name;

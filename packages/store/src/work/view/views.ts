@@ -56,6 +56,7 @@ export class Views {
   readonly #folded = new Map<string, Folded>();
   #isClosed = false;
 
+  /** @internal */
   constructor(context: ServiceContext, streams: Streams, client: KeyspaceClient, adapt: AdaptView) {
     this.#context = context;
     this.#streams = streams;

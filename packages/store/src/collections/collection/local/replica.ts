@@ -37,6 +37,7 @@ export interface ReplicaSource {
 export abstract class CollectionReplica implements Disposable {
   readonly #source: ReplicaSource;
 
+  /** @internal */
   constructor(source: ReplicaSource) {
     this.#source = source;
   }
@@ -92,11 +93,12 @@ export abstract class CollectionReplica implements Disposable {
     this.close();
   }
 
+  /** @internal */
   protected get table(): ReplicaTable {
     return this.#source.table();
   }
 
-  /** Runs a read of the collection's kind on the copy, as a data node would. */
+  /** @internal Runs a read of the collection's kind on the copy, as a data node would. */
   protected run<Input, Output>(
     operation: ReadOperation<Input, Output>,
     input: NoInfer<Input>,

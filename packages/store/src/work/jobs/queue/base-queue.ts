@@ -145,6 +145,7 @@ export class BaseQueue<Value, Result, Input> {
   readonly #queue: CollectionRef;
   readonly #format: JobFormat<Value, Result>;
 
+  /** @internal */
   constructor(client: KeyspaceClient, queue: CollectionRef, format: JobFormat<Value, Result>) {
     this.name = queue.name;
     this.#client = client;
