@@ -8,7 +8,7 @@ import {
   readTuning,
   waitUnlessAborted,
 } from "@mosaik/primitives/internal";
-import type { Service, ServiceContext, ServiceFactory } from "@mosaik/transport";
+import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import { version } from "../version.ts";
 import { type TopicsOptions, topicsDefaults } from "./config.ts";
 import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
@@ -61,21 +61,22 @@ export function topics(
 }
 
 /** Publishes messages to topics and subscribes to them (pub/sub). It is `node.topics`. */
-export class Topics implements Service {
-  /** For the presence service. */
+export class Topics {
+  /** @internal For the presence service. */
   readonly [exchange]: Exchange;
-  /** The clock, the log and the other ports of the node, for adapters that build on topics. */
+  /** @internal The clock, the log and the other ports of the node, for adapters that build on topics. */
   readonly context: ServiceContext;
   readonly #buffers: Buffers;
   #closing: Promise<void> | undefined;
 
+  /** @internal */
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
     this.context = context;
     this[exchange] = new Exchange(context, discovery, tuning);
     this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
   }
 
-  /** The memory that this node's messages take while they wait to be sent, in bytes. */
+  /** @internal The memory that this node's messages take while they wait to be sent, in bytes. */
   get unsentBytes(): number {
     return this[exchange].unsentBytes;
   }
@@ -167,6 +168,7 @@ export class Topics implements Service {
   /**
    * Ends all subscriptions, whose waiting messages can still be read. Then waits up to 5 seconds until other nodes have
    * received what this node published. Idempotent.
+   * @internal
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();

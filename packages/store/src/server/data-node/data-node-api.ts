@@ -1,8 +1,6 @@
-import type { GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
+import type { Group, GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
 import type { Condition } from "@mosaik/primitives";
-import type { Service } from "@mosaik/transport";
 import type { DataEngine } from "../../engine/disk/disk-machine.ts";
-import type { KeyspaceGroup } from "./member.ts";
 
 /** How a space that does not exist yet is started. */
 export interface Founding {
@@ -78,7 +76,7 @@ export interface DataNodeWiring extends DataNodeOptions, Founding {
 }
 
 /** The part of a node that keeps shared data and serves it to clients: `node.dataNode`. */
-export interface DataNode extends Service {
+export interface DataNode {
   /**
    * True if every replica here serves requests, has caught up, reaches every voter, and has no disk that hangs, and no
    * other space that this node may hold is being moved, or lacks founders or a holder. Before you stop a data node, ask them all with `mosaik data can-stop`.
@@ -88,9 +86,10 @@ export interface DataNode extends Service {
    * A space that keeps this data node from being ready, or `undefined` if it is ready. A space that it holds must have
    * caught up here, and any other that it may hold must have answered once. A data node on disk that has never been
    * ready also waits until all holders of those spaces are present and have caught up. `/readyz` reports this.
+   * @internal
    */
   readonly unreadySpace: string | undefined;
-  /** True while this data node has never been ready, and waits for the holders of {@link DataNode.unreadySpace}. */
+  /** @internal True while this data node has never been ready, and waits for the holders of {@link DataNode.unreadySpace}. */
   readonly awaitsHolders: boolean;
   /** The spaces that it holds at the moment, by name and in the order of the option `space`. */
   readonly spaces: ReadonlyMap<string, ServedSpace>;
@@ -99,7 +98,9 @@ export interface DataNode extends Service {
   /** Conditions that you can wait for. They reject with `CLOSED` once the node is closed. */
   readonly when: {
     /**
-     * Waits, without a time limit, until {@link DataNode.unreadySpace} is `undefined`.
+     * Waits, without a time limit, until this data node is ready, as `/readyz` reports it: the spaces that it holds have
+     * caught up here, and any other that it may hold has answered once. A data node on disk that has never been ready
+     * also waits until all holders of those spaces are present and have caught up.
      *
      * @example
      * ```ts
@@ -132,8 +133,5 @@ export interface ServedSpace {
   /** As {@link DataNode.settled}, for this space alone. */
   readonly settled: boolean;
   /** This node's membership of the group that replicates the space. It is closed when the space moves away. */
-  readonly group: Pick<
-    KeyspaceGroup,
-    "id" | "me" | "status" | "when" | "configure" | "transferLeadership"
-  >;
+  readonly group: Pick<Group, "id" | "me" | "status" | "when" | "configure" | "transferLeadership">;
 }
