@@ -151,6 +151,69 @@ test("neither an error nor a result rests on a write that was refused", () =>
     expect([await lined, await reading]).toEqual([["QUOTA_EXCEEDED", "not 2"], 1]);
   }));
 
+test("a commit that is too large only because of a refused write runs again", () =>
+  withClients(async (node) => {
+    const overfill: Step = (tx) => tx.open(Small).set("a", "x".repeat(2_000));
+    const seen: number[] = [];
+    const tooLargeAsThird: Step = async (tx, number) => {
+      seen.push(number);
+      if (number !== 3) return;
+      for (const key of "ab") await tx.open(Notes).set(key, "x".repeat(300_000));
+    };
+    expect(await lineUp(node, [overfill, tooLargeAsThird])).toEqual(["QUOTA_EXCEEDED", 2]);
+    expect(seen).toEqual([3, 2]);
+  }));
+
+test("a callback in a round sees an earlier write of its node that was not awaited", () =>
+  withClients(async (node, other, cluster) => {
+    const notes = await other.open(Notes);
+    // This stands for a write of many requests, which is still under way when the round takes its snapshot.
+    const writing = node.data.client.runSteps("write", Notes, undefined, async () => {
+      await cluster.sleep(100);
+      await notes.set("a", "");
+    });
+    const seen: boolean[] = [];
+    await lineUp(node, [async (tx) => seen.push(await tx.open(Notes).has("a"))]);
+    expect(seen).toEqual([true]);
+    await writing;
+  }));
+
+test("a transaction that joins a line during a fetch sees the writes that ended before it began", () =>
+  inCluster(
+    async (cluster) => {
+      // The data node writes without the delay of the network, so many writes fit into one fetch.
+      const counters = await leaderOf(await cluster.dataNodes(1)).open(Counters);
+      const node = await cluster.client();
+      // With two collections, the fetch of a round goes on for a round trip after it has taken its snapshot.
+      const readBoth = async (tx: Transaction): Promise<void> => {
+        await tx.open(Counters).increment("next");
+        await tx.open(Notes).has("a");
+      };
+      const calls = [node.transaction(readBoth), node.transaction(readBoth)];
+      await Promise.race(calls);
+
+      const missedWrites: Promise<number>[] = [];
+      for (let written = 1; written <= 20; written++) {
+        await counters.set("written", written);
+        let attempts = 0;
+        const latecomer = node.transaction(async (tx) => {
+          // The first attempt leads into the line. The second only reads, so no commit checks what it has seen.
+          if (++attempts === 1)
+            return tx
+              .open(Counters)
+              .increment("next")
+              .then(() => 0);
+          return written - ((await tx.open(Counters).get("written")) ?? 0);
+        });
+        missedWrites.push(latecomer);
+        await cluster.sleep(10);
+      }
+      expect((await Promise.all(missedWrites)).filter((count) => count > 0)).toEqual([]);
+      await Promise.all(calls);
+    },
+    { latencyMs: [50, 50] },
+  ));
+
 test.each<[string, Step, (tx: Transaction) => Promise<unknown>, unknown]>([
   ["a deletion", (tx) => tx.open(Counters).delete("a"), (tx) => tx.open(Counters).has("a"), false],
   ["a clear", (tx) => tx.open(Counters).clear(), (tx) => tx.open(Counters).has("a"), false],
