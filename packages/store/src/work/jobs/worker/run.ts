@@ -498,7 +498,7 @@ export class Run<Value> {
       suspend: (reason) => this.#suspend(reason),
       wake: () => this.#askToWake(),
       fail: (error) => this.#failAndAbort(error, "final"),
-      shelve: (error) => this.#failAndAbort(error, "final-without-compensation"),
+      failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
@@ -617,7 +617,7 @@ export class Run<Value> {
   }
 
   #severityOf(thrown: unknown): Severity {
-    if (this.#workflow?.children.isShelvedFailure(thrown)) return "final-without-compensation";
+    if (this.#workflow?.children.skipsCompensation(thrown)) return "final-without-compensation";
     if (isPermanent(thrown) || this.#isFinalCrash(thrown)) return "final";
     // A step that has failed has used up its own attempts.
     return this.#workflow?.steps.isStepFailure(thrown) ? "final" : "transient";
@@ -645,7 +645,7 @@ export class Run<Value> {
       progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       pauseMs,
-      isShelved: severity === "final-without-compensation",
+      skipsCompensation: severity === "final-without-compensation",
       isInterrupted: this.#isFinalCrash(thrown) || undefined,
     };
     this.#listener.report(report, thrown);

@@ -49,7 +49,7 @@ const childOptions = { id: true, ...commonJobOptions };
 
 const failureCodes: Record<ChildFailure, ErrorCode> = {
   failed: "JOB_FAILED",
-  shelved: "JOB_FAILED",
+  uncompensated: "JOB_FAILED",
   cancelled: "JOB_CANCELLED",
   replaced: "JOB_CANCELLED",
   removed: "NOT_FOUND",
@@ -61,8 +61,8 @@ export class Children {
   readonly #init: ChildrenInit;
   readonly #started = new Map<string, Started>();
   readonly #refusals: StepValues<ChildRefusal>;
-  /** The errors that this run has made for its shelved children. */
-  readonly #shelved = new Set<unknown>();
+  /** The errors that this run has made for children that have failed without undoing their steps. */
+  readonly #uncompensated = new Set<unknown>();
 
   constructor(init: ChildrenInit) {
     this.#init = init;
@@ -183,14 +183,14 @@ export class Children {
     const code = failureCodes[failure];
     const data = { queue, id, ...(code === "JOB_FAILED" && { error }) };
     const thrown = new MosaikError(code, message, { data });
-    if (failure === "shelved") this.#shelved.add(thrown);
+    if (failure === "uncompensated") this.#uncompensated.add(thrown);
     this.#init.steps.noteFailure(thrown, key);
     throw thrown;
   }
 
   /** Whether an error was caused by a child that has failed without undoing its steps. Its parent then keeps its steps too. */
-  isShelvedFailure(thrown: unknown): boolean {
-    return [...errorsBehind(thrown)].some((error) => this.#shelved.has(error));
+  skipsCompensation(thrown: unknown): boolean {
+    return [...errorsBehind(thrown)].some((error) => this.#uncompensated.has(error));
   }
 
   /**

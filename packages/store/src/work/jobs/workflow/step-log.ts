@@ -57,7 +57,7 @@ export interface StepLogInit {
   /** Makes the job a dead letter. The handler cannot prevent that by catching the error. */
   fail(error: PermanentError): void;
   /** Like `fail`, but undoes no steps and cancels no children. */
-  shelve(error: PermanentError): void;
+  failWithoutCompensation(error: PermanentError): void;
   /** Leaves the job to a worker of another release. */
   decline(reason: Error): void;
 }
@@ -337,7 +337,7 @@ export class StepLog {
     const { lock } = this.#init.scope;
     if (lock !== undefined && !this.get(name)?.sequence) {
       // The lock may belong to another branch of the handler, so timing can decide whether it is still held.
-      this.shelve(
+      this.failWithoutCompensation(
         `the handler waits for a time, a signal or a child while it holds the lock "${lock}", but a job that sleeps ` +
           "cannot keep a lock; release the lock first, or give the jobs a key, which a job keeps while it sleeps",
       );
@@ -479,11 +479,11 @@ export class StepLog {
   }
 
   /** Makes the job a dead letter without undoing its steps, so that a retry can continue it. */
-  shelve(message: string): never {
+  failWithoutCompensation(message: string): never {
     const error = new PermanentError(
       `${message}. No step was undone, so retry the job once its handler is fixed`,
     );
-    this.#init.shelve(error);
+    this.#init.failWithoutCompensation(error);
     throw error;
   }
 

@@ -273,7 +273,7 @@ export class Steps {
   refuseInStep(wait: string): void {
     const step = this.callingStep;
     if (step === undefined) return;
-    this.#stepLog.shelve(
+    this.#stepLog.failWithoutCompensation(
       `${wait} was called inside the step "${step}", but a job cannot sleep while a step is running; call it ` +
         "in the handler, between two steps, and do the same with run.startChild()",
     );
@@ -402,7 +402,9 @@ export class Steps {
       "run.race() to wait for the first of several signals, children and a timeout, or await one after the other, " +
       "since signals are kept until a wait takes them; to let parallel branches end first, use Promise.allSettled()";
     // If another worker has recorded steps, the mistake may be new in this release, and a rollback heals the job.
-    return stepLog.hasForeignRecords ? stepLog.decline(message) : stepLog.shelve(message);
+    return stepLog.hasForeignRecords
+      ? stepLog.decline(message)
+      : stepLog.failWithoutCompensation(message);
   }
 
   /**

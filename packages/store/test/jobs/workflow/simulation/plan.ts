@@ -267,14 +267,14 @@ class Author {
   /**
    * Adds a workflow and its descendants, and returns its serial number.
    *
-   * @param isDoomed - whether its parent is certain to cancel it, so that it may hang.
+   * @param isAboutToBeCancelled - whether its parent is certain to cancel it, so that it may hang.
    */
-  write(parent: number | undefined, depth: number, isDoomed: boolean): number {
+  write(parent: number | undefined, depth: number, isAboutToBeCancelled: boolean): number {
     const serial = this.#serials++;
     const intervention = this.#chance(0.3)
       ? { kind: this.#pick("cancel", "cancel", "remove"), afterMs: this.#ms(2_500) }
       : undefined;
-    const mayHang = isDoomed || intervention !== undefined;
+    const mayHang = isAboutToBeCancelled || intervention !== undefined;
     const ending =
       mayHang && this.#chance(0.6)
         ? "hangs"

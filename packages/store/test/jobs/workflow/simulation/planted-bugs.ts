@@ -13,7 +13,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "refused-wait-undoes",
     bug: "a job whose wait is refused undoes its steps",
-    patches: [{ from: "stepLog.shelve(message)", to: "stepLog.fail(message)" }],
+    patches: [{ from: "stepLog.failWithoutCompensation(message)", to: "stepLog.fail(message)" }],
     violation: /has undone a step because its wait was refused/,
     needs: ({ workflows }) => workflows.some(({ ending }) => ending === "crowds"),
     seed: 11,

@@ -91,7 +91,7 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
       const id = idInIndex(key);
       const job = queue.indexedJob(id);
       // The timer ends 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
-      if (queue.isDoomed(job)) return queue.wakeBy(queue.context.now);
+      if (queue.isAboutToBeCancelled(job)) return queue.wakeBy(queue.context.now);
       if (free === undefined || rank === ranks.parked) {
         if (!continueParked(queue, handedOut, id, job)) return;
         if (job.key === null) plainStart = keyAfter(key);

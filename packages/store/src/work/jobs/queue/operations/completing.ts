@@ -41,7 +41,7 @@ export type Report = {
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
       /** Whether a dead letter keeps its steps in effect and its children running. */
-      readonly isShelved?: boolean | undefined;
+      readonly skipsCompensation?: boolean | undefined;
       /** Whether the thread of a job with `interrupted: "fail"` has crashed. */
       readonly isInterrupted?: boolean | undefined;
     }
@@ -76,7 +76,7 @@ export const reportLayout: Layout<Report> = layout.variant("kind", {
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     pauseMs: layout.optional(durationLayout),
-    isShelved: layout.optional(layout.flag),
+    skipsCompensation: layout.optional(layout.flag),
     isInterrupted: layout.optional(layout.flag),
   },
   postponed: {
@@ -231,7 +231,8 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
       if (retryInMs !== null) noteRetry(queue.head, job, atMs);
       const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
       const after: JobRecord = { ...failed, failures: job.failures + 1, ...withoutRun, ...next };
-      if (retryInMs === null && report.isShelved) return queue.shelve(id, job, after);
+      if (retryInMs === null && report.skipsCompensation)
+        return queue.failWithoutCompensation(id, job, after);
       return queue.move(id, job, after);
     }
   }

@@ -61,7 +61,7 @@ export function expireDeclinedJobs(queue: QueueWrite): void {
       `no worker could run the job for ${queueLimits.declinedMs / 86_400_000} days` +
       `${isCompensating(job) ? ", so not all of its steps were undone" : ""}. ` +
       `Retrying it continues where it has stopped. The last reason was: ${job.decline?.reason}`;
-    queue.shelve(id, job, {
+    queue.failWithoutCompensation(id, job, {
       ...failAttempt(queue, job, { outcome: "failed", error, endedAtMs: now }),
       state: "failed",
       atMs: now,
@@ -167,7 +167,7 @@ export class DeclinedJobOffers {
   #mayStart(id: Key, job: JobRecord, number: number): boolean {
     const queue = this.#queue;
     if (!queue.workers.isFree(number) || !this.#dealer.mayStartAnother()) return false;
-    if (queue.isDoomed(job)) {
+    if (queue.isAboutToBeCancelled(job)) {
       queue.wakeBy(queue.context.now);
       return false;
     }

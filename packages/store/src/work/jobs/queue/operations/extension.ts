@@ -19,7 +19,7 @@ export interface QueueExtension {
   moved(
     before: JobRecord | undefined,
     after: JobRecord,
-    intended: JobState | "shelved",
+    intended: JobState | "uncompensated",
     id: Key,
   ): void;
   /** A job is gone. If it was replaced, {@link moved} has been called with it and its replacement. */
@@ -30,7 +30,7 @@ export interface QueueExtension {
   // For an extension that makes jobs wait:
 
   /** Whether a job must not start, because the extension is about to end it. */
-  isDoomed?(job: JobRecord): boolean;
+  isAboutToBeCancelled?(job: JobRecord): boolean;
   /** The handler of a job has nothing to do but wait. The extension moves the job out of the state `running`. */
   suspend?(id: Key, suspension: Suspension): void;
   /** Cuts short the waits of an unfinished job, and returns whether that has had an effect. */

@@ -213,7 +213,7 @@ export interface Flow {
   /** Whether a compensation has been recorded. */
   readonly hasUndone: boolean;
   /** Whether it has become a dead letter without undoing its steps or cancelling its children, and was not retried since. */
-  readonly isShelved: boolean;
+  readonly skipsCompensation: boolean;
   /** Whether the handler of its suspended run is still in the memory of its worker, where the job has to continue. */
   readonly isParked: boolean;
   /** Whether that handler holds a lock. */
@@ -284,7 +284,7 @@ const flowLayout: Layout<Flow> = layout.struct({
   compensations: counterLayout,
   ending: layout.oneOf([null, "failed", "cancelled"]),
   hasUndone: layout.flag,
-  isShelved: layout.flag,
+  skipsCompensation: layout.flag,
   isParked: layout.flag,
   holdsLock: layout.flag,
   movedOnAfter: counterLayout,
@@ -404,7 +404,9 @@ export function wasUndone({ flow }: JobRecord): boolean {
 
 /** Whether a job that has ended still has steps to undo, because its compensations have failed or have never run. */
 export function hasStepsInEffect({ flow }: JobRecord): boolean {
-  return flow !== null && (flow.ending !== null || (flow.isShelved && flow.compensations > 0));
+  return (
+    flow !== null && (flow.ending !== null || (flow.skipsCompensation && flow.compensations > 0))
+  );
 }
 
 /** Whether a job has lost steps that a retry would have to build on. */

@@ -174,7 +174,7 @@ export function retryJob(
   checkRoom(queue, capacity);
   const flow = job.flow && {
     ...job.flow,
-    isShelved: false,
+    skipsCompensation: false,
     retriedAfter: job.flow.sequence,
     ...(includeCaught && { movedOnAfter: 0 }),
   };

@@ -173,8 +173,8 @@ export class QueueWrite {
   }
 
   /** Whether a job must not start, because the timer is about to end it. */
-  isDoomed(job: JobRecord): boolean {
-    for (const extension of this.extensions) if (extension.isDoomed?.(job)) return true;
+  isAboutToBeCancelled(job: JobRecord): boolean {
+    for (const extension of this.extensions) if (extension.isAboutToBeCancelled?.(job)) return true;
     return isOverdue(job, this.context.now);
   }
 
@@ -183,7 +183,7 @@ export class QueueWrite {
     this.#changedJobs.set(id, job);
   }
 
-  /** Changes the state of a job. Every end of a job passes through here, unless it is shelved, removed or replaced. */
+  /** Changes the state of a job. Every end of a job passes through here, unless it skips compensation, or is removed or replaced. */
   move(id: Key, before: JobRecord | undefined, after: JobRecord): void {
     if (before !== undefined) this.#leave(id, before);
     let job = after;
@@ -195,13 +195,13 @@ export class QueueWrite {
   }
 
   /** Makes a job a dead letter as it is. Its steps stay in effect and its children go on, so a retry can continue it. */
-  shelve(id: Key, before: JobRecord, after: JobRecord): void {
+  failWithoutCompensation(id: Key, before: JobRecord, after: JobRecord): void {
     this.#leave(id, before);
     indexDeadline(this, id, before, after);
     indexByKey(this.table, id, before, after);
-    const job = { ...after, flow: after.flow && { ...after.flow, isShelved: true } };
+    const job = { ...after, flow: after.flow && { ...after.flow, skipsCompensation: true } };
     this.#enter(id, job);
-    for (const extension of this.extensions) extension.moved(before, job, "shelved", id);
+    for (const extension of this.extensions) extension.moved(before, job, "uncompensated", id);
   }
 
   /** Cancels a job, and returns false if there is none, or it has ended or is undoing its steps. */

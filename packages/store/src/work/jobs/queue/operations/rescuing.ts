@@ -98,7 +98,7 @@ function failInterrupted(queue: QueueWrite, id: Key, job: JobRecord, lease: Ende
     leaseMs: nextLeaseMs(job, lease),
   };
   // To undo its steps, a workflow would call its handler again, and repeat the interrupted step.
-  if (job.flow !== null && !isCompensating(job)) queue.shelve(id, job, failed);
+  if (job.flow !== null && !isCompensating(job)) queue.failWithoutCompensation(id, job, failed);
   else queue.move(id, job, failed);
 }
 

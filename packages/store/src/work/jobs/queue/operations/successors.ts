@@ -20,7 +20,7 @@ export function isUnderWay(job: JobRecord): boolean {
   if (job.isInterrupted) return true;
   // A dead letter may still have steps to undo, or children that have gone on without it.
   if (hasEnded(state))
-    return hasStepsInEffect(job) || (flow?.isShelved === true && flow.hasChildren);
+    return hasStepsInEffect(job) || (flow?.skipsCompensation === true && flow.hasChildren);
   if (flow !== null && flow.records > 0) return true;
   return attempt > 0 && state !== "delayed" && state !== "declined";
 }

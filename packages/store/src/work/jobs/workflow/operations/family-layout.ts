@@ -31,7 +31,7 @@ export interface Relative {
 }
 
 /**
- * Why a child has no result for its parent. `shelved`: it has failed without undoing its steps. `too-large`: it has
+ * Why a child has no result for its parent. `uncompensated`: it has failed without undoing its steps. `too-large`: it has
  * completed, but the parent's step log is full.
  */
 export type ChildFailure =
@@ -40,7 +40,7 @@ export type ChildFailure =
   | "replaced"
   | "removed"
   | "too-large"
-  | "shelved";
+  | "uncompensated";
 
 /** The `target` of a record of the kind `child`. */
 export interface ChildTarget extends JobRef {
@@ -66,7 +66,7 @@ export type Cascade =
 const childLayout: Layout<ChildTarget> = layout.struct({
   ...jobRefFields,
   failure: layout.optional(
-    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large", "shelved"]),
+    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large", "uncompensated"]),
   ),
 });
 

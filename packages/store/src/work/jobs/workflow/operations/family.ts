@@ -103,7 +103,7 @@ export class Family {
     const isUnfinished = !hasEnded(job.state);
     if (isUnfinished && link !== undefined)
       this.#tellParent(link, { failure, error: `the child was ${failure}` });
-    if (isUnfinished || job.flow?.isShelved) this.cancelChildren(job);
+    if (isUnfinished || job.flow?.skipsCompensation) this.cancelChildren(job);
   }
 
   /** Cancels the unfinished children of a job. */
@@ -113,15 +113,15 @@ export class Family {
   }
 
   /** Whether an unfinished cascade is going to cancel a job, because one of its ancestors will not complete. */
-  isDoomed(job: JobRecord): boolean {
+  isAboutToBeCancelled(job: JobRecord): boolean {
     // This operation can visit no more links, so its undelivered cancellations may leave a cascade for any child.
     // Assume that they do.
     if (this.#relay.linksLeft === 0 && this.#relay.notices.length > 0) return true;
-    return this.#ancestry(job).isDoomed;
+    return this.#ancestry(job).isAboutToBeCancelled;
   }
 
   /** Counts the unfinished ancestors of a job, up to the first that is cancelling its children. */
-  #ancestry(job: JobRecord): { readonly depth: number; readonly isDoomed: boolean } {
+  #ancestry(job: JobRecord): { readonly depth: number; readonly isAboutToBeCancelled: boolean } {
     let table = this.#table;
     let link = readLink(table, job);
     let depth = 0;
@@ -129,14 +129,15 @@ export class Family {
       const { parent, stepLog } = link;
       const above = this.#context.has(parent.queue) ? this.#context.table(parent.queue) : undefined;
       if (above?.get(childKey(link)) === undefined)
-        return { depth, isDoomed: isOrphanedByDrop(table, link) };
-      if (above.get(cascadeKey(stepLog)) !== undefined) return { depth, isDoomed: true };
+        return { depth, isAboutToBeCancelled: isOrphanedByDrop(table, link) };
+      if (above.get(cascadeKey(stepLog)) !== undefined)
+        return { depth, isAboutToBeCancelled: true };
       const ancestor = readJobRecord(above, parent.id);
       if (ancestor?.order !== parent.order || hasEnded(ancestor.state)) break;
       table = above;
       link = readLink(table, ancestor);
     }
-    return { depth, isDoomed: false };
+    return { depth, isAboutToBeCancelled: false };
   }
 
   /** Called when a job is retried with the step log that it had. The children that are not cancelled yet may go on. */
@@ -302,7 +303,7 @@ function isOrphanedByDrop(table: Table, { parent, child }: FamilyLink): boolean 
 function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
   const { state, error, flow } = job;
   if (state === "completed") return { output: readOutput(table, id, job) };
-  if (flow?.isShelved && flow.ending === null) return { failure: "shelved", error };
+  if (flow?.skipsCompensation && flow.ending === null) return { failure: "uncompensated", error };
   if (state === "failed") return { failure: "failed", error };
   return { failure: "cancelled", error: "the child was cancelled" };
 }

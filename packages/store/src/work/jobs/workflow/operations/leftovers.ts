@@ -69,7 +69,7 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
     const error = tookNoSignalMessage;
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     // Its handler has succeeded, so its steps are not undone, and its children go on.
-    return { ...failed, state: "failed", output: null, flow: { ...flow, isShelved: true } };
+    return { ...failed, state: "failed", output: null, flow: { ...flow, skipsCompensation: true } };
   }
   const entry = table.get(sectionPrefix(flow.inbox, "next"));
   invariant(

@@ -661,7 +661,7 @@ const emptyFlow: Flow = {
   compensations: 0,
   ending: null,
   hasUndone: false,
-  isShelved: false,
+  skipsCompensation: false,
   isParked: false,
   holdsLock: false,
   movedOnAfter: 0,

@@ -36,7 +36,7 @@ export class WorkflowExtension implements QueueExtension {
   moved(
     _before: JobRecord | undefined,
     job: JobRecord,
-    intended: JobState | "shelved",
+    intended: JobState | "uncompensated",
     id: Key,
   ): void {
     if (job.flow === null) return;
@@ -66,8 +66,8 @@ export class WorkflowExtension implements QueueExtension {
     if (job.flow?.ending === null) this.family.keepChildren(job);
   }
 
-  isDoomed(job: JobRecord): boolean {
-    return job.flow?.hasParent === true && this.family.isDoomed(job);
+  isAboutToBeCancelled(job: JobRecord): boolean {
+    return job.flow?.hasParent === true && this.family.isAboutToBeCancelled(job);
   }
 
   suspend(id: Key, suspension: Suspension): void {
