@@ -4,7 +4,8 @@ import { queueLimits } from "../queue/operations/limits.ts";
 import { Children } from "../workflow/children.ts";
 import { Compensations } from "../workflow/compensations.ts";
 import { StepLog, type StepLogInit } from "../workflow/step-log.ts";
-import { Steps, type StepsInit } from "../workflow/steps.ts";
+import { Steps } from "../workflow/steps/steps.ts";
+import type { StepsInit } from "../workflow/steps/steps-init.ts";
 import { Waits } from "../workflow/waits.ts";
 
 /** What the parts of a {@link RunWorkflow} need of their run. */
@@ -78,13 +79,13 @@ export class RunWorkflow {
   describeFinalFailure(thrown: unknown): string {
     if (this.isCompensating) {
       // Compensations that have run to their end describe their failures themselves.
-      if (this.steps.isStepFailure(thrown)) return describeFailure(thrown);
+      if (this.steps.failures.has(thrown)) return describeFailure(thrown);
       const message =
         "not all steps of the job were undone; retrying it continues its compensations";
       return describeFailure(new Error(message, { cause: thrown }));
     }
     const error = describeFailure(thrown);
-    const [name, ...others] = this.steps.caughtFailures(thrown);
+    const [name, ...others] = this.steps.failures.caught(thrown);
     if (name === undefined) return error;
     const more = others.length > 0 ? ` and ${others.length} more` : "";
     const hint = `\nThe handler has caught the failure of "${name}"${more} and gone on, so only a retry with includeCaught runs that again.`;

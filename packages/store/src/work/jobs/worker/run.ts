@@ -27,7 +27,7 @@ import { mergeSettings } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import type { SuspendReason } from "../workflow/step-log.ts";
-import { handlerEnded } from "../workflow/steps.ts";
+import { handlerEnded } from "../workflow/steps/steps.ts";
 import type { ParkReason } from "./parked-runs.ts";
 import { ReplayedLines } from "./replayed-lines.ts";
 import {
@@ -229,7 +229,7 @@ export class Run<Value> {
         await steps.finish("threw");
         const attempts = this.#settings.attempts ?? retryDefaults.attempts;
         const isFinal = severity !== "transient" || this.#assignment.failures + 1 >= attempts;
-        if (isFinal) await steps.storeThrown(thrown);
+        if (isFinal) await steps.failures.storeThrown(thrown);
       }
       if (this.#writes !== undefined) await this.#writes.settled();
       this.#fail(thrown, severity);
@@ -620,7 +620,7 @@ export class Run<Value> {
     if (this.#workflow?.children.skipsCompensation(thrown)) return "final-without-compensation";
     if (isPermanent(thrown) || this.#isFinalCrash(thrown)) return "final";
     // A step that has failed has used up its own attempts.
-    return this.#workflow?.steps.isStepFailure(thrown) ? "final" : "transient";
+    return this.#workflow?.steps.failures.has(thrown) ? "final" : "transient";
   }
 
   #isFinalCrash(thrown: unknown): boolean {

@@ -20,7 +20,8 @@ import { type ChildStart, startChild } from "./operations/family-operations.ts";
 import type { SeenRecord } from "./outcomes.ts";
 import type { ChildJob, ChildOptions } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
-import { errorsBehind, type Steps } from "./steps.ts";
+import { errorsBehind } from "./steps/seen-failures.ts";
+import type { Steps } from "./steps/steps.ts";
 
 /** What {@link Children} need to know of their run. */
 export interface ChildrenInit {
@@ -121,7 +122,7 @@ export class Children {
     if (state === "failed" && output != null) {
       const { code, message, ...facts } = this.#refusals.decode(output, name);
       const error = new MosaikError(code, message, facts);
-      steps.noteFailure(error, key);
+      steps.failures.add(error, key);
       throw error;
     }
     invariant(target != null, "the record of a child names the child");
@@ -169,7 +170,7 @@ export class Children {
     const unstored = unstoredResultError(queue, id, output);
     if (unstored !== undefined) {
       // No other release or attempt could read it, so the job is neither declined nor retried.
-      this.#init.steps.noteFailure(unstored, key);
+      this.#init.steps.failures.add(unstored, key);
       throw unstored;
     }
     try {
@@ -184,7 +185,7 @@ export class Children {
     const data = { queue, id, ...(code === "JOB_FAILED" && { error }) };
     const thrown = new MosaikError(code, message, { data });
     if (failure === "uncompensated") this.#uncompensated.add(thrown);
-    this.#init.steps.noteFailure(thrown, key);
+    this.#init.steps.failures.add(thrown, key);
     throw thrown;
   }
 
@@ -231,7 +232,7 @@ export class Children {
     // can begin a step, which would store the refusal for all later runs.
     await sleep(client.context.clock, 0);
     const { code, detail, message, data } = error;
-    steps.noteRefusal(error, {
+    steps.refusedChildren.add(error, {
       name: key,
       kind: "child",
       state: "failed",

@@ -8,11 +8,11 @@ import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";
 import type { Ending } from "./operations/compensation.ts";
-import type { SeenRecord } from "./outcomes.ts";
+import { hasOnlyBegun, isInDoubt, type SeenRecord } from "./outcomes.ts";
 import { type FoundStep, Replay } from "./replay.ts";
 import type { Step } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
-import { hasOnlyBegun, isInDoubt, type Steps } from "./steps.ts";
+import type { Steps } from "./steps/steps.ts";
 
 /** What {@link Compensations} need to know of their run. */
 export interface CompensationsInit {
@@ -129,7 +129,7 @@ export class Compensations {
     try {
       await step();
     } catch (error) {
-      if (!this.#init.steps.isStepFailure(error)) throw error;
+      if (!this.#init.steps.failures.has(error)) throw error;
     }
   }
 
@@ -147,7 +147,7 @@ export class Compensations {
         "no result, and then runs the compensations again",
       ending.state === "failed" ? { cause: ending.error } : undefined,
     );
-    for (const [key] of failed) steps.noteFailure(error, key);
+    for (const [key] of failed) steps.failures.add(error, key);
     throw error;
   }
 }

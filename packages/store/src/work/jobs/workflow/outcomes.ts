@@ -6,6 +6,16 @@ import type { StepRecord } from "./operations/step-layout.ts";
 /** What a run needs to know of a record. */
 export type SeenRecord = Omit<StepRecord, "number" | "startedAt">;
 
+/** True if a step has begun an attempt, and has stored nothing since. */
+export function hasOnlyBegun({ state, dueAt }: SeenRecord): boolean {
+  return state === "waiting" && dueAt === 0;
+}
+
+/** True if a step that no run is working on may have had an effect, although it has no result. */
+export function isInDoubt(record: SeenRecord): boolean {
+  return record.isInDoubt || hasOnlyBegun(record);
+}
+
 /** Whether a child has won a race. The records of the race and of the child then have the same `target`. */
 export function isWonBy(race: SeenRecord, child: SeenRecord | undefined): boolean {
   if (race.kind !== "signal" || race.target === null || child?.target == null) return false;

@@ -10,7 +10,7 @@ import type { SeenRecord } from "./outcomes.ts";
 import type { JobSteps, Step, StepOptions } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
 import { never } from "./step-promise.ts";
-import type { Steps } from "./steps.ts";
+import type { Steps } from "./steps/steps.ts";
 
 /** What a {@link Replay} needs of its run. */
 export interface ReplayInit {
@@ -82,7 +82,7 @@ export class Replay {
     run: JobRun,
   ): Promise<ReadonlyMap<string, FoundStep>> {
     if (this.#init.wanted.size === 0) return this.#found;
-    // Change `run` in place. A copy would keep the old token when the run resumes after a pause.
+    // Change `run` in place. A copy would keep the old token when a suspended run is resumed.
     const replayed = Object.assign(run, this.#forHandler({ ...run }));
     // The handler may well throw the error that has ended the job, while a parallel branch of it goes on.
     new Promise((resolve) => resolve(handle(replayed))).then(
@@ -94,7 +94,7 @@ export class Replay {
         this.#thrown = firstLine(describeFailure(thrown));
         const isOfSkippedStep = this.#skipped !== undefined && thrown instanceof TypeError;
         const isFinal =
-          isOfSkippedStep || isPermanent(thrown) || this.#init.steps.isStepFailure(thrown);
+          isOfSkippedStep || isPermanent(thrown) || this.#init.steps.failures.has(thrown);
         this.#end = isFinal ? "final" : "transient";
       },
     );

@@ -23,7 +23,7 @@ import type {
   SignalWaitOptions,
 } from "./step-api.ts";
 import type { StepLog } from "./step-log.ts";
-import type { Steps } from "./steps.ts";
+import type { Steps } from "./steps/steps.ts";
 
 const signalWaitOptions: OptionNames<SignalWaitOptions> = { timeoutMs: true, name: true };
 const raceOptions: OptionNames<RaceOptions> = { timeoutMs: true };
