@@ -111,8 +111,8 @@ export type { ConsumerGroupReport } from "./work/event-log/operations/group-repo
 export { predictingLog } from "./work/event-log/predicting-log.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
 export { queueMetrics } from "./work/jobs/metrics.ts";
-export { jobStates } from "./work/jobs/queue/operations/job-record.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
+export { jobStates } from "./work/jobs/queue/operations/records/job-record.ts";
 export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
 export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
 export { sampleTimeline } from "./work/jobs/workflow/timeline.ts";

@@ -59,6 +59,12 @@ export const layers: Layers = {
     ],
     ["worker/", "workflow/", "thread/", "metrics.ts"],
   ],
+  "packages/store/src/work/jobs/queue/operations/": [
+    ["limits.ts"],
+    ["records/", "extension.ts"],
+    ["reads/"],
+    ["transitions/"],
+  ],
 };
 
 const rule = "layers";

@@ -38,9 +38,9 @@ import { defaultSpace } from "../../../store/src/engine/spaces/names.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
 import { reserveKeys } from "../../../store/src/engine/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
-import { checkRun } from "../../../store/src/work/jobs/queue/operations/completing.ts";
-import { decodeMail } from "../../../store/src/work/jobs/queue/operations/mailbox.ts";
-import { getRunValue } from "../../../store/src/work/jobs/queue/operations/reading.ts";
+import { getRunValue } from "../../../store/src/work/jobs/queue/operations/reads/reading.ts";
+import { decodeMail } from "../../../store/src/work/jobs/queue/operations/records/mailbox.ts";
+import { checkRun } from "../../../store/src/work/jobs/queue/operations/transitions/completing.ts";
 import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";
 import {
   scheduleId,

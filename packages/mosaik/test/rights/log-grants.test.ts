@@ -17,8 +17,8 @@ import {
   acknowledgeEvent,
   createGroup,
 } from "../../../store/src/work/event-log/operations/group-operations.ts";
-import { addJobs } from "../../../store/src/work/jobs/queue/operations/adding.ts";
-import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/managing.ts";
+import { addJobs } from "../../../store/src/work/jobs/queue/operations/transitions/adding.ts";
+import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/transitions/managing.ts";
 import { defineEventLog, defineMap, PermanentError } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

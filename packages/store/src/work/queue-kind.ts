@@ -9,25 +9,7 @@ import {
   lastStatus,
 } from "./event-log/operations/group-operations.ts";
 import { continueSeek } from "./event-log/operations/group-seek.ts";
-import { addEach, addJobs } from "./jobs/queue/operations/adding.ts";
-import { change } from "./jobs/queue/operations/change.ts";
-import { checkRun } from "./jobs/queue/operations/completing.ts";
-import { expireDeclinedJobs } from "./jobs/queue/operations/declining.ts";
-import { checkOriginals, findOriginal } from "./jobs/queue/operations/duplicates.ts";
-import { dropFailureRoute, routeFailures } from "./jobs/queue/operations/failure-routes.ts";
-import { endHold } from "./jobs/queue/operations/key-holds.ts";
-import { readJobIds, readJobPage } from "./jobs/queue/operations/listing.ts";
-import {
-  cancelJobs,
-  promoteJobs,
-  removeJobs,
-  retryJobs,
-  setQueueMode,
-} from "./jobs/queue/operations/managing.ts";
-import { failOverdueJobs } from "./jobs/queue/operations/overdue.ts";
-import { readQueueHead } from "./jobs/queue/operations/queue-head.ts";
-import { queueKeys } from "./jobs/queue/operations/queue-keys.ts";
-import type { QueueKind, QueueWrite } from "./jobs/queue/operations/queue-write.ts";
+import { readJobIds, readJobPage } from "./jobs/queue/operations/reads/listing.ts";
 import {
   getFailureGroups,
   getJob,
@@ -38,11 +20,32 @@ import {
   getQueueStatus,
   getQueueWorkers,
   getRunValue,
-} from "./jobs/queue/operations/reading.ts";
-import { changeWorkerLease, registerWorker } from "./jobs/queue/operations/registering.ts";
-import { rescueJobs } from "./jobs/queue/operations/rescuing.ts";
-import { expireEndedJobs } from "./jobs/queue/operations/retention.ts";
-import { findBlockingJob } from "./jobs/queue/operations/stalls.ts";
+} from "./jobs/queue/operations/reads/reading.ts";
+import { findBlockingJob } from "./jobs/queue/operations/reads/stalls.ts";
+import { checkOriginals, findOriginal } from "./jobs/queue/operations/records/duplicates.ts";
+import { dropFailureRoute, routeFailures } from "./jobs/queue/operations/records/failure-routes.ts";
+import { endHold } from "./jobs/queue/operations/records/key-holds.ts";
+import { readQueueHead } from "./jobs/queue/operations/records/queue-head.ts";
+import { queueKeys } from "./jobs/queue/operations/records/queue-keys.ts";
+import { addEach, addJobs } from "./jobs/queue/operations/transitions/adding.ts";
+import { change } from "./jobs/queue/operations/transitions/change.ts";
+import { checkRun } from "./jobs/queue/operations/transitions/completing.ts";
+import { expireDeclinedJobs } from "./jobs/queue/operations/transitions/declining.ts";
+import {
+  cancelJobs,
+  promoteJobs,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./jobs/queue/operations/transitions/managing.ts";
+import { failOverdueJobs } from "./jobs/queue/operations/transitions/overdue.ts";
+import type { QueueKind, QueueWrite } from "./jobs/queue/operations/transitions/queue-write.ts";
+import {
+  changeWorkerLease,
+  registerWorker,
+} from "./jobs/queue/operations/transitions/registering.ts";
+import { rescueJobs } from "./jobs/queue/operations/transitions/rescuing.ts";
+import { expireEndedJobs } from "./jobs/queue/operations/transitions/retention.ts";
 import { dropSchedulesOf } from "./jobs/schedule/firing-operations.ts";
 import { reportRuns } from "./jobs/worker/operations.ts";
 import { startChild, tellRelatives } from "./jobs/workflow/operations/family-operations.ts";

@@ -59,12 +59,18 @@ import { builtInKinds } from "../../src/server/kinds.ts";
 import { repairRecord } from "../../src/server/names/operations.ts";
 import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
-import { addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
-import { jobLayout, readJobRecord } from "../../src/work/jobs/queue/operations/job-record.ts";
 import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
-import { cancelJobs, removeJobs } from "../../src/work/jobs/queue/operations/managing.ts";
-import { readQueueHead } from "../../src/work/jobs/queue/operations/queue-head.ts";
-import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
+import {
+  jobLayout,
+  readJobRecord,
+} from "../../src/work/jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../src/work/jobs/queue/operations/records/queue-head.ts";
+import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/records/queue-keys.ts";
+import { addJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
+import {
+  cancelJobs,
+  removeJobs,
+} from "../../src/work/jobs/queue/operations/transitions/managing.ts";
 import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
 import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
 import { startChild } from "../../src/work/jobs/workflow/operations/family-operations.ts";

@@ -6,7 +6,7 @@ import { defineMap } from "../../src/index.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
 import type { EventGap, EventRun } from "../../src/work/event-log/index.ts";
 import { PermanentError } from "../../src/work/jobs/index.ts";
-import { setQueueMode } from "../../src/work/jobs/queue/operations/managing.ts";
+import { setQueueMode } from "../../src/work/jobs/queue/operations/transitions/managing.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 

@@ -10,7 +10,7 @@ import { defineEventLog, type EventLog, type EventRun } from "../../src/work/eve
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue, PermanentError } from "../../src/work/jobs/index.ts";
-import { registerWorker } from "../../src/work/jobs/queue/operations/registering.ts";
+import { registerWorker } from "../../src/work/jobs/queue/operations/transitions/registering.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { hang } from "../jobs/setup.ts";
 import { lowerLimits } from "../lower-limits.ts";

@@ -5,7 +5,7 @@ import { call } from "../../src/engine/operation.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
-import { addEach, addJobs } from "../../src/work/jobs/queue/operations/adding.ts";
+import { addEach, addJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collectWarnings } from "../warnings.ts";
 import { numbers } from "./setup.ts";

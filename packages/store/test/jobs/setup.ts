@@ -9,7 +9,7 @@ import {
   type Queue,
   type QueueOptions,
 } from "../../src/work/jobs/index.ts";
-import { queueKeys } from "../../src/work/jobs/queue/operations/queue-keys.ts";
+import { queueKeys } from "../../src/work/jobs/queue/operations/records/queue-keys.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 /** The options of a queue of numbers. */

@@ -17,10 +17,10 @@ import {
   waitsForRoom,
 } from "../../work/event-log/operations/feed.ts";
 import { queueMetrics, removeWorkerMetrics } from "../../work/jobs/metrics.ts";
-import { readDeclinedAge } from "../../work/jobs/queue/operations/declining.ts";
-import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
-import { readQueueHead } from "../../work/jobs/queue/operations/queue-head.ts";
-import { readStall } from "../../work/jobs/queue/operations/stalls.ts";
+import { readStall } from "../../work/jobs/queue/operations/reads/stalls.ts";
+import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../work/jobs/queue/operations/records/queue-head.ts";
+import { readDeclinedAge } from "../../work/jobs/queue/operations/transitions/declining.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { reportLimits } from "./limits.ts";
 import { logMetrics } from "./metrics.ts";

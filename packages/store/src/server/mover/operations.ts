@@ -44,7 +44,7 @@ import { keyRange, prefixRange, take, textKey } from "../../engine/table.ts";
 import {
   readFailureRoute,
   readFailureSources,
-} from "../../work/jobs/queue/operations/failure-routes.ts";
+} from "../../work/jobs/queue/operations/records/failure-routes.ts";
 import { dropSchedulesOf } from "../../work/jobs/schedule/firing-operations.ts";
 import {
   replaceSchedule,

@@ -26,7 +26,7 @@ import {
 } from "../../engine/operation.ts";
 import { type LockSort, needToList, needToOperate, textOf } from "../../engine/rights.ts";
 import { compareKeys, type Key, keyAfter, prefixRange, take } from "../../engine/table.ts";
-import { queueKeys } from "../../work/jobs/queue/operations/queue-keys.ts";
+import { queueKeys } from "../../work/jobs/queue/operations/records/queue-keys.ts";
 
 /** The most locks or leases in one answer. */
 export const rowsMax = 256;

@@ -17,11 +17,11 @@ import {
   describeGroup,
 } from "../../work/event-log/operations/group-report.ts";
 import { readLogHead } from "../../work/event-log/operations/log-layout.ts";
-import { jobStates } from "../../work/jobs/queue/operations/job-record.ts";
+import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
 import {
   type RawQueueStatus,
   readQueueStatus,
-} from "../../work/jobs/queue/operations/queue-head.ts";
+} from "../../work/jobs/queue/operations/records/queue-head.ts";
 import { findLeases, readLocks } from "./lock-operations.ts";
 
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */

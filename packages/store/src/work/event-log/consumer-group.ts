@@ -12,9 +12,13 @@ import { checkNoSeparator } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
 import { oneWrite } from "../jobs/queue/batches.ts";
 import { decodeJobId } from "../jobs/queue/job-format.ts";
-import { type ListingPlace, readJobPage } from "../jobs/queue/operations/listing.ts";
-import { type JobSelection, removeJobs, retryJobs } from "../jobs/queue/operations/managing.ts";
-import type { StoredJob } from "../jobs/queue/operations/reading.ts";
+import { type ListingPlace, readJobPage } from "../jobs/queue/operations/reads/listing.ts";
+import type { StoredJob } from "../jobs/queue/operations/reads/reading.ts";
+import {
+  type JobSelection,
+  removeJobs,
+  retryJobs,
+} from "../jobs/queue/operations/transitions/managing.ts";
 import type { ConsumerGroupStatus, DeadLetter, EventStart, SeekResult } from "./event-api.ts";
 import { decodeName, type EventFormat, gapOf, readStart } from "./event-format.ts";
 import { groupRef } from "./group-names.ts";

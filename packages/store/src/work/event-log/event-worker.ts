@@ -16,7 +16,7 @@ import { workerBackoff } from "../jobs/config.ts";
 import { PermanentError } from "../jobs/failure.ts";
 import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
-import type { EventFacts } from "../jobs/queue/operations/feed-record.ts";
+import type { EventFacts } from "../jobs/queue/operations/records/feed-record.ts";
 import { readSettings } from "../jobs/queue/settings.ts";
 import { lateWrite, RunWrites, unlessAborted } from "../jobs/worker/run-writes.ts";
 import { Worker } from "../jobs/worker/worker.ts";

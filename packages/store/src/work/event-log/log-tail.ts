@@ -3,7 +3,7 @@ import { abortable, onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadResult } from "../../engine/requests.ts";
-import type { Start } from "../jobs/queue/operations/feed-record.ts";
+import type { Start } from "../jobs/queue/operations/records/feed-record.ts";
 import { readPatiently } from "../jobs/queue/patient-read.ts";
 import { logKeys } from "./operations/log-layout.ts";
 import { type EventPage, readEvents } from "./operations/log-operations.ts";

@@ -38,19 +38,19 @@ export type {
   QueueSettings,
 } from "./queue/job.ts";
 export type { JobFilter } from "./queue/job-filter.ts";
-export type { JobAttempt } from "./queue/operations/attempts.ts";
-export type { FailureGroup } from "./queue/operations/failure-groups.ts";
-export type { QueueMinute } from "./queue/operations/history.ts";
-export type { JobLog, JobLogLine } from "./queue/operations/job-log.ts";
-export type { JobState } from "./queue/operations/job-record.ts";
-export type { RemovedJob } from "./queue/operations/managing.ts";
+export type { JobAttempt } from "./queue/operations/records/attempts.ts";
+export type { FailureGroup } from "./queue/operations/records/failure-groups.ts";
+export type { QueueMinute } from "./queue/operations/records/history.ts";
+export type { JobLog, JobLogLine } from "./queue/operations/records/job-log.ts";
+export type { JobState } from "./queue/operations/records/job-record.ts";
 export type {
   JobCounts,
   QueueMode,
   QueueStatus,
   QueueTotals,
-} from "./queue/operations/queue-head.ts";
-export type { WorkerInfo } from "./queue/operations/workers.ts";
+} from "./queue/operations/records/queue-head.ts";
+export type { WorkerInfo } from "./queue/operations/records/workers.ts";
+export type { RemovedJob } from "./queue/operations/transitions/managing.ts";
 export type { TransactionQueue } from "./queue/transaction-queue.ts";
 export type { QueueChange, QueueEvent, QueueWatchOptions } from "./queue/watch.ts";
 export type { Queue } from "./queue-handle.ts";

@@ -1,5 +1,5 @@
 import { defineMetric, type MeterRegistry } from "@mosaik/primitives";
-import type { JobState } from "./queue/operations/job-record.ts";
+import type { JobState } from "./queue/operations/records/job-record.ts";
 
 const jobs = (state: JobState, help: string) =>
   defineMetric(`mosaik_queue_jobs_${state}`, { kind: "gauge", unit: "jobs", label: "queue", help });

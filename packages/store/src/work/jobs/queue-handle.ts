@@ -23,7 +23,7 @@ import {
   queueFormats,
 } from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
-import { routeFailures } from "./queue/operations/failure-routes.ts";
+import { routeFailures } from "./queue/operations/records/failure-routes.ts";
 import { jobIdAttribute, withSpanContext } from "./spans.ts";
 import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";

@@ -24,9 +24,13 @@ import {
   jobOptions,
   queueFormats,
 } from "../jobs/queue/job-format.ts";
-import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/adding.ts";
-import { encodedText, type SentSignal, signalFields } from "../jobs/queue/operations/fields.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
+import {
+  encodedText,
+  type SentSignal,
+  signalFields,
+} from "../jobs/queue/operations/records/fields.ts";
+import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/transitions/adding.ts";
 import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
 import { encodeSignal, type SignalDefinition } from "../jobs/workflow/define-signal.ts";
 import { signalJob } from "../jobs/workflow/operations/step-operations.ts";

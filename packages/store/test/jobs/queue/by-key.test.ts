@@ -3,7 +3,7 @@ import { call } from "../../../src/engine/operation.ts";
 import { queueLimits } from "../../../src/internal.ts";
 import { type JobFilter, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
 import { sourceOf } from "../../../src/work/jobs/queue/job-filter.ts";
-import { readJobIds } from "../../../src/work/jobs/queue/operations/listing.ts";
+import { readJobIds } from "../../../src/work/jobs/queue/operations/reads/listing.ts";
 import { lowerLimits } from "../../lower-limits.ts";
 import { collect, entriesOf, numbers, withQueue } from "../setup.ts";
 

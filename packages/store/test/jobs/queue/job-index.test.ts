@@ -4,7 +4,10 @@ import { memoryEngine } from "../../../src/engine/engine.ts";
 import { Store } from "../../../src/engine/store.ts";
 import { counterKey, type Key } from "../../../src/engine/table.ts";
 import { WritableTable } from "../../../src/engine/tables.ts";
-import { JobIndex, readIndexBackwards } from "../../../src/work/jobs/queue/operations/job-index.ts";
+import {
+  JobIndex,
+  readIndexBackwards,
+} from "../../../src/work/jobs/queue/operations/records/job-index.ts";
 import { numbers } from "../setup.ts";
 
 /** The ids have different lengths, so a page holds a few keys, and some keys are larger than a page. */

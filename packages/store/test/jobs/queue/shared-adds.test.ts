@@ -3,7 +3,7 @@ import { z } from "zod";
 import { call } from "../../../src/engine/operation.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { queueFormats } from "../../../src/work/jobs/queue/job-format.ts";
-import { addEach } from "../../../src/work/jobs/queue/operations/adding.ts";
+import { addEach } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
 import { collect, hang, untilWorkers, withQueue } from "../setup.ts";
 
 const Texts = defineQueue("texts", { schema: z.string() });

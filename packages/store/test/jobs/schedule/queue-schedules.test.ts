@@ -5,7 +5,7 @@ import { countEntries } from "../../../src/engine/common-operations.ts";
 import { leasesCollection } from "../../../src/engine/lock/lease-operations.ts";
 import { call, getEntry } from "../../../src/internal.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
-import { queueKeys } from "../../../src/work/jobs/queue/operations/queue-keys.ts";
+import { queueKeys } from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
 import { fireSchedule } from "../../../src/work/jobs/schedule/firing-operations.ts";
 import { storeSchedule } from "../../../src/work/jobs/schedule/operations.ts";
 import {

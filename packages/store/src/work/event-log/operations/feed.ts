@@ -34,21 +34,21 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
+import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import type {
   EventFacts,
   FeedRecord,
   InFlightEvent,
   Start,
-} from "../../jobs/queue/operations/feed-record.ts";
-import { ranks } from "../../jobs/queue/operations/job-index.ts";
-import { type JobRecord, readJobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { queueLimits } from "../../jobs/queue/operations/limits.ts";
-import { type JobAssignment, postNotice } from "../../jobs/queue/operations/mailbox.ts";
-import { newRecord } from "../../jobs/queue/operations/new-record.ts";
-import type { QueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/queue-keys.ts";
-import { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
-import { jobsInTurn } from "../../jobs/queue/operations/workers.ts";
+} from "../../jobs/queue/operations/records/feed-record.ts";
+import { ranks } from "../../jobs/queue/operations/records/job-index.ts";
+import { type JobRecord, readJobRecord } from "../../jobs/queue/operations/records/job-record.ts";
+import { type JobAssignment, postNotice } from "../../jobs/queue/operations/records/mailbox.ts";
+import { newRecord } from "../../jobs/queue/operations/records/new-record.ts";
+import type { QueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
+import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/records/queue-keys.ts";
+import { jobsInTurn } from "../../jobs/queue/operations/records/workers.ts";
+import { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
 import {
   isAtCursorLimit,

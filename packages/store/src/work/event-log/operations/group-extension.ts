@@ -7,10 +7,14 @@ import type {
   RunSelection,
   Supply,
 } from "../../jobs/queue/operations/extension.ts";
-import type { FeedRecord, Start } from "../../jobs/queue/operations/feed-record.ts";
-import { hasEnded, type JobRecord, withoutRun } from "../../jobs/queue/operations/job-record.ts";
-import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
-import { jobsInTurn } from "../../jobs/queue/operations/workers.ts";
+import type { FeedRecord, Start } from "../../jobs/queue/operations/records/feed-record.ts";
+import {
+  hasEnded,
+  type JobRecord,
+  withoutRun,
+} from "../../jobs/queue/operations/records/job-record.ts";
+import { jobsInTurn } from "../../jobs/queue/operations/records/workers.ts";
+import type { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import { attachGroup, GroupFeed } from "./feed.ts";
 import { logLimits } from "./limits.ts";
 

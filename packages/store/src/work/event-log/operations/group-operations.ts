@@ -13,15 +13,15 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
-import { change } from "../../jobs/queue/operations/change.ts";
-import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
-import { counterLayout, runFields } from "../../jobs/queue/operations/fields.ts";
-import { idInIndex, runningPrefix } from "../../jobs/queue/operations/job-index.ts";
-import type { JobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import type { QueueWrite } from "../../jobs/queue/operations/queue-write.ts";
-import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operations/stalls.ts";
-import { heldJob } from "../../jobs/queue/operations/workers.ts";
+import { type BlockingRead, defineBlockingRead } from "../../jobs/queue/operations/reads/stalls.ts";
+import { type Start, startLayout } from "../../jobs/queue/operations/records/feed-record.ts";
+import { counterLayout, runFields } from "../../jobs/queue/operations/records/fields.ts";
+import { idInIndex, runningPrefix } from "../../jobs/queue/operations/records/job-index.ts";
+import type { JobRecord } from "../../jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
+import { heldJob } from "../../jobs/queue/operations/records/workers.ts";
+import { change } from "../../jobs/queue/operations/transitions/change.ts";
+import type { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import type { ConsumerGroupStatus, SeekResult } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { attachGroup, hasEventsToTake, holdsUpCursor, updateGroup } from "./feed.ts";

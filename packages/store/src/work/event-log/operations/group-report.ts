@@ -1,9 +1,9 @@
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, ReadContext } from "../../../engine/operation.ts";
 import type { ReadonlyTable } from "../../../engine/table.ts";
-import { readJobRecord } from "../../jobs/queue/operations/job-record.ts";
-import { listIds } from "../../jobs/queue/operations/listing.ts";
-import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
+import { listIds } from "../../jobs/queue/operations/reads/listing.ts";
+import { readJobRecord } from "../../jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
 import type { ConsumerGroupStatus } from "../event-api.ts";
 import { parseGroupName } from "../group-names.ts";
 import { jobIdOf } from "./feed.ts";

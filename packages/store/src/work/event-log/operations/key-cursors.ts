@@ -30,9 +30,9 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import type { CursorCounts } from "../../jobs/queue/operations/feed-record.ts";
-import { counterLayout } from "../../jobs/queue/operations/fields.ts";
-import { noValue, queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+import type { CursorCounts } from "../../jobs/queue/operations/records/feed-record.ts";
+import { counterLayout } from "../../jobs/queue/operations/records/fields.ts";
+import { noValue, queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
 import { logLimits } from "./limits.ts";
 import type { LogEvents } from "./log-events.ts";
 

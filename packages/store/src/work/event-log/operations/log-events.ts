@@ -1,6 +1,6 @@
 import { invariant, layout } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../engine/table.ts";
-import type { EventFacts } from "../../jobs/queue/operations/feed-record.ts";
+import type { EventFacts } from "../../jobs/queue/operations/records/feed-record.ts";
 import { logLimits } from "./limits.ts";
 import { type Block, blockLayout, findBlock, type StoredEvent } from "./log-layout.ts";
 

@@ -28,8 +28,8 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import type { Start } from "../../jobs/queue/operations/feed-record.ts";
-import { counterLayout } from "../../jobs/queue/operations/fields.ts";
+import type { Start } from "../../jobs/queue/operations/records/feed-record.ts";
+import { counterLayout } from "../../jobs/queue/operations/records/fields.ts";
 import { logLimits } from "./limits.ts";
 
 /** The keys and key prefixes of a log. */

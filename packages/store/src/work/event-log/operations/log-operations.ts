@@ -15,19 +15,23 @@ import {
 } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
 import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
-import { change } from "../../jobs/queue/operations/change.ts";
-import { type Start, startLayout } from "../../jobs/queue/operations/feed-record.ts";
-import { counterLayout, encodedText, jobValueLayout } from "../../jobs/queue/operations/fields.ts";
+import { queueLimits } from "../../jobs/queue/operations/limits.ts";
+import { type Start, startLayout } from "../../jobs/queue/operations/records/feed-record.ts";
+import {
+  counterLayout,
+  encodedText,
+  jobValueLayout,
+} from "../../jobs/queue/operations/records/fields.ts";
 import {
   differsFrom,
   fingerprintLayout,
   fingerprintOf,
   needsToCompare,
   otherValueWarning,
-} from "../../jobs/queue/operations/fingerprints.ts";
-import { queueLimits } from "../../jobs/queue/operations/limits.ts";
-import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { queueKeys } from "../../jobs/queue/operations/queue-keys.ts";
+} from "../../jobs/queue/operations/records/fingerprints.ts";
+import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
+import { queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
+import { change } from "../../jobs/queue/operations/transitions/change.ts";
 import { groupRef } from "../group-names.ts";
 import { updateGroup } from "./feed.ts";
 import { logLimits } from "./limits.ts";

@@ -1,8 +1,8 @@
 import { budgets, costs } from "../../../config.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
 import { type Entry, type Key, type Table, take, valueLength } from "../../../engine/table.ts";
-import { readQueueHead } from "../../jobs/queue/operations/queue-head.ts";
-import { noValue } from "../../jobs/queue/operations/queue-keys.ts";
+import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
+import { noValue } from "../../jobs/queue/operations/records/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
 import { rewindMarkersBefore, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";

@@ -4,9 +4,14 @@ import type { KeyspaceClient } from "../../../client/client.ts";
 import { waitOutOutage } from "../../../client/patience.ts";
 import { gatheredBytesMax } from "../../../config.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
-import { type AddReceipt, addEach, type NewJob, scheduleNameIn } from "./operations/adding.ts";
-import type { Original } from "./operations/originals.ts";
-import { getJob, type StoredJob } from "./operations/reading.ts";
+import { getJob, type StoredJob } from "./operations/reads/reading.ts";
+import {
+  type AddReceipt,
+  addEach,
+  type NewJob,
+  scheduleNameIn,
+} from "./operations/transitions/adding.ts";
+import type { Original } from "./operations/transitions/originals.ts";
 
 /**
  * Adds a job, or resolves with the job that was there first. If it can, the job shares a write with the others of its

@@ -54,29 +54,13 @@ import {
   type JobFormat,
   jobOptions,
 } from "./job-format.ts";
-import { addJobs } from "./operations/adding.ts";
-import type { JobAttempt } from "./operations/attempts.ts";
-import type { FailureGroup } from "./operations/failure-groups.ts";
-import type { QueueMinute } from "./operations/history.ts";
-import type { JobLog } from "./operations/job-log.ts";
-import type { JobState } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
 import {
   type JobSource,
   type ListingPlace,
   readJobIds,
   readJobPage,
-} from "./operations/listing.ts";
-import {
-  cancelJobs,
-  type JobSelection,
-  promoteJobs,
-  type RemovedJob,
-  removeJobs,
-  retryJobs,
-  setQueueMode,
-} from "./operations/managing.ts";
-import type { JobCounts, QueueMode, QueueStatus } from "./operations/queue-head.ts";
+} from "./operations/reads/listing.ts";
 import {
   getFailureGroups,
   getJob,
@@ -85,8 +69,24 @@ import {
   getQueueHistory,
   getQueueStatus,
   getQueueWorkers,
-} from "./operations/reading.ts";
-import type { WorkerInfo } from "./operations/workers.ts";
+} from "./operations/reads/reading.ts";
+import type { JobAttempt } from "./operations/records/attempts.ts";
+import type { FailureGroup } from "./operations/records/failure-groups.ts";
+import type { QueueMinute } from "./operations/records/history.ts";
+import type { JobLog } from "./operations/records/job-log.ts";
+import type { JobState } from "./operations/records/job-record.ts";
+import type { JobCounts, QueueMode, QueueStatus } from "./operations/records/queue-head.ts";
+import type { WorkerInfo } from "./operations/records/workers.ts";
+import { addJobs } from "./operations/transitions/adding.ts";
+import {
+  cancelJobs,
+  type JobSelection,
+  promoteJobs,
+  type RemovedJob,
+  removeJobs,
+  retryJobs,
+  setQueueMode,
+} from "./operations/transitions/managing.ts";
 import { type AwaitedJob, waitForOutput } from "./wait-for.ts";
 import { type QueueEvent, QueueWatch, type QueueWatchOptions } from "./watch.ts";
 

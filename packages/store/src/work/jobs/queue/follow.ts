@@ -7,9 +7,9 @@ import type { Change } from "../../../engine/wire.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
 import { missingJob } from "./missing-job.ts";
-import { decodeWatchedJob, hasEnded } from "./operations/job-record.ts";
-import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
-import { getJobStatus, type StoredStatus } from "./operations/reading.ts";
+import { getJobStatus, type StoredStatus } from "./operations/reads/reading.ts";
+import { decodeWatchedJob, hasEnded } from "./operations/records/job-record.ts";
+import { isOutputKey, queueKeys } from "./operations/records/queue-keys.ts";
 import { readPatiently } from "./patient-read.ts";
 
 /** Yields the status of one job until it has ended. Its cost does not depend on the traffic of the queue. */

@@ -3,9 +3,9 @@ import { abortable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { decodeWatchedJob, hasEnded, type JobWithOutput } from "./operations/job-record.ts";
-import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
-import { isLatestAt } from "./operations/successors.ts";
+import { decodeWatchedJob, hasEnded, type JobWithOutput } from "./operations/records/job-record.ts";
+import { isOutputKey, queueKeys } from "./operations/records/queue-keys.ts";
+import { isLatestAt } from "./operations/records/successors.ts";
 
 /** The record with which a job has ended, or `gone` if it was removed. */
 export type End = JobWithOutput | "gone";

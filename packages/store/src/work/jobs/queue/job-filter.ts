@@ -3,10 +3,10 @@ import { encodedKeyBytesMax } from "../../../config.ts";
 import { encodeKeyPrefix } from "../../../engine/encoding/key-format.ts";
 import { readKey } from "../../../engine/table.ts";
 import { encodeName } from "./job-format.ts";
-import { parseGroupId } from "./operations/failure-groups.ts";
-import { type JobState, jobStates } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
-import type { JobSource, ListingPlace } from "./operations/listing.ts";
+import type { JobSource, ListingPlace } from "./operations/reads/listing.ts";
+import { parseGroupId } from "./operations/records/failure-groups.ts";
+import { type JobState, jobStates } from "./operations/records/job-record.ts";
 
 /**
  * Selects jobs in one of these ways:

@@ -13,10 +13,10 @@ import { describeFailure, firstLine, thrownMessage } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import type { AddedJob, Job, JobOptions, JobOrId, JobStatus } from "./job.ts";
 import { type IdSources, newJobId } from "./job-ids.ts";
-import type { AddReceipt, NewJob } from "./operations/adding.ts";
-import { isCompensating, mustRestart } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
-import type { StoredJob } from "./operations/reading.ts";
+import type { StoredJob } from "./operations/reads/reading.ts";
+import { isCompensating, mustRestart } from "./operations/records/job-record.ts";
+import type { AddReceipt, NewJob } from "./operations/transitions/adding.ts";
 import { checkDueTime, readDeadlineMs, readSettings } from "./settings.ts";
 import { UnsendableResult, unstoredResultError } from "./unstored-result.ts";
 

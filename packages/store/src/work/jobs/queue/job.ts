@@ -1,4 +1,4 @@
-import type { JobState } from "./operations/job-record.ts";
+import type { JobState } from "./operations/records/job-record.ts";
 
 /**
  * A snapshot of a job without its value. It is a plain object, and does not change when the job

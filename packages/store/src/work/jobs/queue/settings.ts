@@ -9,8 +9,8 @@ import {
 } from "@mosaik/primitives/internal";
 import { retryDefaults, retryJitter } from "../config.ts";
 import type { JobOptions } from "./job.ts";
-import type { JobSettings } from "./operations/job-record.ts";
 import { queueLimits } from "./operations/limits.ts";
+import type { JobSettings } from "./operations/records/job-record.ts";
 
 /**
  * Checks `retry`, `timeoutMs` and `interrupted` of a definition or of a job. Returns `undefined` if it has none of them.

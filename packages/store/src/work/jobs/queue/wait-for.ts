@@ -5,9 +5,9 @@ import { firstLine } from "../failure.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
 import { missingJob } from "./missing-job.ts";
-import { hasEnded } from "./operations/job-record.ts";
-import { getJob } from "./operations/reading.ts";
-import { isLatestAt } from "./operations/successors.ts";
+import { getJob } from "./operations/reads/reading.ts";
+import { hasEnded } from "./operations/records/job-record.ts";
+import { isLatestAt } from "./operations/records/successors.ts";
 import { readPatiently } from "./patient-read.ts";
 
 /** The job to wait for. `version` is any version at which the job existed. */

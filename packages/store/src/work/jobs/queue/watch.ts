@@ -4,9 +4,9 @@ import type { Change } from "../../../engine/wire.ts";
 import { queueWatchBytesMax, watchedChangeBytes } from "../config.ts";
 import type { JobStatus } from "./job.ts";
 import { decodeJobId, type JobFormat } from "./job-format.ts";
-import { decodeWatchedJob } from "./operations/job-record.ts";
-import { decodeMode, type QueueMode } from "./operations/queue-head.ts";
-import { isOutputKey, queueKeys } from "./operations/queue-keys.ts";
+import { decodeWatchedJob } from "./operations/records/job-record.ts";
+import { decodeMode, type QueueMode } from "./operations/records/queue-head.ts";
+import { isOutputKey, queueKeys } from "./operations/records/queue-keys.ts";
 
 /** One change in a {@link QueueEvent}. */
 export type QueueChange<Result = unknown> =

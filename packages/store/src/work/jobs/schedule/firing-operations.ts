@@ -19,8 +19,8 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import { addJobs } from "../queue/operations/adding.ts";
-import { hasEnded, readJobRecord } from "../queue/operations/job-record.ts";
+import { hasEnded, readJobRecord } from "../queue/operations/records/job-record.ts";
+import { addJobs } from "../queue/operations/transitions/adding.ts";
 import {
   advanceSchedule,
   checkDataNode,

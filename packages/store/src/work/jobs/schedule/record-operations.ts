@@ -34,8 +34,8 @@ import {
   deadlineMsLayout,
   jobValueLayout,
   priorityLayout,
-} from "../queue/operations/fields.ts";
-import { noValue } from "../queue/operations/queue-keys.ts";
+} from "../queue/operations/records/fields.ts";
+import { noValue } from "../queue/operations/records/queue-keys.ts";
 
 /** The collection of all schedules, those of `node.schedule` and those of queues. */
 export const schedulesCollection: CollectionRef = {

@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
-import type { Report } from "../queue/operations/completing.ts";
+import type { Report } from "../queue/operations/transitions/completing.ts";
 import { type Leftovers, tookNoSignalMessage } from "../workflow/operations/leftovers.ts";
 import type { PendingReport } from "./pending-reports.ts";
 import type { WorkerEvent } from "./worker-api.ts";

@@ -1,15 +1,15 @@
 import { MosaikError } from "@mosaik/primitives";
 import { microtasks } from "@mosaik/primitives/internal";
-import type { Report } from "../queue/operations/completing.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
+import { findBlockingJob } from "../queue/operations/reads/stalls.ts";
 import {
   type JobAssignment,
   type JobDelivery,
   mustConfirmStart,
-} from "../queue/operations/mailbox.ts";
-import type { StatedRules } from "../queue/operations/queue-head.ts";
-import { findBlockingJob } from "../queue/operations/stalls.ts";
-import type { WorkerState } from "../queue/operations/workers.ts";
+} from "../queue/operations/records/mailbox.ts";
+import type { StatedRules } from "../queue/operations/records/queue-head.ts";
+import type { WorkerState } from "../queue/operations/records/workers.ts";
+import type { Report } from "../queue/operations/transitions/completing.ts";
 import { HeldJob } from "./held-job.ts";
 import { KeyBatches } from "./key-batches.ts";
 import { Pace } from "./pace.ts";

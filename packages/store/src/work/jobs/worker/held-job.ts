@@ -1,5 +1,5 @@
 import type { Key } from "../../../engine/table.ts";
-import type { JobAssignment } from "../queue/operations/mailbox.ts";
+import type { JobAssignment } from "../queue/operations/records/mailbox.ts";
 import type { Registration } from "./registration.ts";
 import type { Run } from "./run.ts";
 

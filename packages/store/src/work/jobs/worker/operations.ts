@@ -1,21 +1,29 @@
 import { layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
 import { expectationMs } from "../config.ts";
-import { change } from "../queue/operations/change.ts";
-import { applyReports, type Report, reportLayout } from "../queue/operations/completing.ts";
-import { batchOf, counterLayout, runFields } from "../queue/operations/fields.ts";
-import { appendLines, type LogReport, logReportLayout } from "../queue/operations/job-log.ts";
-import { reviewHolds } from "../queue/operations/key-holds.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { QueueWrite } from "../queue/operations/queue-write.ts";
-import { confirmStart, type StartedRun } from "../queue/operations/rate-limit.ts";
-import { leaveRuns } from "../queue/operations/rescuing.ts";
+import { batchOf, counterLayout, runFields } from "../queue/operations/records/fields.ts";
+import {
+  appendLines,
+  type LogReport,
+  logReportLayout,
+} from "../queue/operations/records/job-log.ts";
+import { reviewHolds } from "../queue/operations/records/key-holds.ts";
+import { confirmStart, type StartedRun } from "../queue/operations/records/rate-limit.ts";
 import {
   checkWorker,
   checkWorkerQuota,
   type WorkerState,
   workerStateLayout,
-} from "../queue/operations/workers.ts";
+} from "../queue/operations/records/workers.ts";
+import { change } from "../queue/operations/transitions/change.ts";
+import {
+  applyReports,
+  type Report,
+  reportLayout,
+} from "../queue/operations/transitions/completing.ts";
+import type { QueueWrite } from "../queue/operations/transitions/queue-write.ts";
+import { leaveRuns } from "../queue/operations/transitions/rescuing.ts";
 import { type Leftovers, leftoversLayout } from "../workflow/operations/leftovers.ts";
 import {
   type StepReceipt,

@@ -1,6 +1,6 @@
 import { latestRunWeight, prefetchMax, turnMs } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { WorkerState } from "../queue/operations/workers.ts";
+import type { WorkerState } from "../queue/operations/records/workers.ts";
 
 /** What a worker has room for. */
 interface Capacity {

@@ -1,10 +1,10 @@
 import { inBatches } from "@mosaik/primitives/internal";
 import { jobBatchBytes } from "../config.ts";
 import { oneWrite } from "../queue/batches.ts";
-import type { Report } from "../queue/operations/completing.ts";
-import type { LogReport } from "../queue/operations/job-log.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { StartedRun } from "../queue/operations/rate-limit.ts";
+import type { LogReport } from "../queue/operations/records/job-log.ts";
+import type { StartedRun } from "../queue/operations/records/rate-limit.ts";
+import type { Report } from "../queue/operations/transitions/completing.ts";
 import type { StepChange, StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import { deferredRuns } from "./operations.ts";
 import type { RunLog } from "./run-log.ts";

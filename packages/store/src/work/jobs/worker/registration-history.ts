@@ -1,5 +1,5 @@
-import type { Start } from "../queue/operations/feed-record.ts";
-import type { StatedRules } from "../queue/operations/queue-head.ts";
+import type { Start } from "../queue/operations/records/feed-record.ts";
+import type { StatedRules } from "../queue/operations/records/queue-head.ts";
 
 /** What a worker remembers from one registration to the next. */
 export class RegistrationHistory {

@@ -6,14 +6,14 @@ import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { type Entry, keyAfter, prefixRange } from "../../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
 import { removeWorkerMetrics } from "../metrics.ts";
+import { getRunValue } from "../queue/operations/reads/reading.ts";
 import {
   decodeMail,
   type JobAssignment,
   type JobDelivery,
   type Mail,
   mailboxPrefix,
-} from "../queue/operations/mailbox.ts";
-import { getRunValue } from "../queue/operations/reading.ts";
+} from "../queue/operations/records/mailbox.ts";
 import type { WorkerLease } from "./worker-lease.ts";
 
 /** What a {@link Registration} tells its worker. */

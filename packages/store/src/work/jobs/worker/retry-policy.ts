@@ -1,8 +1,8 @@
 import type { Random } from "@mosaik/primitives";
 import { compensationAttemptsMin, retryDefaults } from "../config.ts";
 import { type Postponement, postponementsMax } from "../failure.ts";
-import type { JobSettings } from "../queue/operations/job-record.ts";
-import type { JobAssignment } from "../queue/operations/mailbox.ts";
+import type { JobSettings } from "../queue/operations/records/job-record.ts";
+import type { JobAssignment } from "../queue/operations/records/mailbox.ts";
 import { retryDelayMs } from "../queue/settings.ts";
 
 /** Only a `transient` failure can lead to another attempt. */

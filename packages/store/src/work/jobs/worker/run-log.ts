@@ -1,14 +1,14 @@
 import { summarizeValue } from "@mosaik/primitives/internal";
 import type { Key } from "../../../engine/table.ts";
 import { describeFailure, isError } from "../failure.ts";
+import { queueLimits } from "../queue/operations/limits.ts";
 import {
   bytesOfLine,
   type LogReport,
   logBytesMax,
   logLinesMax,
   type RawJobLogLine,
-} from "../queue/operations/job-log.ts";
-import { queueLimits } from "../queue/operations/limits.ts";
+} from "../queue/operations/records/job-log.ts";
 
 /** The lines of one call of a handler that the data nodes have not confirmed. It holds no more than a job can keep. */
 export class RunLog {

@@ -1,4 +1,4 @@
-import type { JobProgress } from "../queue/operations/job-record.ts";
+import type { JobProgress } from "../queue/operations/records/job-record.ts";
 import type { StepLog } from "../workflow/step-log.ts";
 
 /**

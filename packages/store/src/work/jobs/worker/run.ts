@@ -19,10 +19,10 @@ import {
 import { withIdempotencyKey } from "../idempotency-key.ts";
 import { queueMetrics } from "../metrics.ts";
 import { decodeJobId } from "../queue/job-format.ts";
-import { checkRun, type Report } from "../queue/operations/completing.ts";
-import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { JobAssignment } from "../queue/operations/mailbox.ts";
+import type { JobSettings } from "../queue/operations/records/job-record.ts";
+import type { JobAssignment } from "../queue/operations/records/mailbox.ts";
+import { checkRun, type Report } from "../queue/operations/transitions/completing.ts";
 import { mergeSettings } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";

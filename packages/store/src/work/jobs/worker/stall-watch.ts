@@ -7,7 +7,7 @@ import { idleCheckMs, stallCheckMs, stallMs } from "../config.ts";
 import { WorkerStalled } from "../problems.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { BlockingRead } from "../queue/operations/stalls.ts";
+import type { BlockingRead } from "../queue/operations/reads/stalls.ts";
 
 /** The jobs that a worker holds, by the tokens of their runs. */
 type HeldJobs = ReadonlyMap<

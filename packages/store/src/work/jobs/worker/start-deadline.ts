@@ -1,6 +1,6 @@
 import type { Clock } from "@mosaik/primitives";
 import { startWithinMsDefault } from "../config.ts";
-import type { JobDelivery } from "../queue/operations/mailbox.ts";
+import type { JobDelivery } from "../queue/operations/records/mailbox.ts";
 
 /**
  * Decides whether an assignment is still recent enough to start its handler.

@@ -5,7 +5,7 @@ import type { Lease } from "../../../client/leases.ts";
 import { leaseSafeShare } from "../../../config.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { longLeaseLingerMs } from "../config.ts";
-import { changeWorkerLease } from "../queue/operations/registering.ts";
+import { changeWorkerLease } from "../queue/operations/transitions/registering.ts";
 
 /**
  * The lease of a registered worker. While the worker holds a job that needs more time than its `leaseMs`, it is

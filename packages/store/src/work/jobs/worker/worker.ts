@@ -21,8 +21,8 @@ import {
 import { queueMetrics } from "../metrics.ts";
 import { WorkerFull } from "../problems.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import { registerWorker } from "../queue/operations/registering.ts";
-import type { WorkerState } from "../queue/operations/workers.ts";
+import type { WorkerState } from "../queue/operations/records/workers.ts";
+import { registerWorker } from "../queue/operations/transitions/registering.ts";
 import { orEndless } from "../queue/settings.ts";
 import { logLeftovers } from "../workflow/signals.ts";
 import { answeredEvent, isOutcome, unconfirmedEvent } from "./completion-events.ts";

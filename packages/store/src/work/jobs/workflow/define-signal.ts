@@ -7,8 +7,8 @@ import {
 } from "@mosaik/primitives/internal";
 import { Values } from "../../../engine/encoding/values.ts";
 import { encodeName } from "../queue/job-format.ts";
-import type { SentSignal } from "../queue/operations/fields.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
+import type { SentSignal } from "../queue/operations/records/fields.ts";
 
 /** Options of {@link defineSignal}. */
 export interface SignalOptions<Value, Input = Value> {

@@ -1,8 +1,8 @@
 import type { CollectionRef } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import type { Start } from "./feed-record.ts";
-import type { JobRecord, JobState } from "./job-record.ts";
-import type { JobAssignment } from "./mailbox.ts";
+import type { Start } from "./records/feed-record.ts";
+import type { JobRecord, JobState } from "./records/job-record.ts";
+import type { JobAssignment } from "./records/mailbox.ts";
 
 /**
  * A feature that is built on the queue, during one write. Workflows and consumer groups implement it, and the queue

@@ -1,5 +1,5 @@
-import { logLinesMax } from "../../queue/operations/job-log.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
+import { logLinesMax } from "../../queue/operations/records/job-log.ts";
 import type { SentValue } from "../sent-errors.ts";
 import type { ThreadRun } from "../thread-api.ts";
 

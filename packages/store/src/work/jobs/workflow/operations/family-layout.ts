@@ -20,9 +20,13 @@ import {
   type ReadContext,
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, prefixRange } from "../../../../engine/table.ts";
-import { counterLayout } from "../../queue/operations/fields.ts";
-import { type FamilyLink, type JobRef, jobRefFields } from "../../queue/operations/parent-link.ts";
-import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import { counterLayout } from "../../queue/operations/records/fields.ts";
+import {
+  type FamilyLink,
+  type JobRef,
+  jobRefFields,
+} from "../../queue/operations/records/parent-link.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 
 /** A queue that has to be told when this one is dropped, and the number of links that lead to it. */
 export interface Relative {

@@ -10,21 +10,26 @@ import {
 } from "../../../../engine/operation.ts";
 import { need } from "../../../../engine/rights.ts";
 import { type Key, prefixRange, type Table } from "../../../../engine/table.ts";
-import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
-import { change } from "../../queue/operations/change.ts";
-import { runFields, stepNameLayout } from "../../queue/operations/fields.ts";
+import { runFields, stepNameLayout } from "../../queue/operations/records/fields.ts";
 import {
   hasEnded,
   isCompensating,
   type JobRecord,
   mustRestart,
-} from "../../queue/operations/job-record.ts";
-import { retryJob } from "../../queue/operations/managing.ts";
-import { type FamilyLink, readLink } from "../../queue/operations/parent-link.ts";
-import { readQueueHead } from "../../queue/operations/queue-head.ts";
-import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import type { QueueWrite } from "../../queue/operations/queue-write.ts";
-import { heldJob } from "../../queue/operations/workers.ts";
+} from "../../queue/operations/records/job-record.ts";
+import { type FamilyLink, readLink } from "../../queue/operations/records/parent-link.ts";
+import { readQueueHead } from "../../queue/operations/records/queue-head.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
+import { heldJob } from "../../queue/operations/records/workers.ts";
+import {
+  checkIdOwner,
+  enqueue,
+  type NewJob,
+  newJobLayout,
+} from "../../queue/operations/transitions/adding.ts";
+import { change } from "../../queue/operations/transitions/change.ts";
+import { retryJob } from "../../queue/operations/transitions/managing.ts";
+import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { decodeChild, relativeLayout } from "./family-layout.ts";
 import { readStepRecord } from "./step-layout.ts";
 import { flowOf } from "./step-logs.ts";

@@ -9,18 +9,22 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
-import { readOutput } from "../../queue/operations/job-output.ts";
-import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
+import { readOutput } from "../../queue/operations/records/job-output.ts";
+import {
+  hasEnded,
+  type JobRecord,
+  readJobRecord,
+} from "../../queue/operations/records/job-record.ts";
 import {
   type FamilyLink,
   familyLinkLayout,
   type JobRef,
   parentKey,
   readLink,
-} from "../../queue/operations/parent-link.ts";
-import { queueKeys } from "../../queue/operations/queue-keys.ts";
-import type { NoticeRelay, QueueWrite } from "../../queue/operations/queue-write.ts";
+} from "../../queue/operations/records/parent-link.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
+import type { NoticeRelay, QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import {
   type Cascade,
   type ChildFailure,

@@ -1,12 +1,21 @@
 import { MosaikError } from "@mosaik/primitives";
 import { invariant, layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../../engine/operation.ts";
-import { checkIdOwner, enqueue, type NewJob, newJobLayout } from "../../queue/operations/adding.ts";
-import { change } from "../../queue/operations/change.ts";
-import { findSentSignal, needsToSignal } from "../../queue/operations/duplicates.ts";
-import { type SentSignal, signalFields } from "../../queue/operations/fields.ts";
-import { otherSignalWarning } from "../../queue/operations/fingerprints.ts";
-import { hasEnded, isCompensating, type JobRecord } from "../../queue/operations/job-record.ts";
+import { findSentSignal, needsToSignal } from "../../queue/operations/records/duplicates.ts";
+import { type SentSignal, signalFields } from "../../queue/operations/records/fields.ts";
+import { otherSignalWarning } from "../../queue/operations/records/fingerprints.ts";
+import {
+  hasEnded,
+  isCompensating,
+  type JobRecord,
+} from "../../queue/operations/records/job-record.ts";
+import {
+  checkIdOwner,
+  enqueue,
+  type NewJob,
+  newJobLayout,
+} from "../../queue/operations/transitions/adding.ts";
+import { change } from "../../queue/operations/transitions/change.ts";
 import { keepNextJob } from "./leftovers.ts";
 import { stepLogsOf } from "./workflow-extension.ts";
 

@@ -32,9 +32,9 @@ import {
   prefixRange,
   type ReadonlyTable,
 } from "../../../../engine/table.ts";
-import { counterLayout, errorTextLayout } from "../../queue/operations/fields.ts";
-import type { JobRecord } from "../../queue/operations/job-record.ts";
-import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import { counterLayout, errorTextLayout } from "../../queue/operations/records/fields.ts";
+import type { JobRecord } from "../../queue/operations/records/job-record.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 
 /** What a record of a step log stands for. */
 export type StepKind = "step" | "sleep" | "signal" | "child" | "compensation";

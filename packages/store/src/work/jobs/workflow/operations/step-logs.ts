@@ -10,21 +10,21 @@ import {
   type Table,
   take,
 } from "../../../../engine/table.ts";
-import { noteRetry } from "../../queue/operations/attempts.ts";
-import { openSignalWindow, readWindow } from "../../queue/operations/duplicates.ts";
 import type { Suspension } from "../../queue/operations/extension.ts";
-import type { SentSignal } from "../../queue/operations/fields.ts";
-import { neverMs } from "../../queue/operations/job-index.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
+import { noteRetry } from "../../queue/operations/records/attempts.ts";
+import { openSignalWindow, readWindow } from "../../queue/operations/records/duplicates.ts";
+import type { SentSignal } from "../../queue/operations/records/fields.ts";
+import { neverMs } from "../../queue/operations/records/job-index.ts";
 import {
   type Flow,
   hasEnded,
   isCompensating,
   type JobRecord,
-} from "../../queue/operations/job-record.ts";
-import { queueLimits } from "../../queue/operations/limits.ts";
-import { postNotice } from "../../queue/operations/mailbox.ts";
-import type { QueueHead } from "../../queue/operations/queue-head.ts";
-import { noValue, queueKeys } from "../../queue/operations/queue-keys.ts";
+} from "../../queue/operations/records/job-record.ts";
+import { postNotice } from "../../queue/operations/records/mailbox.ts";
+import type { QueueHead } from "../../queue/operations/records/queue-head.ts";
+import { noValue, queueKeys } from "../../queue/operations/records/queue-keys.ts";
 import {
   readStepRecord,
   type StepKind,

@@ -9,17 +9,21 @@ import {
   type WriteOperation,
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../../engine/table.ts";
-import { change } from "../../queue/operations/change.ts";
-import { findSentSignal, needsToSignal } from "../../queue/operations/duplicates.ts";
+import { findSentSignal, needsToSignal } from "../../queue/operations/records/duplicates.ts";
 import {
   counterLayout,
   runFields,
   type SentSignal,
   signalFields,
-} from "../../queue/operations/fields.ts";
-import { otherSignalWarning } from "../../queue/operations/fingerprints.ts";
-import { hasEnded, type JobRecord, readJobRecord } from "../../queue/operations/job-record.ts";
-import { checkWorkerQuota, heldJob } from "../../queue/operations/workers.ts";
+} from "../../queue/operations/records/fields.ts";
+import { otherSignalWarning } from "../../queue/operations/records/fingerprints.ts";
+import {
+  hasEnded,
+  type JobRecord,
+  readJobRecord,
+} from "../../queue/operations/records/job-record.ts";
+import { checkWorkerQuota, heldJob } from "../../queue/operations/records/workers.ts";
+import { change } from "../../queue/operations/transitions/change.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";
 import {
   type ListedRecord,

@@ -1,13 +1,13 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
+import { queueLimits } from "../../queue/operations/limits.ts";
 import {
   counterLayout,
   durationLayout,
   errorTextLayout,
   outputLayout,
   stepNameLayout,
-} from "../../queue/operations/fields.ts";
-import { queueLimits } from "../../queue/operations/limits.ts";
+} from "../../queue/operations/records/fields.ts";
 import { type StepKind, stepKinds } from "./step-layout.ts";
 
 /** What a run says about one of its steps or waits. What does not apply is left out. */

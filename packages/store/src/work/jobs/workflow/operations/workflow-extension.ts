@@ -1,8 +1,12 @@
 import type { Key } from "../../../../engine/table.ts";
-import { noteDiscardedSignals } from "../../queue/operations/duplicates.ts";
 import type { QueueExtension, Suspension } from "../../queue/operations/extension.ts";
-import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/job-record.ts";
-import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { noteDiscardedSignals } from "../../queue/operations/records/duplicates.ts";
+import {
+  hasEnded,
+  type JobRecord,
+  type JobState,
+} from "../../queue/operations/records/job-record.ts";
+import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
 import { type Leftovers, leftoversOf, settleOwedSignals, warnOfSignals } from "./leftovers.ts";

@@ -1,5 +1,5 @@
 import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
-import type { JobSettings } from "../../queue/operations/job-record.ts";
+import type { JobSettings } from "../../queue/operations/records/job-record.ts";
 import { mergeSettings, readSettings } from "../../queue/settings.ts";
 import type { StepOptions } from "../step-api.ts";
 

@@ -3,7 +3,7 @@ import type { KeyspaceClient } from "../../../../client/client.ts";
 import type { RunScope } from "../../../../client/run-scope.ts";
 import type { CollectionRef } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import type { JobSettings } from "../../queue/operations/job-record.ts";
+import type { JobSettings } from "../../queue/operations/records/job-record.ts";
 import type { StepLog } from "../step-log.ts";
 
 /** What the classes in this folder need to know about their run. */

@@ -1,0 +1,64 @@
+import { type Layout, layout } from "@mosaik/primitives/internal";
+import { keyLayout } from "../../../../../engine/operation.ts";
+import { counterKey, type Key, type Range } from "../../../../../engine/table.ts";
+import { counterLayout } from "./fields.ts";
+import { indexPrefixes } from "./job-index.ts";
+import { isParked, type JobRecord } from "./job-record.ts";
+
+/** A waiting job in the line of its key. */
+export interface PlaceInLine {
+  /** Its key in the index of waiting jobs. */
+  readonly entry: Key;
+  readonly rank: number;
+}
+
+/** A key that is in use. */
+export interface KeyRecord {
+  /** It stands for the key in the index of waiting jobs, where the key and an id together could be too long. */
+  readonly number: number;
+  /** The number of its waiting jobs, and of the jobs that hold it. A job can be both. */
+  waiting: number;
+  holders: number;
+  /** The number of aborted runs that hold it, because their handlers may not have returned. */
+  holds: number;
+  /** The number of runs that count against its rate limit. */
+  recentStarts: number;
+  /** The rank of its first job, and its place among the keys of that rank. Both are 0 if that job may not start. */
+  rank: number;
+  turn: number;
+  /** The first of its stored waiting jobs. It is needed three times for each job, and a scan costs far more than a read. */
+  firstStored?: PlaceInLine | undefined;
+}
+
+/** The layout of a {@link KeyRecord}. */
+export const keyRecordLayout: Layout<KeyRecord> = layout.struct({
+  number: counterLayout,
+  waiting: counterLayout,
+  holders: counterLayout,
+  holds: counterLayout,
+  recentStarts: counterLayout,
+  rank: counterLayout,
+  turn: counterLayout,
+  firstStored: layout.optional(layout.struct({ entry: keyLayout, rank: counterLayout })),
+});
+
+/** In the index of waiting jobs, the numbers from this one on are not ranks, but stand for the lines of keys. */
+const firstLine = 3e15;
+
+/** The end of the waiting jobs that have no key. */
+export const plainWaitingEnd: Key = indexPrefixes.waiting + counterKey(firstLine);
+
+/** The entries of the waiting jobs of a key. Those of the jobs that hold the key come first. */
+export function lineRange({ number }: KeyRecord): { all: Range; holdersEnd: Key } {
+  const at = (part: number): Key =>
+    indexPrefixes.waiting + counterKey(firstLine + 2 * number + part);
+  return { all: { start: at(0), end: at(2) }, holdersEnd: at(1) };
+}
+
+/** The key of a waiting job that has a key in the index of waiting jobs. */
+export function lineKey({ number }: KeyRecord, id: Key, job: JobRecord): Key {
+  const part = firstLine + 2 * number + (job.holdsKey ? 0 : 1);
+  // A parked job must not stand behind a job that needs a slot, because the jobs in the slots may be waiting for it.
+  const order = isParked(job) ? 0 : job.order;
+  return indexPrefixes.waiting + counterKey(part) + counterKey(order) + id;
+}

@@ -1,0 +1,249 @@
+import { moveBackoff, reserveRetryMs } from "../../../../../config.ts";
+import {
+  counterKey,
+  type Key,
+  keyAfter,
+  readCounter,
+  valueLength,
+} from "../../../../../engine/table.ts";
+import type { FreeSlots, Supply } from "../extension.ts";
+import { queueLimits } from "../limits.ts";
+import { idInIndex, indexPrefixes, rankOf, ranks } from "../records/job-index.ts";
+import { findJobValue, type JobRecord, withoutRun } from "../records/job-record.ts";
+import {
+  type JobAssignment,
+  mustConfirmStart,
+  postDelivery,
+  valueBytesOf,
+} from "../records/mailbox.ts";
+import { noValue } from "../records/queue-keys.ts";
+import { countStart, forgetStarts, rateLimitedUntil } from "../records/rate-limit.ts";
+import { jobsInTurn } from "../records/workers.ts";
+import { mayGetJobs, workerForSuspect, workerWithRetainedRun } from "./choosing-workers.ts";
+import { DeclinedJobOffers } from "./declining.ts";
+import type { QueueWrite } from "./queue-write.ts";
+
+/** What one write has given to the workers so far. */
+interface HandedOut {
+  jobs: number;
+  bytes: number;
+  readonly byWorker: Map<number, JobAssignment[]>;
+}
+
+/** Gives waiting and declined jobs, and the work that extensions supply, to the workers with free slots, and sends each worker its jobs together. */
+export function assignJobs(queue: QueueWrite): void {
+  const { table, head, workers } = queue;
+  const { waiting, declined } = head.counts;
+  if (queue.mode === "paused" || head.workers === 0) return;
+  if (waiting + declined === 0 && !queue.isSupplied) return;
+  // A move of a consumer group has yet to remove jobs that must not start. The write that ends it comes here again.
+  if (head.feed?.seek) return;
+  // The timer also starts the jobs again if the move is called off.
+  if (table.isLeaving) return queue.wakeBy(queue.context.now + moveBackoff.longestMs);
+  if (head.pausedUntil > queue.context.now) return queue.wakeBy(head.pausedUntil);
+  forgetStarts(queue);
+  const handedOut: HandedOut = { jobs: 0, bytes: 0, byWorker: new Map() };
+  const offers =
+    declined === 0
+      ? undefined
+      : new DeclinedJobOffers(queue, {
+          mayStartAnother: () => !isAtConcurrency(queue) && mayStartAnother(queue, handedOut),
+          start: (id, job, number) => handOut(handedOut, number, startRun(queue, id, job, number)),
+        });
+  offers?.beforeWaitingJobs();
+  const supplies = queue.isSupplied ? suppliesOf(queue, handedOut) : [];
+  for (const supply of supplies) supply.beforeWaitingJobs();
+  dealInTurns(queue, handedOut);
+  for (const supply of supplies) supply.afterWaitingJobs();
+  offers?.afterWaitingJobs();
+  const assignedAt = queue.context.now;
+  if (handedOut.byWorker.size > 0) head.assignedAt = assignedAt;
+  for (const [number, assignments] of handedOut.byWorker) {
+    const { startWithinMs, awaitedToken } = workers.get(number);
+    const startBy = assignedAt + startWithinMs;
+    postDelivery(table, number, { assignedAt, startBy, awaitedToken, assignments });
+  }
+}
+
+function suppliesOf(queue: QueueWrite, handedOut: HandedOut): Supply[] {
+  const slots: FreeSlots = {
+    nextWorker: (suits) => nextWorker(queue, suits),
+    mayStartAnother: () => mayStartAnother(queue, handedOut),
+    handOut: (worker, assignment) => handOut(handedOut, worker, assignment),
+  };
+  return queue.extensions.flatMap((extension) => extension.supply?.(slots) ?? []);
+}
+
+function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
+  const { head, workers } = queue;
+  const readBacklog = queue.backlog.reader(head.counts.waiting - head.keys.waiting);
+  // The first rank that may still start, and the first job without a key that may.
+  let start = indexPrefixes.waiting;
+  let plainStart = start;
+  while (head.counts.waiting > 0) {
+    const free = nextWorker(queue);
+    if (free === undefined && head.woken === 0) return;
+    const limit = free === undefined ? 1 : jobsInTurn(workers.get(free));
+    if (plainStart < start) plainStart = start;
+    const plain = readBacklog(plainStart, limit);
+    let hasFound = false;
+    for (const key of head.keys.waiting === 0 ? plain : queue.keys.inTurns(plain, start, limit)) {
+      hasFound = true;
+      const rank = readCounter(key, 1);
+      if (free === undefined && rank !== ranks.parked) return;
+      if (rank !== ranks.parked && isAtConcurrency(queue)) return;
+      if (!mayStartAnother(queue, handedOut)) return;
+      const id = idInIndex(key);
+      const job = queue.indexedJob(id);
+      // The timer ends 256 more jobs every millisecond, so the jobs behind this one do not wait for long.
+      if (queue.isAboutToBeCancelled(job)) return queue.wakeBy(queue.context.now);
+      if (free === undefined || rank === ranks.parked) {
+        if (!continueParked(queue, handedOut, id, job)) return;
+        if (job.key === null) plainStart = keyAfter(key);
+        break;
+      }
+      const isSuspect = rank < ranks.firstPriority;
+      const number = isSuspect
+        ? workerForSuspect(queue, job)
+        : (workerWithRetainedRun(queue, job) ?? free);
+      const { lastWorker } = head;
+      // Suspects that no worker can take must not hold up the other jobs.
+      if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);
+      else handOut(handedOut, number, startRun(queue, id, job, number));
+      // A job that returns to its handler takes nobody's turn.
+      if (!isSuspect && number !== free) head.lastWorker = lastWorker;
+      if (job.key === null) plainStart = keyAfter(key);
+      // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
+      if (isSuspect) break;
+      if (workers.get(free).awaitedToken !== 0) break;
+    }
+    if (!hasFound) return;
+  }
+}
+
+/**
+ * Gives a job back to the worker that has its handler. If that worker has no free slot, the job waits for one there, so
+ * that it holds up nobody here. Returns false if the job has to wait for the concurrency of the queue.
+ */
+function continueParked(queue: QueueWrite, handedOut: HandedOut, id: Key, job: JobRecord): boolean {
+  const { now } = queue.context;
+  const worker = queue.workers.find(job.worker);
+  const isReachable = worker !== undefined && worker.assigned < queueLimits.concurrency;
+  const isBlocked = isAtConcurrency(queue);
+  if (isReachable && isBlocked && now < job.atMs + queueLimits.slotWaitMs) {
+    queue.wakeBy(job.atMs + queueLimits.slotWaitMs);
+    return false;
+  }
+  // The running jobs may be waiting for something that the parked handler holds. So it has to let go, or, if that would
+  // end a lock in silence, to go on beside them.
+  if (isReachable && (!isBlocked || job.flow?.holdsLock === true)) {
+    handOut(handedOut, job.worker, startRun(queue, id, job, job.worker));
+    return true;
+  }
+  queue.dismiss(job);
+  // The next write finds the job in its ordinary place.
+  queue.move(id, job, { ...job, ...withoutRun });
+  queue.wakeBy(now);
+  handedOut.jobs++;
+  return true;
+}
+
+function isAtConcurrency({ rules, head }: QueueWrite): boolean {
+  return rules.concurrency > 0 && head.counts.running >= rules.concurrency;
+}
+
+/** The free worker whose turn it is. Those that may get no jobs for now, or do not suit, are passed over. */
+function nextWorker(queue: QueueWrite, suits?: (worker: number) => boolean): number | undefined {
+  const { head, workers, context } = queue;
+  for (let left = Math.min(head.workers, queueLimits.batchJobs); left > 0; left--) {
+    const free = workers.nextFree();
+    if (free === undefined) break;
+    if (mayGetJobs(queue, free) && (suits === undefined || suits(free))) return free;
+    head.lastWorker = free;
+    queue.wakeBy(context.now + reserveRetryMs);
+  }
+  return undefined;
+}
+
+function handOut(handedOut: HandedOut, worker: number, assignment: JobAssignment): void {
+  handedOut.jobs++;
+  handedOut.bytes += valueBytesOf(assignment);
+  const earlier = handedOut.byWorker.get(worker);
+  if (earlier === undefined) handedOut.byWorker.set(worker, [assignment]);
+  else earlier.push(assignment);
+}
+
+/** Whether the limits allow another run. If only time stands in its way, the timer is set. */
+function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
+  const { now } = queue.context;
+  const limitedUntil = rateLimitedUntil(queue);
+  if (limitedUntil !== undefined) {
+    queue.wakeBy(limitedUntil);
+    return false;
+  }
+  const isBatchFull =
+    handedOut.jobs >= queueLimits.batchJobs || handedOut.bytes >= queueLimits.startedBytes;
+  if (isBatchFull || (handedOut.jobs > 0 && queue.context.isBudgetLow())) {
+    queue.wakeBy(now);
+    return false;
+  }
+  // A full key space refuses no result. So this is what keeps results from growing it without end.
+  if (!queue.isSupplied && queue.context.isReserveSpent()) {
+    queue.wakeBy(now + reserveRetryMs);
+    return false;
+  }
+  return true;
+}
+
+function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): JobAssignment {
+  const token = queue.context.nextToken();
+  const attempt = job.isResuming ? job.attempt : job.attempt + 1;
+  const { flow } = job;
+  const atMs = queue.context.now;
+  const holdsKey = job.key !== null;
+  const loggedLines = job.isResuming && flow !== null ? flow.loggedLines : 0;
+  const hasRecords = flow !== null && flow.nextNumber + flow.generation > 0;
+  // The worker's own definition may omit the option.
+  const settings = queue.workers.failsIfInterrupted(worker, job)
+    ? { ...job.settings, interrupted: "fail" as const }
+    : job.settings;
+  queue.move(id, job, {
+    ...job,
+    state: "running",
+    atMs,
+    attempt,
+    isResuming: mustConfirmStart(settings),
+    worker,
+    token,
+    startedMs: (job.isResuming && job.startedMs) || atMs,
+    ranOn: worker,
+    holdsKey,
+    flow: flow && { ...flow, isParked: false, loggedLines },
+  });
+  const startBy = atMs + queue.workers.get(worker).startWithinMs;
+  const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
+  const hasQueueRate = countStart(queue, token, startBy);
+  const stored = findJobValue(queue.table, job);
+  const isMailed = valueLength(stored) <= queueLimits.mailedValueBytes;
+  const assignment: JobAssignment = {
+    id,
+    token,
+    attempt,
+    failures: job.failures,
+    postponements: job.postponements,
+    settings,
+    leaseMs: job.leaseMs,
+    waitedMs: atMs - job.atMs,
+    addedAtMs: job.addedAtMs,
+    isRateLimited: hasKeyRate || hasQueueRate,
+    stepLog: flow?.stepLog ?? job.order,
+    hasRecords,
+    loggedLines,
+    continues: job.worker === worker ? job.token : 0,
+    value: isMailed ? stored.value : noValue,
+    omittedBytes: isMailed ? undefined : valueLength(stored),
+    trace: job.trace,
+  };
+  queue.workers.takeSlot(worker, assignment, rankOf(job));
+  return assignment;
+}

@@ -1,0 +1,16 @@
+import { failAttempt } from "../records/attempts.ts";
+import { withoutRun } from "../records/job-record.ts";
+import { queueKeys } from "../records/queue-keys.ts";
+import type { QueueWrite } from "./queue-write.ts";
+
+/** Fails a batch of the jobs whose deadlines have come, and sets the timer for the next. */
+export function failOverdueJobs(queue: QueueWrite): void {
+  const { context } = queue;
+  for (const id of queue.dueInIndex(queueKeys.deadline, 0)) {
+    const job = queue.indexedJob(id);
+    queue.revoke(job, "overdue");
+    const error = `the job did not end within its totalTimeoutMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
+    const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
+    queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });
+  }
+}
