@@ -19,15 +19,15 @@ import {
 import { withIdempotencyKey } from "../idempotency-key.ts";
 import { queueMetrics } from "../metrics.ts";
 import { decodeJobId } from "../queue/job-format.ts";
-import { checkRun, type Report } from "../queue/operations/completing.ts";
-import type { JobSettings } from "../queue/operations/job-record.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import type { JobAssignment } from "../queue/operations/mailbox.ts";
+import type { JobSettings } from "../queue/operations/records/job-record.ts";
+import type { JobAssignment } from "../queue/operations/records/mailbox.ts";
+import { checkRun, type Report } from "../queue/operations/transitions/completing.ts";
 import { mergeSettings } from "../queue/settings.ts";
 import { jobIdAttribute } from "../spans.ts";
 import type { StepReceipt, StepReport } from "../workflow/operations/step-report.ts";
 import type { SuspendReason } from "../workflow/step-log.ts";
-import { handlerEnded } from "../workflow/steps.ts";
+import { handlerEnded } from "../workflow/steps/steps.ts";
 import type { ParkReason } from "./parked-runs.ts";
 import { ReplayedLines } from "./replayed-lines.ts";
 import {
@@ -229,7 +229,7 @@ export class Run<Value> {
         await steps.finish("threw");
         const attempts = this.#settings.attempts ?? retryDefaults.attempts;
         const isFinal = severity !== "transient" || this.#assignment.failures + 1 >= attempts;
-        if (isFinal) await steps.storeThrown(thrown);
+        if (isFinal) await steps.failures.storeThrown(thrown);
       }
       if (this.#writes !== undefined) await this.#writes.settled();
       this.#fail(thrown, severity);
@@ -498,7 +498,7 @@ export class Run<Value> {
       suspend: (reason) => this.#suspend(reason),
       wake: () => this.#askToWake(),
       fail: (error) => this.#failAndAbort(error, "final"),
-      shelve: (error) => this.#failAndAbort(error, "final-without-compensation"),
+      failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
@@ -617,10 +617,10 @@ export class Run<Value> {
   }
 
   #severityOf(thrown: unknown): Severity {
-    if (this.#workflow?.children.isShelvedFailure(thrown)) return "final-without-compensation";
+    if (this.#workflow?.children.skipsCompensation(thrown)) return "final-without-compensation";
     if (isPermanent(thrown) || this.#isFinalCrash(thrown)) return "final";
     // A step that has failed has used up its own attempts.
-    return this.#workflow?.steps.isStepFailure(thrown) ? "final" : "transient";
+    return this.#workflow?.steps.failures.has(thrown) ? "final" : "transient";
   }
 
   #isFinalCrash(thrown: unknown): boolean {
@@ -645,7 +645,7 @@ export class Run<Value> {
       progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       pauseMs,
-      isShelved: severity === "final-without-compensation",
+      skipsCompensation: severity === "final-without-compensation",
       isInterrupted: this.#isFinalCrash(thrown) || undefined,
     };
     this.#listener.report(report, thrown);

@@ -20,9 +20,13 @@ import {
   type ReadContext,
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, prefixRange } from "../../../../engine/table.ts";
-import { counterLayout } from "../../queue/operations/fields.ts";
-import { type FamilyLink, type JobRef, jobRefFields } from "../../queue/operations/parent-link.ts";
-import { queueKeys } from "../../queue/operations/queue-keys.ts";
+import { counterLayout } from "../../queue/operations/records/fields.ts";
+import {
+  type FamilyLink,
+  type JobRef,
+  jobRefFields,
+} from "../../queue/operations/records/parent-link.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 
 /** A queue that has to be told when this one is dropped, and the number of links that lead to it. */
 export interface Relative {
@@ -31,7 +35,7 @@ export interface Relative {
 }
 
 /**
- * Why a child has no result for its parent. `shelved`: it has failed without undoing its steps. `too-large`: it has
+ * Why a child has no result for its parent. `uncompensated`: it has failed without undoing its steps. `too-large`: it has
  * completed, but the parent's step log is full.
  */
 export type ChildFailure =
@@ -40,7 +44,7 @@ export type ChildFailure =
   | "replaced"
   | "removed"
   | "too-large"
-  | "shelved";
+  | "uncompensated";
 
 /** The `target` of a record of the kind `child`. */
 export interface ChildTarget extends JobRef {
@@ -66,7 +70,7 @@ export type Cascade =
 const childLayout: Layout<ChildTarget> = layout.struct({
   ...jobRefFields,
   failure: layout.optional(
-    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large", "shelved"]),
+    layout.oneOf(["failed", "cancelled", "replaced", "removed", "too-large", "uncompensated"]),
   ),
 });
 

@@ -16,15 +16,15 @@ import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/adding.ts";
-import { failAttempt } from "../../queue/operations/attempts.ts";
-import { counterLayout } from "../../queue/operations/fields.ts";
-import type { JobRecord } from "../../queue/operations/job-record.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
-import { newRecord } from "../../queue/operations/new-record.ts";
-import { valueKey } from "../../queue/operations/queue-keys.ts";
-import type { QueueWrite } from "../../queue/operations/queue-write.ts";
-import { storeSuccessor } from "../../queue/operations/successors.ts";
+import { failAttempt } from "../../queue/operations/records/attempts.ts";
+import { counterLayout } from "../../queue/operations/records/fields.ts";
+import type { JobRecord } from "../../queue/operations/records/job-record.ts";
+import { newRecord } from "../../queue/operations/records/new-record.ts";
+import { valueKey } from "../../queue/operations/records/queue-keys.ts";
+import { storeSuccessor } from "../../queue/operations/records/successors.ts";
+import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/transitions/adding.ts";
+import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { readStepRecords, sectionPrefix } from "./step-layout.ts";
 import { flowOf } from "./step-logs.ts";
 
@@ -69,7 +69,7 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
     const error = tookNoSignalMessage;
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     // Its handler has succeeded, so its steps are not undone, and its children go on.
-    return { ...failed, state: "failed", output: null, flow: { ...flow, isShelved: true } };
+    return { ...failed, state: "failed", output: null, flow: { ...flow, skipsCompensation: true } };
   }
   const entry = table.get(sectionPrefix(flow.inbox, "next"));
   invariant(

@@ -1,8 +1,12 @@
 import type { Key } from "../../../../engine/table.ts";
-import { noteDiscardedSignals } from "../../queue/operations/duplicates.ts";
 import type { QueueExtension, Suspension } from "../../queue/operations/extension.ts";
-import { hasEnded, type JobRecord, type JobState } from "../../queue/operations/job-record.ts";
-import type { QueueWrite } from "../../queue/operations/queue-write.ts";
+import { noteDiscardedSignals } from "../../queue/operations/records/duplicates.ts";
+import {
+  hasEnded,
+  type JobRecord,
+  type JobState,
+} from "../../queue/operations/records/job-record.ts";
+import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
 import { type Leftovers, leftoversOf, settleOwedSignals, warnOfSignals } from "./leftovers.ts";
@@ -36,7 +40,7 @@ export class WorkflowExtension implements QueueExtension {
   moved(
     _before: JobRecord | undefined,
     job: JobRecord,
-    intended: JobState | "shelved",
+    intended: JobState | "uncompensated",
     id: Key,
   ): void {
     if (job.flow === null) return;
@@ -66,8 +70,8 @@ export class WorkflowExtension implements QueueExtension {
     if (job.flow?.ending === null) this.family.keepChildren(job);
   }
 
-  isDoomed(job: JobRecord): boolean {
-    return job.flow?.hasParent === true && this.family.isDoomed(job);
+  isAboutToBeCancelled(job: JobRecord): boolean {
+    return job.flow?.hasParent === true && this.family.isAboutToBeCancelled(job);
   }
 
   suspend(id: Key, suspension: Suspension): void {
