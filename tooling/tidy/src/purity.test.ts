@@ -32,6 +32,11 @@ describe("pure-code", () => {
     }
   });
 
+  it("may be given a date, but not the class that reads the clock", () => {
+    expect(brokenAt(pureCode, { [pure]: "interface A { at: Date }" })).toEqual([]);
+    expect(brokenAt(pureCode, { [pure]: "interface A { clock: typeof Date }" })).toHaveLength(1);
+  });
+
   it("takes a property of such a name for what it is", () => {
     const text = "const a = { process: 1, crypto() {} };\na.process; interface B { console: C }";
     expect(brokenAt(pureCode, { [pure]: text })).toEqual([]);

@@ -68,6 +68,8 @@ function impurityOf(node: ts.Node): string | undefined {
   if (ts.isForOfStatement(node) && node.awaitModifier) return "for await";
   if (isCallOf(node, "Math.random")) return "Math.random";
   if (!ts.isIdentifier(node) || !impureNames.has(node.text)) return undefined;
+  // A date is plain data. Only its class can read the clock.
+  if (node.text === "Date" && ts.isTypeReferenceNode(node.parent)) return undefined;
   return isReference(node) ? node.text : undefined;
 }
 

@@ -145,7 +145,7 @@ function problemOf({ firstAt, lastAt, graceMs, explains, ...problem }: SeenProbl
   return {
     ...problem,
     since: since === undefined ? undefined : clampedDate(since),
-    endedAt: endedAt === undefined ? undefined : new Date(endedAt),
+    endedAt: endedAt === undefined ? undefined : clampedDate(endedAt),
   };
 }
 
