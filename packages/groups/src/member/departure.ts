@@ -58,7 +58,7 @@ export class Departure {
   }
 
   /** On the leader, tells a member that its removal or demotion is committed. */
-  confirm(member: MemberId): void {
+  announceLeft(member: MemberId): void {
     const { id, bonds, driver } = this.#init;
     if (member === id) this.confirmed();
     else bonds.send(member, { kind: "left", instance: driver.status.instance });

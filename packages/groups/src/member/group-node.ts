@@ -224,10 +224,13 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #fail(error: MosaikError, reason = error.message): void {
     if (this.#lifecycle.hasStopped) return;
-    // Even if the member fails in its first step, operators need to see its instance, members and positions.
-    if (this.#statusSource.isBlank) this.#showStatus();
-    this.#stop(error, "internal");
-    this.#statusSource.halted(error, reason);
+    try {
+      // Even if the member fails in its first step, operators need to see its instance, members and positions.
+      if (this.#statusSource.isBlank) this.#showStatus();
+    } finally {
+      this.#stop(error, "internal");
+      this.#statusSource.halted(error, reason);
+    }
   }
 
   // What handles and diagnostics ask for.
@@ -431,7 +434,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       case "copy-accepted":
         return void storage.acceptCopy().catch((error) => this.#storageFailed(error));
       case "left":
-        return this.departure.confirm(event.member);
+        return this.departure.announceLeft(event.member);
       case "throttled":
         return this.#logThrottling(event.member);
       case "useless-source":

@@ -222,7 +222,7 @@ export class Dispatcher<Value> {
     for (const assignment of assignments) {
       const { token, continues } = assignment;
       const parked = continues === 0 ? undefined : this.#unpark(continues);
-      parked?.wake();
+      parked?.markWoken();
       this.#held.set(token, new HeldJob(registration, assignment, startBy, parked));
       if (token === awaitedToken) {
         this.#receivedToken = token;

@@ -238,7 +238,7 @@ export class Run<Value> {
   }
 
   /** Notes that the job of this parked run has been assigned to its worker again. */
-  wake(): void {
+  markWoken(): void {
     this.#enter({ state: "waiting-for-slot" });
   }
 
