@@ -63,7 +63,7 @@ test("the commands of the security page do what it says", async () => {
   symlinkSync(packages, join(cwd, "node_modules"));
   symlinkSync(process.execPath, join(cwd, "bin", "node"));
   const check =
-    '\nmosaik peers ls --json\nmosaik ticket revoke "$(tail -1 keys/laptop.ticket)" --authority-key keys/issuer --json\n';
+    '\nmosaik peers ls --json\nmosaik tickets revoke "$(tail -1 keys/laptop.ticket)" --authority-key keys/issuer --json\n';
   const script = `set -eu\ntrap 'kill $(jobs -p)' EXIT\n${scriptOf(text)}${check}`;
   const env = {
     ...process.env,

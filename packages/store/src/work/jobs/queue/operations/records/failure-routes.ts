@@ -33,7 +33,7 @@ import { noValue, queueKeys } from "./queue-keys.ts";
 export interface FailureRoute {
   readonly source: string;
   readonly target: CollectionRef;
-  /** The `deadlineMs` in the definition of the target. */
+  /** The `totalTimeoutMs` in the definition of the target. */
   readonly deadlineMs?: number | undefined;
   /** The `interrupted` that a definition of the target has stated last. */
   readonly interrupted?: "retry" | "fail" | undefined;
