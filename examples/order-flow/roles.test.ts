@@ -104,7 +104,7 @@ test.each(["ticket", "role"])(
     zone.serve(Submit, ({ account }) => void stolen.push(account));
 
     await send("a", "b", "c");
-    expect([consumer.stats.items, ...consumer.refusals.values()]).toEqual([0, "not-allowed"]);
+    expect([consumer.totals.items, ...consumer.refusals.values()]).toEqual([0, "not-allowed"]);
     await producer.send(order("eve"));
     await send("d");
     expect([east.accounts.toSorted(), west.accounts, stolen]).toEqual([

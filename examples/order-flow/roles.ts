@@ -45,7 +45,9 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
   );
   console.log("ready");
   setInterval(() => {
-    console.log(`priced ${worker.stats.done} orders, ${worker.producers.length} sources connected`);
+    console.log(
+      `priced ${worker.totals.completed} orders, ${worker.producers.length} sources connected`,
+    );
   }, 1_000);
 }
 

@@ -32,7 +32,7 @@ test("data in flight is held during a cut and arrives in order if the cut heals 
   expect(there.tryReceive()).toBeUndefined();
   partition.heal();
   for (const count of [1, 2, 3]) expect(await there.receive()).toBe(count);
-  expect(there.stats).toMatchObject({ items: 4, gaps: 0 });
+  expect(there.totals).toMatchObject({ items: 4, gaps: 0 });
   for (const network of [far, near, producer]) await network.close();
 });
 

@@ -96,7 +96,7 @@ async function start(net: SimulatedHosts, catalog: "full" | "partial", fullCount
     ...host.context,
     identity,
     ed25519: { ...ed25519, verify: () => true },
-    network: networkId("bench"),
+    networkId: networkId("bench"),
     tags: [],
     tickets: [],
     revocations: new WatchSource([]),

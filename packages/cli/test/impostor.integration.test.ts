@@ -120,7 +120,12 @@ test("the inspector acts on a connection of its own if the open one is forwarded
   const { name, version } = LogNamespacesAction;
   const acting = nodeProcedures["node.act"].run(
     { peer: target.peer, name, version, input: { namespaces: "" } },
-    { node, key: undefined, signal: new AbortController().signal, inspectionOf: () => forwarded },
+    {
+      node,
+      readKey: undefined,
+      signal: new AbortController().signal,
+      inspectionOf: () => forwarded,
+    },
   );
   await expect(acting).resolves.toEqual({ namespaces: "" });
 });

@@ -15,7 +15,7 @@ const node = await createNode({
   mdns: false,
 });
 afterAll(() => node.close());
-const context = { node, key: undefined, signal: new AbortController().signal };
+const context = { node, readKey: undefined, signal: new AbortController().signal };
 
 test("failed jobs are removed in several calls, and those that have failed since are kept", async () => {
   const queue = await node.open(

@@ -228,7 +228,7 @@ test("a restore never undoes one half of a move, unless it is forced", async () 
   expect((await mosaik("collections drop prices --yes")).err).toContain(
     "is in the spaces 'default', 'jobs'",
   );
-  const inspector = { node: client, key: undefined, signal: new AbortController().signal };
+  const inspector = { node: client, readKey: undefined, signal: new AbortController().signal };
   await expect(procedures["collection.drop"].run({ name: "prices" }, inspector)).rejects.toThrow(
     'is in the spaces "default" and "jobs"',
   );

@@ -72,7 +72,7 @@ it.each([
     composeNode({
       network,
       seeds,
-      joinWithinMs: 30_000,
+      joinTimeoutMs: 30_000,
       transport: memory.transport(),
       services: {
         discovery: discovery({ addressBook: { load: async () => [known], save: async () => {} } }),

@@ -16,7 +16,7 @@ export interface PeerEntry {
   /** The id of the peer. */
   readonly peer: PeerId;
   /** The id of the peer's network. */
-  readonly network: NetworkId;
+  readonly networkId: NetworkId;
   /** The version of this entry. A newer version replaces all older versions. */
   readonly version: EntryVersion;
   /** When the peer signed the entry by its own clock. */
@@ -108,7 +108,7 @@ export interface Catalog {
 export type DiscoveryEvent =
   | { readonly kind: "discovered"; readonly entry: PeerEntry }
   /** The content or the epoch of an entry has changed. A repeated announcement causes no event. */
-  | { readonly kind: "updated"; readonly entry: PeerEntry; readonly before: PeerEntry }
+  | { readonly kind: "updated"; readonly entry: PeerEntry; readonly previous: PeerEntry }
   | { readonly kind: "departed"; readonly entry: PeerEntry; readonly reason: DepartureReason }
   /** The reader was too slow, and `missed` events were dropped. Read the catalog to catch up. */
   | { readonly kind: "lagged"; readonly missed: number };

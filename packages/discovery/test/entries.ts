@@ -24,13 +24,13 @@ export interface TestEntryInit {
   readonly at?: number;
   readonly tags?: readonly string[];
   readonly offers?: Readonly<Record<string, readonly string[]>>;
-  readonly network?: PeerEntry["network"];
+  readonly network?: PeerEntry["networkId"];
 }
 
 export function testEntry(init: TestEntryInit = {}): PeerEntry {
   return {
     peer: init.peer ?? testPeer(1),
-    network: init.network ?? testNetwork,
+    networkId: init.network ?? testNetwork,
     version: { epoch: init.epoch ?? 1, sequence: init.sequence ?? 0 },
     at: new Date(init.at ?? testNowMs),
     addresses: ["/ip4/127.0.0.1/tcp/1"],

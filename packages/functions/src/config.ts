@@ -14,7 +14,7 @@ export interface FunctionsTuning {
    * in milliseconds. A closing node waits this long for streaming calls, which may never end, and
    * until its own deadline for all other calls. Default: 5,000.
    */
-  readonly closeDeadlineMs?: number;
+  readonly closeTimeoutMs?: number;
   /**
    * The number of consecutive failures after which a caller's circuit breaker avoids a handler for
    * a while. Default: 5.
@@ -39,7 +39,7 @@ export interface CircuitOptions {
 export interface FunctionsEnvironment {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
-  readonly closeDeadlineMs: number;
+  readonly closeTimeoutMs: number;
   /** The functions that a closing node no longer offers, but still serves to the work that it is finishing. */
   readonly withdrawn: Set<string>;
   readonly circuit: CircuitOptions;
@@ -47,7 +47,7 @@ export interface FunctionsEnvironment {
 
 /** Defaults of {@link FunctionsTuning}, and how long a handler that fails is avoided. */
 export const functionsDefaults = {
-  closeDeadlineMs: 5_000,
+  closeTimeoutMs: 5_000,
   circuit: { failures: 5, firstMs: 1_000, longestMs: 30_000 },
 } as const;
 

@@ -32,8 +32,8 @@ import type {
 import { FunctionsSection } from "./diagnostics.ts";
 import { CallerLink } from "./handler/caller-link.ts";
 import {
+  type FunctionHandler,
   FunctionServer,
-  type Handler,
   type ServedFunction,
   type ServeOptions,
   serveOptions,
@@ -42,7 +42,7 @@ import { version } from "./version.ts";
 import { type FunctionLink, FunctionProtocol } from "./wire.ts";
 
 const tuningOptions: OptionNames<FunctionsTuning> = {
-  closeDeadlineMs: true,
+  closeTimeoutMs: true,
   circuitFailures: true,
 };
 
@@ -50,14 +50,14 @@ const tuningOptions: OptionNames<FunctionsTuning> = {
  * Creates the functions service, for the `services` of `composeNode`. It depends on the `discovery`
  * service. A node from `createNode` already has it as `node.functions`.
  *
- * @throws `RangeError` if `closeDeadlineMs` is negative.
+ * @throws `RangeError` if `closeTimeoutMs` is negative.
  * @example
  * ```ts
  * import { discovery } from "@mosaik/discovery";
  *
  * const services = {
  *   discovery: discovery(),
- *   functions: functions({ tuning: { closeDeadlineMs: 10_000 } }),
+ *   functions: functions({ tuning: { closeTimeoutMs: 10_000 } }),
  * };
  * ```
  */
@@ -68,19 +68,19 @@ export function functions(
   const known = hideOptions(tuningOptions, ["circuitFailures"]);
   checkOptions("the tuning of functions", options.tuning, known);
   const {
-    closeDeadlineMs = functionsDefaults.closeDeadlineMs,
+    closeTimeoutMs = functionsDefaults.closeTimeoutMs,
     circuitFailures = functionsDefaults.circuit.failures,
   } = options.tuning ?? {};
   checkInteger("circuitFailures", circuitFailures, 1);
-  if (!(closeDeadlineMs >= 0)) {
-    throw new RangeError(`closeDeadlineMs must be a number of at least 0, got ${closeDeadlineMs}`);
+  if (!(closeTimeoutMs >= 0)) {
+    throw new RangeError(`closeTimeoutMs must be a number of at least 0, got ${closeTimeoutMs}`);
   }
   const circuit = { ...functionsDefaults.circuit, failures: circuitFailures };
   return {
     package: { name: "@mosaik/functions", version },
     dependencies: ["discovery"],
     create: (context, { discovery }) =>
-      new Functions({ context, discovery, closeDeadlineMs, circuit, withdrawn: new Set() }),
+      new Functions({ context, discovery, closeTimeoutMs, circuit, withdrawn: new Set() }),
   };
 }
 
@@ -183,7 +183,7 @@ export class Functions {
     Thrown = Errors,
   >(
     definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
-    handler: Handler<Input, NoInfer<Returned>>,
+    handler: FunctionHandler<Input, NoInfer<Returned>>,
     options: ServeOptions = {},
   ): ServedFunction {
     checkDefinition(definition, "defineFunction");
@@ -200,7 +200,7 @@ export class Functions {
       const message = `this node already serves "${name}" version ${definition.version}; close error.data.served first`;
       throw new MosaikError("ALREADY_EXISTS", message, { data: { served: existing } });
     }
-    const run = handler as Handler<unknown, unknown>; // the definition's schema checks its input
+    const run = handler as FunctionHandler<unknown, unknown>; // the definition's schema checks its input
     let aborting: Disposable | undefined;
     const served = new FunctionServer(this.#environment, definition, run, options, (closing) => {
       aborting?.[Symbol.dispose]();
@@ -303,12 +303,12 @@ export class Functions {
 
   /** Waits for the callers to receive their last answers and close their links. */
   async #linksClosed(): Promise<void> {
-    const { context, closeDeadlineMs } = this.#environment;
+    const { context, closeTimeoutMs } = this.#environment;
     if (this.#links.size === 0) return;
     const closed = new Promise<void>((resolve) => {
       this.#onLinksClosed = resolve;
     });
-    const idleMs = Math.min(closeDeadlineMs, answersDeadlineMs);
+    const idleMs = Math.min(closeTimeoutMs, answersDeadlineMs);
     const watched = () => [...this.#links].map(({ link }) => link);
     const timer = afterIdle(context.clock, { idleMs, watched, limit: context.lifecycle }, () => {
       for (const link of watched()) link.close("going-away");

@@ -21,5 +21,5 @@ export {
 export { DeclaredError, type ErrorData } from "./errors.ts";
 export { type FunctionConditions, type Functions, functions } from "./functions.ts";
 export type { CallContext } from "./handler/running-call.ts";
-export type { Handler, ServedFunction, ServeOptions } from "./handler/served-function.ts";
+export type { FunctionHandler, ServedFunction, ServeOptions } from "./handler/served-function.ts";
 export { type ItemsSchema, itemsOf } from "./items.ts";

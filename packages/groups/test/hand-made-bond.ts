@@ -44,7 +44,7 @@ export async function bondByHand(
   const link = await context.open(GroupProtocol, peer);
   const session = new PeerHandshake({
     role: "dialler",
-    network: context.network,
+    network: context.networkId,
     group: identity.id,
     announced: identity.announced,
     keys: identity.bondKeys,

@@ -62,8 +62,8 @@ test.each([
   [{ connections: { idleMs: 0 } }, "idleMs in tuning.connections must be"],
   [{ transport: { channelsMax: 0 } }, "channelsMax must be"],
   [{ discovery: { purgeMs: 0 } }, "purgeMs in the tuning of discovery must be"],
-  [{ streams: { closeDeadlineMs: -1 } }, "closeDeadlineMs"],
-  [{ functions: { closeDeadlineMs: -1 } }, "closeDeadlineMs"],
+  [{ streams: { closeTimeoutMs: -1 } }, "closeTimeoutMs"],
+  [{ functions: { closeTimeoutMs: -1 } }, "closeTimeoutMs"],
 ])("the tuning %j reaches its part of the node, which checks it", async (tuning, message) => {
   await expect(createNode({ ...loopback, tuning })).rejects.toThrow(message);
 });

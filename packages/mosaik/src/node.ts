@@ -119,7 +119,7 @@ export interface Node extends NodeHandle, StandardServices {}
 
 /**
  * Starts a node. The promise resolves once the node is listening. The node joins its network in the
- * background, unless you pass `joinWithinMs`.
+ * background, unless you pass `joinTimeoutMs`.
  *
  * Collections, queues, transactions, locks, elections and schedules need at least one data node in
  * the network: a node with `dir` or with `data: "memory"`. All other nodes are clients, and the
@@ -308,7 +308,7 @@ const optionNames: OptionNames<AllOptions> = {
   authorities: true,
   revocations: true,
   secretKey: true,
-  joinWithinMs: true,
+  joinTimeoutMs: true,
   writeTimeoutMs: true,
   catalog: true,
   diagnostics: true,

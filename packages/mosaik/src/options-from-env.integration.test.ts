@@ -79,7 +79,7 @@ test("a secret in place of its file is not repeated in the error", () => {
 
 test("with MOSAIK_ADMIT, an invite lets in only a node that has a ticket", async () => {
   const [issuerKey, key] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
-  const defaults = { listen: ["127.0.0.1:0"], log: silentLogger, joinWithinMs: 10_000 };
+  const defaults = { listen: ["127.0.0.1:0"], log: silentLogger, joinTimeoutMs: 10_000 };
   const MOSAIK_ADMIT = ed25519.identity(issuerKey).peer;
   await using hub = await createNode(
     optionsFromEnv(defaults, { MOSAIK_NETWORK: "shop", MOSAIK_ADMIT }),

@@ -60,7 +60,7 @@ test("a node with a folder still refuses a peer that was shut out before a resta
     ...options,
     secretKey: shutOut,
     seeds: after.addresses,
-    joinWithinMs: 3_000,
+    joinTimeoutMs: 3_000,
   });
   await expect(joining).rejects.toMatchObject({ code: "NOT_ALLOWED", detail: "not-admitted" });
 });
@@ -73,7 +73,7 @@ test("a node with a folder saves a ban that it learns while it joins", async () 
   const ban = issueRevocation({ secretKey, network: "data", peer });
   await using seed = await createNode({ ...options, revocations: [ban] });
   const folder = { ...options, dir: join(dir, "data") };
-  const before = await createNode({ ...folder, seeds: seed.addresses, joinWithinMs: 10_000 });
+  const before = await createNode({ ...folder, seeds: seed.addresses, joinTimeoutMs: 10_000 });
   await expect.poll(() => before.revocations.value).toEqual([ban]);
   await Promise.all([before.close(), seed.close()]);
   await using after = await createNode(folder);

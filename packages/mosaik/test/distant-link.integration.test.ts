@@ -56,7 +56,7 @@ async function startPair(scheme: string, line: LineConditions, connections = {})
     tuning,
     listen: [],
     seeds: [distant],
-    joinWithinMs: 20_000,
+    joinTimeoutMs: 20_000,
   });
   toClose.push(() => client.close());
   return { server, client, proxy };

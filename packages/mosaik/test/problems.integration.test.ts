@@ -49,14 +49,14 @@ test.each([
   });
   expect(problem?.message).toContain(remedy);
   expect(lines).toEqual([problem?.message]);
-  const failing = createNode({ ...options, seeds: [addressOf(seed)], joinWithinMs: 3_000 });
+  const failing = createNode({ ...options, seeds: [addressOf(seed)], joinTimeoutMs: 3_000 });
   await expect(failing).rejects.toMatchObject({ code: "WRONG_NETWORK", detail });
 });
 
 test("a node without an answer of its seed says so, until the seed is there", async () => {
   const address = await closedAddress();
   const { log, lines } = warningsOf();
-  const failing = createNode({ ...loopback, log, seeds: [address], joinWithinMs: 200 });
+  const failing = createNode({ ...loopback, log, seeds: [address], joinTimeoutMs: 200 });
   await expect(failing).rejects.toMatchObject({
     code: "UNAVAILABLE",
     detail: "unreachable",
@@ -70,8 +70,8 @@ test("a node without an answer of its seed says so, until the seed is there", as
 }, 30_000);
 
 test("a node that has joined within the time has no problem", async () => {
-  await using seed = await createNode({ ...loopback, joinWithinMs: 5_000 });
-  const options = { ...loopback, seeds: [seed.invite()], joinWithinMs: 5_000 };
+  await using seed = await createNode({ ...loopback, joinTimeoutMs: 5_000 });
+  const options = { ...loopback, seeds: [seed.invite()], joinTimeoutMs: 5_000 };
   await using node = await createNode(options);
   expect(node.discovery.joined.value).toBe(true);
   expect(node.status.value).toEqual({ problems: [] });
@@ -127,8 +127,8 @@ test("misuse is a sentence that says what is allowed", async () => {
     ],
     [() => create({ ...loopback, dir: 5 }), "dir must be the path of a folder, got a number"],
     [
-      () => create({ ...loopback, joinWithinMs: 0 }),
-      "joinWithinMs must be a number above 0, got 0",
+      () => create({ ...loopback, joinTimeoutMs: 0 }),
+      "joinTimeoutMs must be a number above 0, got 0",
     ],
     [
       () => defineStream("x", z.string() as never),

@@ -31,7 +31,7 @@ test("a node starts and ends without a warning", () => {
 test("a node that only dials waits for its network instead of ending silently", () => {
   const program = `
     import { createNode } from "mosaik";
-    const options = { network: "quiet", listen: [], seeds: ["127.0.0.1:9"], joinWithinMs: 300 };
+    const options = { network: "quiet", listen: [], seeds: ["127.0.0.1:9"], joinTimeoutMs: 300 };
     await createNode(options).catch(({ code, detail }) => console.log(code, detail));
   `;
   expect(run(program)).toEqual({ stdout: "UNAVAILABLE unreachable\n", stderr: "" });

@@ -32,7 +32,7 @@ function createSite() {
   const network = createMemoryNetwork({ clock: world.clock(), random, latencyMs: [1, 3] });
   type Options = Pick<
     NodeOptions,
-    "seeds" | "catalog" | "admit" | "tickets" | "tags" | "joinWithinMs"
+    "seeds" | "catalog" | "admit" | "tickets" | "tags" | "joinTimeoutMs"
   >;
   const starter =
     (listen?: []) =>
@@ -196,7 +196,7 @@ describe("a page that checks tickets", () => {
   ])("names the right cause if it cannot join a seed whose ticket %s", (_, leftMs, cause) =>
     simulate(async ({ world, startServer, startPage }) => {
       await startServer(1, 0, { tickets: [ticketUntil(world.clock().now() + leftMs)] });
-      await expect(startPage(9, dayMs, { admit, joinWithinMs: 3_000 })).rejects.toThrow(cause);
+      await expect(startPage(9, dayMs, { admit, joinTimeoutMs: 3_000 })).rejects.toThrow(cause);
     }),
   );
 });

@@ -30,7 +30,7 @@ test.each<[string, Partial<NodeOptions>, string, RegExp]>([
   const attempts: (() => Promise<unknown>)[] = [
     () => node.functions.call(Double, 1),
     () => node.open(Prices),
-    () => scene.visit(everything, { ...options, joinWithinMs: 10_000 }),
+    () => scene.visit(everything, { ...options, joinTimeoutMs: 10_000 }),
   ];
   for (const attempt of attempts) {
     const failing = scene.world.settle(attempt(), { withinMs: 1_000 });
@@ -50,7 +50,7 @@ test("a foreign seed beside a good seed fails nothing", async () => {
   const { scene, server } = await withDataNode();
   const foreign = await scene.world.settle(scene.visit([], { secret: otherSecret, seeds: [] }));
   const seeds = [...foreign.addresses, ...server.addresses];
-  const joining = scene.visit(everything, { secret, seeds, joinWithinMs: 10_000 });
+  const joining = scene.visit(everything, { secret, seeds, joinTimeoutMs: 10_000 });
   const node = await scene.world.settle(joining);
   await scene.world.settle(node.open(Prices));
   expect(await scene.world.settle(node.functions.call(Double, 2))).toBe(4);

@@ -18,7 +18,7 @@ export interface StreamsTuning {
    * milliseconds. If this is too short, a consumer that pauses loses the last items. If it is too
    * long, one stuck consumer delays the exit of the program. Default: 2,000.
    */
-  readonly closeDeadlineMs?: number;
+  readonly closeTimeoutMs?: number;
   /**
    * The maximum number of bytes that all producers of this node together queue for their consumers.
    * Near this limit, the longest queues count as full before they reach `lag.maxBytes`. Default:
@@ -49,7 +49,7 @@ export interface RetryTimings {
 export interface StreamsEnvironment {
   readonly context: ServiceContext;
   readonly discovery: Discovery;
-  readonly closeDeadlineMs: number;
+  readonly closeTimeoutMs: number;
   /** The send buffers of all producers. */
   readonly buffers: BufferPool;
   /** The memory of the queues of all producers. */
@@ -76,8 +76,8 @@ export const retryTimings: RetryTimings = {
   refusedMs: 60_000,
 };
 
-/** The default of {@link StreamsTuning.closeDeadlineMs}. */
-export const closeDeadlineMsDefault = 2_000;
+/** The default of {@link StreamsTuning.closeTimeoutMs}. */
+export const closeTimeoutMsDefault = 2_000;
 
 /**
  * The timeout of an attempt to subscribe, from the dial to the producer's answer, in milliseconds.

@@ -6,7 +6,7 @@ import { hasSameContent, isMet, withRoundTrip } from "./connected-peers.ts";
 function entry(changes: Partial<PeerEntry> = {}): PeerEntry {
   return {
     peer: digest("test", "peer") as PeerId, // any digest will do here
-    network: networkId("test") satisfies NetworkId,
+    networkId: networkId("test") satisfies NetworkId,
     version: { epoch: 1, sequence: 1 },
     at: new Date(0),
     addresses: ["/memory/1"],

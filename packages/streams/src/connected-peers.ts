@@ -177,8 +177,8 @@ export function withRoundTrip(
   entry: PeerEntry & Pick<PeerInfo, "estimatedRttMs">,
   rttMs: number | undefined,
 ): PeerInfo {
-  const { peer, network, version, at, addresses, tags, offers, tickets, estimatedRttMs } = entry;
-  return { peer, network, version, at, addresses, tags, offers, tickets, rttMs, estimatedRttMs };
+  const { peer, networkId, version, at, addresses, tags, offers, tickets, estimatedRttMs } = entry;
+  return { peer, networkId, version, at, addresses, tags, offers, tickets, rttMs, estimatedRttMs };
 }
 
 /**

@@ -28,7 +28,7 @@ export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";
 export type { EgressOptions, LagOptions, ProduceOptions } from "./producer/produce-options.ts";
 export type { Producer, SendOptions } from "./producer/producer.ts";
-export type { Recorder, RecordingGap, RecordOptions } from "./record.ts";
+export type { Recorder, RecordOptions, StreamGap } from "./record.ts";
 export type { ProducerPosition, StreamPosition, StreamStart } from "./start.ts";
 export { type Streams, streams } from "./streams.ts";
 export type { RefusalReason, StreamReason } from "./wire.ts";

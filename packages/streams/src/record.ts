@@ -4,7 +4,7 @@ import type { ConsumeOptions } from "./consumer/raw-consumer.ts";
 import type { ProducerPosition } from "./start.ts";
 
 /** Items of a producer that are missing in a recording. */
-export interface RecordingGap {
+export interface StreamGap {
   readonly producer: PeerId;
   /** Their exact number. It is `undefined` if the producer has restarted, and may have sent items that did not arrive. */
   readonly count: number | undefined;
@@ -16,7 +16,7 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
    * Is told of items that the log will never have, because their producer no longer had them or the
    * log did not accept them. A gap can be reported more than once. Default: a warning is logged.
    */
-  readonly onGap?: ((gap: RecordingGap) => unknown) | undefined;
+  readonly onGap?: ((gap: StreamGap) => unknown) | undefined;
   /** Begins the graceful `close()` of the recorder when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }

@@ -12,7 +12,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import {
-  closeDeadlineMsDefault,
+  closeTimeoutMsDefault,
   maxQueuedBytesDefault,
   type StreamsEnvironment,
   type StreamsOptions,
@@ -48,7 +48,7 @@ import { checkStart, type StreamStart } from "./start.ts";
 import { version } from "./version.ts";
 import { type StreamLink, StreamProtocol, type Subscribe } from "./wire.ts";
 
-const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, maxQueuedBytes: true };
+const tuningOptions: OptionNames<StreamsTuning> = { closeTimeoutMs: true, maxQueuedBytes: true };
 
 /**
  * Creates the streams service, for a node that you assemble with `composeNode`. The service needs
@@ -58,7 +58,7 @@ const tuningOptions: OptionNames<StreamsTuning> = { closeDeadlineMs: true, maxQu
  * @example
  * ```ts
  * // Pass these to composeNode() together with discovery.
- * const services = { streams: streams({ tuning: { closeDeadlineMs: 10_000 } }) };
+ * const services = { streams: streams({ tuning: { closeTimeoutMs: 10_000 } }) };
  * ```
  */
 export function streams(
@@ -66,9 +66,9 @@ export function streams(
 ): ServiceFactory<Streams, { discovery: Discovery }> {
   checkOptions("streams()", options, { tuning: true });
   checkOptions("the tuning of streams", options.tuning, tuningOptions);
-  const { closeDeadlineMs = closeDeadlineMsDefault, maxQueuedBytes = maxQueuedBytesDefault } =
+  const { closeTimeoutMs = closeTimeoutMsDefault, maxQueuedBytes = maxQueuedBytesDefault } =
     options.tuning ?? {};
-  for (const [name, value] of Object.entries({ closeDeadlineMs, maxQueuedBytes })) {
+  for (const [name, value] of Object.entries({ closeTimeoutMs, maxQueuedBytes })) {
     if (!(value >= 0)) throw new RangeError(`${name} must be a number of at least 0, got ${value}`);
   }
   return {
@@ -83,7 +83,7 @@ export function streams(
         backlogs: new BacklogBudget(context.clock),
         consumerCounts: new ConsumerCounts(),
         turnEnd: new TurnEnd(context.clock),
-        closeDeadlineMs,
+        closeTimeoutMs,
       }),
   };
 }

@@ -24,7 +24,7 @@ describe("a stream", () => {
       for (const item of items) await producer.send(item);
       for (const consumer of consumers) {
         expect(await cluster.within(3_000, take(consumer, 100))).toEqual(items);
-        expect(consumer.stats.items).toBe(100);
+        expect(consumer.totals.items).toBe(100);
         expect(consumer.producers[0]?.items).toBe(100);
       }
     }));
@@ -56,7 +56,7 @@ describe("a stream", () => {
       expect(await consumers[0]?.receive()).toBe("one");
       expect(await consumers[1]?.receive()).toBe("two");
       await cluster.sleep(1_000);
-      expect(consumers.map((consumer) => consumer.stats.items)).toEqual([1, 1]);
+      expect(consumers.map((consumer) => consumer.totals.items)).toEqual([1, 1]);
     }));
 
   it("is identified by the hash of its name", () =>
@@ -167,7 +167,7 @@ describe("the figures of a subscription", () => {
       const of = (peer: string) => consumer.producers.find((other) => other.peer === peer);
       expect(of(n1.peer)).toMatchObject({ items: 2, bytes: 12 });
       expect(of(n2.peer)).toMatchObject({ items: 1, bytes: 6 });
-      expect(consumer.stats).toEqual({ items: 3, bytes: 18, gaps: 0, filtered: 0 });
+      expect(consumer.totals).toEqual({ items: 3, bytes: 18, gaps: 0, filtered: 0 });
     }));
 
   it("count the time since a subscription was established", () =>

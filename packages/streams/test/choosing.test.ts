@@ -189,7 +189,7 @@ describe("a producer", () => {
 
   it("ends a subscription whose ticket expires while the last items are sent", () =>
     inCluster(async (cluster) => {
-      const n0 = await cluster.nodeWith({ options: { tuning: { closeDeadlineMs: 60_000 } } });
+      const n0 = await cluster.nodeWith({ options: { tuning: { closeTimeoutMs: 60_000 } } });
       const n1 = await cluster.node();
       const until = n0.clock.now() + 5_000;
       const producer = n0.streams.produce(Text, { allow: () => ({ until: new Date(until) }) });

@@ -55,7 +55,7 @@ describe("the members of a consumer group", () => {
       expect(sorted(members)).toEqual(numbers(300));
       for (const { items } of members) expect(items.length).toBeGreaterThan(80);
       expect(await other.receive()).toBe(0);
-      await cluster.until(() => other.stats.items === 300);
+      await cluster.until(() => other.totals.items === 300);
     }));
 
   it("get work as fast as they do it", () =>
@@ -148,7 +148,7 @@ describe("the members of a consumer group", () => {
         for (let count = 0; count < 2_000; count++) await producer.send(new Uint8Array(996));
       })();
       await cluster.sleep(10_000);
-      const items = members.map(({ stats }) => stats.items);
+      const items = members.map(({ totals }) => totals.items);
       const sum = items.reduce((all, one) => all + one, 0);
       expect(Math.abs(sum - 1_000)).toBeLessThan(50); // of 1,000 bytes with framing
       expect(Math.min(...items)).toBeGreaterThan(400);
@@ -220,9 +220,9 @@ describe("a handler that throws", () => {
         expect(pauseMs).toBeGreaterThanOrEqual(1_000);
         expect(pauseMs).toBeLessThan(1_050);
       }
-      const sum = (name: "done" | "failed") =>
-        workers.reduce((all, { stats }) => all + stats[name], 0);
-      expect([sum("done"), sum("failed")]).toEqual([200, 5]);
+      const sum = (name: "completed" | "failed") =>
+        workers.reduce((all, { totals }) => all + totals[name], 0);
+      expect([sum("completed"), sum("failed")]).toEqual([200, 5]);
     }));
 
   it("gets the item again as it was sent, although it has changed it", () =>
@@ -266,7 +266,7 @@ describe("a handler that throws", () => {
       };
       const worker = node.streams.work(Count, group, handle);
       for (const number of numbers(50)) await producer.send(number);
-      await cluster.until(() => worker.stats.done === 40, 5_000);
+      await cluster.until(() => worker.totals.completed === 40, 5_000);
     }));
 });
 
@@ -282,7 +282,7 @@ describe("an item that always fails", () => {
     const handle = (item: number) => (item === 0 ? Promise.reject(error) : undefined);
     const worker = node.streams.work(ByDigit, group, handle);
     for (const item of [0, 10, 1]) await producer.send(item);
-    await cluster.until(() => worker.stats.failed === 15, 20_000);
+    await cluster.until(() => worker.totals.failed === 15, 20_000);
     return { hub, node, producer, worker, atHub, atMember };
   }
 
@@ -296,7 +296,7 @@ describe("an item that always fails", () => {
       expect(hub.status.value.problems).toMatchObject([
         { name: "stream.item-failing", facts: { stream: "by digit", group, sequence: 0 } },
       ]);
-      expect(worker.stats.done).toBe(1);
+      expect(worker.totals.completed).toBe(1);
     }));
 
   it.each(["worker", "node"])("lets its %s close at once, and goes to the next member", (closed) =>
@@ -349,7 +349,7 @@ describe("an item that always fails", () => {
         2_100,
         Promise.all([flushing, (closed === "node" ? hub : producer).close()]),
       );
-      await cluster.until(() => worker.stats.gaps === 2);
+      await cluster.until(() => worker.totals.gaps === 2);
       expect(atHub.lines.at(-1)).toMatchObject({
         message: expect.stringContaining("data loss"),
         facts: { group, items: 2 },
@@ -437,11 +437,11 @@ describe("a worker", () => {
       );
       await producer.send(0);
       await cluster.until(() => events.length > 0);
-      node.streams.work(Count, group, () => events.push("done"));
+      node.streams.work(Count, group, () => events.push("completed"));
       await cluster.within(30_001, old.close());
       await producer.flush();
-      expect(events).toEqual(["begun", "aborted", "done"]);
-      expect(old.stats.failed).toBe(0);
+      expect(events).toEqual(["begun", "aborted", "completed"]);
+      expect(old.totals.failed).toBe(0);
     }));
 
   it("leaves items that it cannot read to a member that can, even to one that comes later", () =>
@@ -472,7 +472,7 @@ describe("a worker", () => {
         const isOfKey = (id: number) => id % 10 === key;
         expect(done.filter(isOfKey)).toEqual(numbers(200).filter(isOfKey));
       }
-      expect(old.stats.gaps).toBe(0);
+      expect(old.totals.gaps).toBe(0);
       await cluster.until(() => hub.status.value.problems.length === 0, 6_000);
     }));
 
@@ -525,7 +525,7 @@ describe("a worker", () => {
       await streams.produce(Count).send(0);
       await cluster.sleep(100);
       await cluster.within(Math.min(timeoutMs + 1, 40_000), worker.close({ timeoutMs }));
-      expect(worker.stats).toMatchObject({ items: 1, done });
+      expect(worker.totals).toMatchObject({ items: 1, completed: done });
     }),
   );
 
@@ -629,7 +629,7 @@ describe("the key of an aborted handler", () => {
       await worker.close();
       const next = hub.streams.work(ByDigit, group, () => {});
       await cluster.within(500, producer.flush());
-      expect([worker.stats.items, next.stats.done]).toEqual([0, 1]);
+      expect([worker.totals.items, next.totals.completed]).toEqual([0, 1]);
     }));
 });
 
@@ -668,7 +668,7 @@ describe("a producer", () => {
       }
       await cluster.within(5_000, producer.flush());
       expect(done.length).toBeLessThan(200);
-      expect(done.length + worker.stats.gaps).toBe(500);
+      expect(done.length + worker.totals.gaps).toBe(500);
       for (const key of numbers(10)) {
         const ofKey = done.filter((item) => item % 10 === key);
         expect(ofKey).toEqual(ofKey.toSorted((a, b) => a - b));
@@ -699,7 +699,7 @@ describe("a producer", () => {
       for (const number of numbers(3)) await producer.send(number);
       await producer.close();
       await cluster.sleep(1_000);
-      expect(members.map(({ consumer }) => consumer.stats.gaps).sort()).toEqual([0, 0, 3]);
+      expect(members.map(({ consumer }) => consumer.totals.gaps).sort()).toEqual([0, 0, 3]);
     }));
 
   it("tells another member of a gap that was lost with its connection", () =>
@@ -717,7 +717,7 @@ describe("a producer", () => {
       await producer.when.unsubscribed();
       const worker = second.streams.work(Count, group, () => {}, { onGap: () => {} });
       await cluster.sleep(2_000);
-      expect(worker.stats.done + worker.stats.gaps).toBe(10);
+      expect(worker.totals.completed + worker.totals.gaps).toBe(10);
     }));
 
   it("keeps all groups without members, and refuses a peer that has started 32", () =>

@@ -121,7 +121,7 @@ describe("a consumer of the best producers", () => {
       await feed.run(1_000);
       expect(story()).toBe("main gap standby gap main");
       expect(ticks()).toEqual(ticks().sort((a, b) => a - b));
-      expect(consumer.stats.gaps).toBe(0);
+      expect(consumer.totals.gaps).toBe(0);
     }));
 
   it("reports no gap if recent items make up for a switch and for the return", () =>

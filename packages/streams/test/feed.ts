@@ -27,7 +27,7 @@ export interface Source {
 /** A consumer of the best sources, and everything that it has read. */
 export interface Reader {
   readonly node: Node;
-  readonly consumer: Pick<Consumer<number>, "producers" | "refusals" | "stats" | "when">;
+  readonly consumer: Pick<Consumer<number>, "producers" | "refusals" | "totals" | "when">;
   readonly deliveries: (Delivery<number> | InitialState<number>)[];
 }
 

@@ -251,7 +251,7 @@ describe("a consumer", () => {
       const { consumer, reasons } = await rig(cluster, (link) => wrong[round++ % 8]?.(link));
       await cluster.until(() => reasons.length >= 8, 600_000);
       expect(new Set(reasons.map(({ name }) => name))).toEqual(new Set(["protocol-violation"]));
-      expect(consumer.stats.items).toBe(0);
+      expect(consumer.totals.items).toBe(0);
     }));
 
   it("closes a link if the producer's state is too large, and delivers none of it", () =>
@@ -265,7 +265,7 @@ describe("a consumer", () => {
       const { consumer, reasons } = await rig(cluster, answer, "initial-state");
       await cluster.until(() => reasons.length > 0);
       expect(reasons[0]?.name).toBe("protocol-violation");
-      expect(consumer.stats.items).toBe(17);
+      expect(consumer.totals.items).toBe(17);
       expect(consumer.tryReceive()).toBeUndefined();
     }));
 
@@ -278,7 +278,7 @@ describe("a consumer", () => {
       });
       await cluster.until(() => reasons.length > 0);
       expect(reasons[0]?.name).toBe("protocol-violation");
-      expect(consumer.stats.items).toBeLessThanOrEqual(8);
+      expect(consumer.totals.items).toBeLessThanOrEqual(8);
     }));
 
   it("closes a link if the producer claims an earlier position than before", () =>
@@ -293,7 +293,7 @@ describe("a consumer", () => {
       });
       await cluster.until(() => reasons.length >= 2, 30_000);
       expect(reasons[1]?.name).toBe("protocol-violation");
-      expect(consumer.stats).toMatchObject({ items: 1, gaps: 0 });
+      expect(consumer.totals).toMatchObject({ items: 1, gaps: 0 });
     }));
 
   it("still subscribes to other producers after one has claimed earlier positions many times", () =>
@@ -343,7 +343,7 @@ describe("a consumer", () => {
       });
       expect(await consumer.receive()).toBe("hello");
       const next = consumer.receive();
-      await cluster.until(() => consumer.stats.gaps === 1);
+      await cluster.until(() => consumer.totals.gaps === 1);
       expect(consumer.producers.map(({ peer }) => peer)).toEqual([bad]);
       const other = await cluster.node();
       await cluster.within(10_000, other.streams.produce(Text).send("fine"));

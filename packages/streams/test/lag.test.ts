@@ -46,7 +46,7 @@ describe("a consumer that does not read", () => {
       await flood(cluster, producer, 5_000);
       await cluster.sleep(1_000);
       const windowItems = Math.floor(10_000 / (itemBytes + 32));
-      expect(stuck.stats.items).toBe(windowItems);
+      expect(stuck.totals.items).toBe(windowItems);
       expect(producer.consumers.find(({ items }) => items === windowItems)).toBeDefined();
     }));
 
@@ -74,7 +74,7 @@ describe("a consumer that does not read", () => {
           await flood(cluster, producer, 1_000);
           await cluster.sleep(60_000);
         }
-        expect(stuck.stats.items).toBe(Math.floor(10_000 / (itemBytes + 32)));
+        expect(stuck.totals.items).toBe(Math.floor(10_000 / (itemBytes + 32)));
         expect([...stuck.refusals.values()]).toEqual(["too-slow"]);
         expect(producer.consumers.map(({ peer }) => peer)).toEqual([n1.peer]);
       }),
@@ -96,7 +96,7 @@ describe("a consumer that does not read", () => {
       ]);
       const got = readAll(consumer);
       await cluster.until(() => got.length === room);
-      expect(consumer.stats.gaps).toBe(0);
+      expect(consumer.totals.gaps).toBe(0);
     }));
 
   it("delays a consumer that comes later no more than one that was there", () =>
@@ -233,7 +233,7 @@ describe("a consumer that does not read", () => {
         await cluster.sleep(20);
       }
       await sending;
-      expect(consumer.stats).toMatchObject({ items: 500, gaps: 0 });
+      expect(consumer.totals).toMatchObject({ items: 500, gaps: 0 });
       expect(cluster.world.elapsedMs).toBeGreaterThan(10_000);
     }));
 
@@ -248,7 +248,7 @@ describe("a consumer that does not read", () => {
       await cluster.until(() => account.book.next === 2_001, 30_000);
       const { items, missed } = account.book;
       expect([account.faults, items + missed]).toEqual([[], 2_001]);
-      expect(stuck.stats).toMatchObject({ items, gaps: missed });
+      expect(stuck.totals).toMatchObject({ items, gaps: missed });
     }));
 
   it.each([
@@ -379,7 +379,7 @@ describe("a producer that closes before a consumer has read", () => {
       expect(await flood(cluster, producer, 200)).toBe(200);
       await cluster.within(2_100, producer.close());
       await cluster.within(100, consumer.when.unsubscribed());
-      const { items, gaps } = consumer.stats;
+      const { items, gaps } = consumer.totals;
       expect([items + gaps, items < 200]).toEqual([400, true]);
       expect(lines).toMatchObject(Array(warned).fill({ facts: { consumers: [n1.peer] } }));
     }),
@@ -396,7 +396,7 @@ describe("a producer that closes before a consumer has read", () => {
         await flood(cluster, producer, 1_000);
         cluster.memory.stall(n0.peer, n1.peer);
         await cluster.within(2_100, producer.close());
-        expect(consumer.stats.items).toBeLessThan(1_000);
+        expect(consumer.totals.items).toBeLessThan(1_000);
         expect(lines).toMatchObject([{ facts: { consumers: [n1.peer] } }]);
       },
       { bytesPerSecond: 20_000 },
@@ -449,7 +449,7 @@ describe("with default options and a producer that is faster than all consumers"
     for (let number = 0; number < total; number++) await producer.send(numbered(number, 1_024));
     const sendingMs = cluster.world.elapsedMs - startMs;
     await cluster.sleep(120_000); // those that were disconnected come back, and learn what they missed
-    return { missed: (await Promise.all(consumers)).map(({ stats }) => stats.gaps), sendingMs };
+    return { missed: (await Promise.all(consumers)).map(({ totals }) => totals.gaps), sendingMs };
   }
 
   it.each<[string, Reader[]]>([
@@ -516,6 +516,6 @@ describe("a producer that never yields", () => {
       const total = 100_000;
       for (; sent < total; sent++) await producer.send(numbered(sent));
       await cluster.until(() => got.length === total, 10_000);
-      expect(consumer.stats.gaps).toBe(0);
+      expect(consumer.totals.gaps).toBe(0);
     }));
 });

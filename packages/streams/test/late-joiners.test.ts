@@ -151,7 +151,7 @@ describe("recent items", () => {
       await producer.when.subscribed();
       await cluster.within(10, send(producer, 1_000, 1_003));
       await cluster.sleep(5_000);
-      expect(consumer.stats.items).toBeLessThan(30);
+      expect(consumer.totals.items).toBeLessThan(30);
       expect(consumer.when.caughtUp().met).toBe(false);
       const seen = read(consumer);
       await producer.flush();
@@ -168,8 +168,8 @@ describe("recent items", () => {
       await producer.when.subscribed();
       await producer.close();
       await consumer.when.unsubscribed();
-      expect(consumer.stats.gaps).toBeGreaterThan(0);
-      expect(consumer.stats.items + consumer.stats.gaps).toBe(100);
+      expect(consumer.totals.gaps).toBeGreaterThan(0);
+      expect(consumer.totals.items + consumer.totals.gaps).toBe(100);
     }));
 });
 
@@ -238,12 +238,12 @@ describe("an initial state", () => {
       const options = { initialState: () => ticks(0, 1_000), egress: { bytesPerSecond: 5_000 } };
       const producer = nodes[0].streams.produce(Ticks, options);
       const consumer = nodes[1].streams.consume(Ticks, { start: "initial-state" });
-      await cluster.until(() => consumer.stats.items > 0);
+      await cluster.until(() => consumer.totals.items > 0);
       await interrupt(cluster, producer, nodes, async () => {});
       expect(consumer.tryReceive()).toBeUndefined();
       const seen: number[] = [];
       void (async () => {
-        for await (const batch of consumer.batches({ max: 300 })) {
+        for await (const batch of consumer.batches({ maxItems: 300 })) {
           await cluster.sleep(10);
           seen.push(...batch.map(({ n }) => n));
         }
@@ -349,7 +349,7 @@ it("filters and versions apply to recent items and to a state, also with trace c
     const seen = consumers.map(read);
     for (const consumer of consumers) await consumer.when.caughtUp();
     expect(seen).toEqual([[1, 3], [[11, 13]], [-1, -3], [[-11, -13]]]);
-    expect(consumers.map(({ stats }) => stats.items)).toEqual([2, 2, 4, 4]);
+    expect(consumers.map(({ totals }) => totals.items)).toEqual([2, 2, 4, 4]);
     expect(consumers[0]?.position).toEqual(new Map([[a.peer, producer.position]]));
   }));
 

@@ -34,7 +34,7 @@ describe("a program that sends and exits", () => {
       const producer = n0.streams.produce(Bytes);
       for (let number = 0; number < 2_000; number++) await producer.send(new Uint8Array(1_000));
       await producer.close();
-      expect(consumer.stats).toMatchObject({ items: 2_000, gaps: 0 });
+      expect(consumer.totals).toMatchObject({ items: 2_000, gaps: 0 });
     }));
 
   it("waits for consumers without room, up to a deadline", () =>
@@ -146,7 +146,7 @@ describe("a consumer that is closed", () => {
       const consumer = n1.streams.consume(Text);
       const producer = n0.streams.produce(Text);
       for (const item of ["a", "b", "c"]) await producer.send(item);
-      await cluster.until(() => consumer.stats.items === 3);
+      await cluster.until(() => consumer.totals.items === 3);
       await consumer.close();
       expect(await collect(consumer)).toEqual(["a", "b", "c"]);
       expect(await collect(consumer.batches())).toEqual([]);
@@ -232,11 +232,11 @@ describe("options out of range", () => {
         () => streams.produce(Text, { onlineWhen: { atLeast: -1 } }),
         () => streams.consume(Text, { tuning: { windowBytes: 1023 } }),
         () => streams.consume(Text, { onlineWhen: { atLeast: 0.5 } }),
-        () => streams.consume(Text).batches({ max: 0 }),
+        () => streams.consume(Text).batches({ maxItems: 0 }),
         () => streams.consume(Text).when.subscribed({ atLeast: -1 }),
         () => defineStream("a", { version: 2, previous: { 2: {} } }),
         () => defineStream("a", { version: 99, previous: Array.from({ length: 65 }, () => ({})) }),
-        () => streamsService({ tuning: { closeDeadlineMs: -1 } }),
+        () => streamsService({ tuning: { closeTimeoutMs: -1 } }),
         () => streamsService({ tuning: { maxQueuedBytes: Number.NaN } }),
       ];
       for (const call of wrong) expect(call).toThrow(RangeError);
@@ -251,7 +251,7 @@ describe("a subscription that was lost", () => {
       const consumer = n1.streams.consume(Text);
       await cluster.within(3_000, consumer.when.subscribed());
       await producer.send("before");
-      await cluster.until(() => consumer.stats.items === 1);
+      await cluster.until(() => consumer.totals.items === 1);
       cluster.memory.change({ connectFailure: 1 });
       cluster.memory.stall(n0.peer, n1.peer);
       await cluster.within(20_000, consumer.when.unsubscribed());
@@ -289,7 +289,7 @@ describe("a subscription that was lost", () => {
       await cluster.within(3_000, second.streams.produce(Text).send("second"));
       expect((await deliveries.next()).value).toMatchObject({ kind: "gap", count: undefined });
       expect((await deliveries.next()).value).toMatchObject({ item: "second", sequence: 0 });
-      expect(consumer.stats.gaps).toBe(0);
+      expect(consumer.totals.gaps).toBe(0);
     }));
 
   it("is still a single subscription after a hundred losses", { tags: "slow" }, () =>
@@ -332,7 +332,7 @@ describe("an item that does not match the consumer's schema", () => {
         },
         { item: "next", sequence: 2 },
       ]);
-      expect(consumer.stats).toMatchObject({ items: 3, gaps: 1 });
+      expect(consumer.totals).toMatchObject({ items: 3, gaps: 1 });
       expect(consumer.refusals).toEqual(new Map());
       // The credit of the item was returned: any number of them does not stop the stream.
       const last = consumer.receive();
@@ -391,7 +391,7 @@ describe("two versions of a stream", () => {
       const order = { customer: "Bob", city: "Ulm" };
       for (const id of [1, 2, 3]) await cluster.within(3_000, producer.send({ id, ...order }));
       expect(await cluster.within(3_000, consumer.receive())).toEqual({ id: 3, name: "Bob" });
-      expect(consumer.stats).toMatchObject({ items: 3, gaps: 2 });
+      expect(consumer.totals).toMatchObject({ items: 3, gaps: 2 });
       expect(lines).toMatchObject([{ facts: { version: 1, error: new Error("no name") } }]);
     }));
 

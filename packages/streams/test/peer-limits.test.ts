@@ -113,8 +113,8 @@ describe("a consumer group whose member does not work", () => {
       const consumer = other.streams.consume(Quotes);
       void read(consumer);
       await sendFor(500, 2);
-      expect(consumer.stats).toMatchObject({ items: 500, gaps: 0 });
-      expect(worker.stats.gaps).toBeGreaterThan(400);
+      expect(consumer.totals).toMatchObject({ items: 500, gaps: 0 });
+      expect(worker.totals.gaps).toBeGreaterThan(400);
       expect(lines).toMatchObject([{ message: expect.stringContaining("data loss") }]);
     }));
 
@@ -123,7 +123,7 @@ describe("a consumer group whose member does not work", () => {
       const { other, sendFor } = await rig(cluster);
       const worker = other.streams.work(Quotes, "shipping", () => cluster.sleep(2));
       await sendFor(5_000, 2);
-      expect(worker.stats).toMatchObject({ done: 500, gaps: 0 });
+      expect(worker.totals).toMatchObject({ completed: 500, gaps: 0 });
     }));
 
   it("stalls a producer that needs no consumer for a second", () =>
@@ -138,7 +138,7 @@ describe("a consumer group whose member does not work", () => {
     inCluster(async (cluster) => {
       const { worker, sendFor } = await rig(cluster);
       expect(await sendFor(5_000, 1)).toBeLessThan(100);
-      expect(worker.stats.gaps).toBe(0);
+      expect(worker.totals.gaps).toBe(0);
     }));
 
   it("is waited for beside other consumers if the producer allows that", () =>
@@ -146,6 +146,6 @@ describe("a consumer group whose member does not work", () => {
       const { other, worker, sendFor } = await rig(cluster, { lag: { allowWait: true } });
       void read(other.streams.consume(Quotes));
       expect(await sendFor(5_000, 2)).toBeLessThan(100);
-      expect(worker.stats.gaps).toBe(0);
+      expect(worker.totals.gaps).toBe(0);
     }));
 });

@@ -58,7 +58,7 @@ describe("reading a stream", () => {
       const { producer, consumer } = await pair(cluster);
       expect(consumer.tryReceive()).toBeUndefined();
       await producer.send("a");
-      await cluster.until(() => consumer.stats.items === 1);
+      await cluster.until(() => consumer.totals.items === 1);
       expect([consumer.tryReceive(), consumer.tryReceive()]).toEqual(["a", undefined]);
     }));
 
@@ -66,8 +66,8 @@ describe("reading a stream", () => {
     inCluster(async (cluster) => {
       const { producer, consumer } = await pair(cluster);
       for (let number = 0; number < 10; number++) await producer.send(`${number}`);
-      await cluster.until(() => consumer.stats.items === 10);
-      const batches = consumer.batches({ max: 4 })[Symbol.asyncIterator]();
+      await cluster.until(() => consumer.totals.items === 10);
+      const batches = consumer.batches({ maxItems: 4 })[Symbol.asyncIterator]();
       const lots = [await batches.next(), await batches.next(), await batches.next()];
       expect(lots.map(({ value }) => value)).toEqual([
         ["0", "1", "2", "3"],
@@ -82,7 +82,7 @@ describe("reading a stream", () => {
       const other = await cluster.node();
       await producer.send("a");
       await producer.send("b");
-      await cluster.until(() => consumer.stats.items === 2);
+      await cluster.until(() => consumer.totals.items === 2);
       await cluster.within(3_000, other.streams.produce(Text).send("c"));
       const deliveries = consumer.deliveries()[Symbol.asyncIterator]();
       const [a, b, c] = [await deliveries.next(), await deliveries.next(), await deliveries.next()];

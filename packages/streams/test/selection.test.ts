@@ -48,11 +48,11 @@ describe("a filter", () => {
         const { value } = await deliveries.next();
         expect(value).toMatchObject({ kind: "item", sequence, item: quote(sequence) });
       }
-      await cluster.until(() => all.stats.items === 1_000);
+      await cluster.until(() => all.totals.items === 1_000);
       await producer.close();
-      await cluster.until(() => consumer.stats.filtered === 750);
-      expect(consumer.stats).toMatchObject({ items: 250, gaps: 0 });
-      expect(all.stats).toMatchObject({ items: 1_000, gaps: 0, filtered: 0 });
+      await cluster.until(() => consumer.totals.filtered === 750);
+      expect(consumer.totals).toMatchObject({ items: 250, gaps: 0 });
+      expect(all.totals).toMatchObject({ items: 1_000, gaps: 0, filtered: 0 });
       expect(n0.peer).not.toBe(n1.peer);
     }));
 
@@ -78,9 +78,9 @@ describe("a filter", () => {
       await send(40, 47);
       await cluster.until(() => prices.at(-1) === 46);
       expect(prices).toEqual([2, 6, 42, 46]);
-      expect(consumer.stats).toEqual({
+      expect(consumer.totals).toEqual({
         items: 4,
-        bytes: consumer.stats.bytes,
+        bytes: consumer.totals.bytes,
         gaps: 8, // 10, 14, … 38
         filtered: 35,
       });
@@ -101,8 +101,8 @@ describe("a filter", () => {
         { pair: "GBPUSD" },
         { pair: "GBPUSD" },
       ]);
-      await cluster.until(() => consumer.stats.items === 8);
-      expect([consumer.tryReceive(), consumer.stats.filtered]).toEqual([undefined, 6]);
+      await cluster.until(() => consumer.totals.items === 8);
+      expect([consumer.tryReceive(), consumer.totals.filtered]).toEqual([undefined, 6]);
     }));
 
   it("costs nothing on the wire while no item matches", () =>
@@ -112,7 +112,7 @@ describe("a filter", () => {
       await producer.flush();
       const [there] = producer.consumers;
       expect(there).toMatchObject({ items: 0, bytes: 0, filtered: 100 });
-      expect(consumer.stats).toMatchObject({ items: 0, bytes: 0, filtered: 0 });
+      expect(consumer.totals).toMatchObject({ items: 0, bytes: 0, filtered: 0 });
     }));
 });
 
@@ -130,7 +130,7 @@ describe("a consumer that chooses", () => {
       for (const [index, price] of prices.slice(1, -1).entries()) {
         expect(price - (prices[index] ?? 0)).toBeGreaterThan(95); // not older than the read before it
       }
-      expect(consumer.stats).toMatchObject({ items: prices.length, gaps: 1_000 - prices.length });
+      expect(consumer.totals).toMatchObject({ items: prices.length, gaps: 1_000 - prices.length });
       const [there] = producer.consumers;
       expect(there).toMatchObject({ items: prices.length, dropped: 1_000 - prices.length });
     }));
@@ -147,7 +147,7 @@ describe("a consumer that chooses", () => {
       await cluster.until(() => prices.includes(99));
       expect(first).toEqual(quote(0));
       expect(prices).toEqual([96, 97, 98, 99]);
-      expect(consumer.stats).toMatchObject({ items: 5, gaps: 95 });
+      expect(consumer.totals).toMatchObject({ items: 5, gaps: 95 });
     }));
 
   it("`sample` reads the newest item once in a while", () =>
@@ -161,7 +161,7 @@ describe("a consumer that chooses", () => {
       await cluster.until(() => prices.at(-1) === 999);
       expect(prices.length).toBeGreaterThanOrEqual(6);
       expect(prices.length).toBeLessThanOrEqual(7);
-      expect(consumer.stats.gaps).toBe(1_000 - prices.length);
+      expect(consumer.totals.gaps).toBe(1_000 - prices.length);
     }));
 
   it("`wait` is refused, unless the producer allows it", () =>

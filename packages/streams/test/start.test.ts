@@ -104,7 +104,7 @@ describe("the first items of a new producer", () => {
       expect([producer.trySend(1), producer.trySend(2)]).toEqual(["sent", "sent"]);
       await cluster.sleep(3_000);
       expect(await received(waiting)).toEqual(["gap of 2"]);
-      expect(members.map(({ stats }) => stats.gaps).sort()).toEqual([0, 2]);
+      expect(members.map(({ totals }) => totals.gaps).sort()).toEqual([0, 2]);
     }));
 
   it("are no gap for a consumer that started later, or that did not want the producer then", () =>
@@ -146,10 +146,10 @@ describe("the items that a node produces itself", () => {
       await Promise.all([0, 1, 2, 3].map((n) => producer.send({ n })));
       await cluster.sleep(100);
       expect([odd.tryReceive(), odd.tryReceive()]).toEqual([{ n: 1 }, { n: 3 }]);
-      expect(odd.stats).toMatchObject({ items: 2, filtered: 2, gaps: 0 });
+      expect(odd.totals).toMatchObject({ items: 2, filtered: 2, gaps: 0 });
       let last = await latest.receive();
       while (last?.n !== 3) last = await latest.receive();
-      expect(latest.stats.items + latest.stats.gaps).toBe(4);
+      expect(latest.totals.items + latest.totals.gaps).toBe(4);
     }));
 
   it("are shared between its members of a group and those of other nodes", () =>

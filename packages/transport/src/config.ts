@@ -382,7 +382,7 @@ export const revocationConfirmMs = 5_000;
 /** How many discovered peers are remembered until a service listens for them. */
 export const discoveredEarlyMax = 16;
 
-/** How often a node with `joinWithinMs` checks whether every seed has refused it, in milliseconds. */
+/** How often a node with `joinTimeoutMs` checks whether every seed has refused it, in milliseconds. */
 export const refusalCheckMs = 100;
 
 /** How many names of nodes, and how many of tools, a node remembers. Beyond that, logs show the ids of the peers that changed longest ago. */

@@ -167,7 +167,7 @@ export interface ComposeNodeOptions<M = object> {
    * this many milliseconds, or at once if every seed refuses it. A node without seeds counts as joined immediately. Default: starting
    * does not wait, and the node keeps dialling its seeds in the background.
    */
-  readonly joinWithinMs?: number;
+  readonly joinTimeoutMs?: number;
   /** Closes the node when it aborts. Default: none. */
   readonly signal?: AbortSignal;
   /**
@@ -231,7 +231,7 @@ const optionNames: OptionNames<ComposeNodeOptions> = {
   revocations: true,
   secretKey: true,
   identity: true,
-  joinWithinMs: true,
+  joinTimeoutMs: true,
   signal: true,
   log: true,
   telemetry: true,
@@ -473,7 +473,7 @@ const reservedNames: readonly string[] = [
  * address, and `INVALID_CONFIG` if an address or an invite is malformed.
  * @throws The service's error if a service fails to start.
  * @throws `UNAVAILABLE`, `WRONG_NETWORK`, `NOT_ALLOWED`, `INCOMPATIBLE` or `OVERLOADED` if the node
- * cannot join within `joinWithinMs`.
+ * cannot join within `joinTimeoutMs`.
  * @example
  * ```ts
  * import { composeNode, discovery, libp2pTransport, topics } from "mosaik/advanced";
@@ -540,7 +540,7 @@ async function startNode<const M extends ServiceFactories>(
     givenLog,
   });
   const own = log.child("transport");
-  const context = { network: id, identity, clock, random, log: own };
+  const context = { networkId: id, identity, clock, random, log: own };
   const givenTelemetry = init.telemetry?.();
   // `telemetry: openTelemetry`, without the call, would otherwise record nothing and never say so.
   const isTelemetry = init.telemetry === undefined || typeof givenTelemetry === "object";
@@ -602,7 +602,7 @@ async function startNode<const M extends ServiceFactories>(
   }
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
-    network: id,
+    networkId: id,
     peer: identity.peer,
     identity,
     ed25519: crypto,
@@ -656,7 +656,7 @@ async function startNode<const M extends ServiceFactories>(
       cleanup.add(() => service.close());
       init.signal?.throwIfAborted();
     }
-    const { joinWithinMs: withinMs } = init;
+    const { joinTimeoutMs: withinMs } = init;
     if (withinMs !== undefined) {
       const { signal = stop.signal } = init;
       const ready = Object.values(running).flatMap((service) => service.ready ?? []);
@@ -774,7 +774,7 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   checkOptions("composeNode()", init, optionNames);
   checkOptions("tuning", init.tuning, tuningNames);
   checkOptions("tuning.system", init.tuning?.system, systemNames);
-  const { network, secret, transport, services, joinWithinMs = 1 } = init;
+  const { network, secret, transport, services, joinTimeoutMs = 1 } = init;
   checkNetworkName(network);
   const isFactory = typeof transport === "function";
   checkType("transport", "a transport such as libp2pTransport()", transport, isFactory);
@@ -794,8 +794,8 @@ function checkNodeOptions(init: ComposeNodeOptions): void {
   checkConfiguredGrants(init.grants);
   if (typeof init.tickets !== "function") checkTickets(init.tickets);
   if (typeof secret !== "string") checkStrings("secret", secret);
-  if (!(joinWithinMs > 0))
-    throw new RangeError(`joinWithinMs must be a number above 0, got ${joinWithinMs}`);
+  if (!(joinTimeoutMs > 0))
+    throw new RangeError(`joinTimeoutMs must be a number above 0, got ${joinTimeoutMs}`);
 }
 
 function checkTickets(tickets: readonly string[] = []): readonly string[] {

@@ -21,9 +21,9 @@ import type { CloseReason, Link, Protocol, ReasonTable } from "./protocol.ts";
 
 /** What a node needs from each of its running parts, such as streams, discovery or a service of your own. */
 export interface Service {
-  /** True once the service can work with other nodes. `composeNode` with `joinWithinMs` waits for it. */
+  /** True once the service can work with other nodes. `composeNode` with `joinTimeoutMs` waits for it. */
   readonly ready?: Watch<boolean>;
-  /** The reason why waiting for `ready` is of no use, if there is one. `joinWithinMs` then fails at once. */
+  /** The reason why waiting for `ready` is of no use, if there is one. `joinTimeoutMs` then fails at once. */
   readonly refusal?: MosaikError | undefined;
   /** Closes the service and everything that it started. It must be safe to call twice. */
   close(): Promise<void>;
@@ -48,7 +48,7 @@ export interface ServiceFactory<Self extends object, Dependencies extends object
 /** What a node gives to each of its services: its identity, clock, logger and connections. */
 export interface ServiceContext {
   /** The id of the network. */
-  readonly network: NetworkId;
+  readonly networkId: NetworkId;
   /** The id of this node. */
   readonly peer: PeerId;
   /** The key pair of this node, for signing. */

@@ -283,7 +283,7 @@ export interface TransportContext {
    * `false`.
    */
   readonly opensTunnels?: boolean;
-  readonly network: NetworkId;
+  readonly networkId: NetworkId;
   readonly identity: Identity;
   readonly clock: Clock;
   readonly random: Random;

@@ -399,7 +399,7 @@ describe("the entrance", () => {
     const ask = async (options: DiagnosticsOptions, key?: string): Promise<unknown> => {
       const client = await nodes.node("client", options);
       await nodes.world.settle(client.tally.context.connect(node.addresses[0] ?? ""));
-      const given = key === undefined ? {} : { key };
+      const given = key === undefined ? {} : { readKey: key };
       const inspection = await nodes.world.settle(client.diagnostics.inspect(node.peer, given));
       expect(await nodes.world.settle(inspection.read(Tally))).toMatchObject({ total: 0 });
       const next = inspection.follow(Content)[Symbol.asyncIterator]().next();
@@ -429,7 +429,9 @@ describe("the entrance", () => {
     const lacking = { code: "NOT_ALLOWED", detail: "diagnostics-grant" };
     await expect(nodes.world.settle(inspection.act(Add, 1))).rejects.toMatchObject(lacking);
     await expect(nodes.world.settle(inspection.read(Content))).rejects.toMatchObject(lacking);
-    const wrong = one.diagnostics.inspect(two.peer, { key: "7c1e9a40b35fd8266e04c7f1a9b28d53" });
+    const wrong = one.diagnostics.inspect(two.peer, {
+      readKey: "7c1e9a40b35fd8266e04c7f1a9b28d53",
+    });
     await expect(nodes.world.settle(wrong)).rejects.toMatchObject(refused);
   });
 
@@ -567,14 +569,12 @@ describe("a forwarded connection", () => {
     await nodes.world.settle(two.tally.context.connect(three.addresses[0] ?? ""));
     await appoint(nodes, two.tally, 600_000);
     const inspect = (key?: string, peer = three.peer) =>
-      one.diagnostics.inspect(peer, { key, via: two.peer });
+      one.diagnostics.inspect(peer, { readKey: key, via: two.peer });
     /** Another client of the node in the middle. */
     const inspectFromAnother = async () => {
       const other = await nodes.node("other", { readKey });
       await nodes.world.settle(other.tally.context.connect(two.addresses[0] ?? ""));
-      return nodes.world.settle(
-        other.diagnostics.inspect(three.peer, { key: readKey, via: two.peer }),
-      );
+      return nodes.world.settle(other.diagnostics.inspect(three.peer, { readKey, via: two.peer }));
     };
     return { world: nodes.world, nodes, one, two, three, inspect, inspectFromAnother };
   }

@@ -39,7 +39,7 @@ export class MemoryWorld {
   async transport(options?: { readonly address?: string }): Promise<Transport> {
     const random = this.world.random("identities");
     return await this.network.transport(options)({
-      network: networkId("test"),
+      networkId: networkId("test"),
       identity: ed25519.identity(random.bytes(32)),
       clock: this.world.clock(),
       random,

@@ -104,8 +104,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Pending calls of a node, before `OVERLOADED`", count(functions.pendingCallsMax)],
     [
       "Wait of a closing function for its running calls",
-      time(functions.functionsDefaults.closeDeadlineMs),
-      "tuning.functions.closeDeadlineMs",
+      time(functions.functionsDefaults.closeTimeoutMs),
+      "tuning.functions.closeTimeoutMs",
     ],
   ],
   Streams: [
@@ -116,8 +116,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Pending calls of `send`, before `OVERLOADED`", count(streams.pendingSendsMax)],
     [
       "Wait of a closing producer for consumers that make no progress",
-      time(streams.closeDeadlineMsDefault),
-      "tuning.streams.closeDeadlineMs",
+      time(streams.closeTimeoutMsDefault),
+      "tuning.streams.closeTimeoutMs",
     ],
     ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
     ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],

@@ -24,7 +24,7 @@ export interface Exposed {
   /** The maps whose entries clients may read, list, **write and delete**. Default: none. */
   readonly maps?: readonly CollectionDefinition<unknown>[] | undefined;
   /** The event logs that clients may read, follow as server-sent events, and **append to**. Default: none. */
-  readonly logs?: readonly CollectionDefinition<unknown>[] | undefined;
+  readonly eventLogs?: readonly CollectionDefinition<unknown>[] | undefined;
   /** The streams that clients may follow as server-sent events. Default: none. */
   readonly streams?: readonly StreamDefinition<unknown, never>[] | undefined;
 }
@@ -44,10 +44,10 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     (each) => each.kind === "queue",
   );
   const maps = checkList("maps", "defineMap", exposed.maps, (each) => each.kind === "map");
-  const logs = checkList(
-    "logs",
+  const eventLogs = checkList(
+    "eventLogs",
     "defineEventLog",
-    exposed.logs,
+    exposed.eventLogs,
     (each) => each.kind === "event-log",
   );
   const streams = checkList(
@@ -63,12 +63,14 @@ export function routesOf(context: RouteContext, exposed: Exposed): Route[] {
     ...functions.flatMap((each) => functionRoutes(context, each)),
     ...queues.flatMap((each) => on(each, queueRoutes(context, each as QueueDefinition<unknown>))),
     ...maps.flatMap((each) => on(each, mapRoutes(context, each as AnyMapDefinition))),
-    ...logs.flatMap((each) => on(each, logRoutes(context, each as EventLogDefinition<unknown>))),
+    ...eventLogs.flatMap((each) =>
+      on(each, logRoutes(context, each as EventLogDefinition<unknown>)),
+    ),
     ...streams.flatMap((each) => streamRoutes(context, each)),
   ];
   if (routes.length === 0) {
     throw new RangeError(
-      "the gateway would expose nothing: give it functions, queues, maps, logs or streams",
+      "the gateway would expose nothing: give it functions, queues, maps, eventLogs or streams",
     );
   }
   const seen = new Set<string>();

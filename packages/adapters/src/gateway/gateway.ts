@@ -108,7 +108,7 @@ const gatewayOptions: OptionNames<GatewayOptions> = {
   functions: true,
   queues: true,
   maps: true,
-  logs: true,
+  eventLogs: true,
   streams: true,
   basePath: true,
   limits: true,
@@ -156,7 +156,7 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
   });
   const routes = routesOf({ node, clock, components, idempotency }, options);
   if (
-    [options.maps, options.queues, options.logs]
+    [options.maps, options.queues, options.eventLogs]
       .flat()
       .some((each) => each?.name === remembering.name)
   ) {

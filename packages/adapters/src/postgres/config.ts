@@ -8,7 +8,7 @@ export const tableDefault = "mosaik.outbox";
 export const tableNameLengthMax = 48;
 
 /** How often an idle relay looks for rows without being notified, in milliseconds. */
-export const pollMsDefault = 1_000;
+export const pollIntervalMsDefault = 1_000;
 /** When a relay looks again for the rows of commits that were under way. */
 export const commitBackoff: BackoffPolicy = { firstMs: 4, longestMs: 100 };
 /** How long after adding a row a node checks that there is a relay, and then how often while there is none, in milliseconds. */

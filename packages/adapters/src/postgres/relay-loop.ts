@@ -27,7 +27,7 @@ export interface RelayLoopParts extends TargetPublisherParts {
   readonly ownership: OwnershipCheck;
   readonly rows: OutboxRows;
   readonly host: PollerHost;
-  readonly pollMs: number;
+  readonly pollIntervalMs: number;
 }
 
 /**
@@ -195,12 +195,15 @@ export class RelayLoop {
 
   /** Waits for a notification, or until it is time to poll, which is soon if a commit was under way. */
   async #wait(): Promise<void> {
-    const { client, host, pollMs, signal } = this.#parts;
+    const { client, host, pollIntervalMs, signal } = this.#parts;
     if (this.#isWoken) return;
     const pauseMs =
       this.#earlyReads === 0
-        ? pollMs
-        : Math.min(pollMs, backoffMs(commitBackoff, this.#earlyReads, client.context.random));
+        ? pollIntervalMs
+        : Math.min(
+            pollIntervalMs,
+            backoffMs(commitBackoff, this.#earlyReads, client.context.random),
+          );
     using deadline = new Deadline(host.pauseClock, pauseMs, { signal });
     const { promise, resolve } = Promise.withResolvers<void>();
     using _ending = onAbort(deadline.signal, () => resolve());

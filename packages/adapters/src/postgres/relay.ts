@@ -12,7 +12,7 @@ import {
   sleep,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceServices } from "@mosaik/store";
-import { endCheckMs, pollMsDefault, relayBackoff } from "./config.ts";
+import { endCheckMs, pollIntervalMsDefault, relayBackoff } from "./config.ts";
 import {
   checkRelayDatabase,
   connect,
@@ -35,7 +35,7 @@ export interface RelayOptions {
    * How often the relay looks for rows without being notified, in milliseconds, from 10 to 60,000.
    * Lower it if notifications cannot arrive, as behind PgBouncer. Default: 1,000.
    */
-  readonly pollMs?: number | undefined;
+  readonly pollIntervalMs?: number | undefined;
   /**
    * Whether the relay waits for notifications with `LISTEN`. Pass `true` for a proxy that keeps
    * each session on one connection. Default: only if it connects directly, because PgBouncer in
@@ -54,7 +54,7 @@ export interface RelayOptions {
 }
 
 const relayOptions: OptionNames<RelayOptions> = {
-  pollMs: true,
+  pollIntervalMs: true,
   listen: "boolean",
   takeOver: "boolean",
   signal: true,
@@ -86,7 +86,7 @@ export interface RelayedOutbox {
 export class ElectedRelay implements OutboxRelay {
   readonly #outbox: RelayedOutbox;
   readonly #database: RelayDatabase;
-  readonly #pollMs: number;
+  readonly #pollIntervalMs: number;
   readonly #listen: boolean | undefined;
   readonly #takeOver: TakeOverState | undefined;
   readonly #report: RelayReport;
@@ -96,11 +96,11 @@ export class ElectedRelay implements OutboxRelay {
   constructor(outbox: RelayedOutbox, database: RelayDatabase, options: RelayOptions | undefined) {
     checkRelayDatabase("relay()", database);
     checkOptions("relay()", options, relayOptions);
-    const { pollMs = pollMsDefault, listen, takeOver = false } = options ?? {};
-    checkInteger("pollMs", pollMs, 10, 60_000);
+    const { pollIntervalMs = pollIntervalMsDefault, listen, takeOver = false } = options ?? {};
+    checkInteger("pollIntervalMs", pollIntervalMs, 10, 60_000);
     this.#outbox = outbox;
     this.#database = database;
-    this.#pollMs = pollMs;
+    this.#pollIntervalMs = pollIntervalMs;
     this.#listen = listen;
     this.#takeOver = takeOver ? { formerOwners: new Set() } : undefined;
     const { context } = outbox.node.data.client;
@@ -210,7 +210,7 @@ export class ElectedRelay implements OutboxRelay {
     const rows = new OutboxRows(connection, table);
     if ((await rows.identify()) !== name)
       throw new MosaikError("UNAVAILABLE", "the pool now connects to another database");
-    const pollMs = this.#pollMs;
+    const pollIntervalMs = this.#pollIntervalMs;
     const loop = new RelayLoop({
       client,
       host,
@@ -219,7 +219,7 @@ export class ElectedRelay implements OutboxRelay {
       ownership,
       rows,
       report,
-      pollMs,
+      pollIntervalMs,
       signal,
     });
     if (listens) await connection.listen(table.bare, loop.wake);

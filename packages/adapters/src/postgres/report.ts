@@ -109,7 +109,7 @@ export class RelayReport implements Disposable {
     this.#hasNotedPolling = true;
     this.#context.log.info(
       "the relay only polls, because it reaches PostgreSQL through a proxy, which may pass its LISTEN on to other " +
-        "clients; lower pollMs, or pass { listen: true } if the proxy keeps each session on one connection",
+        "clients; lower pollIntervalMs, or pass { listen: true } if the proxy keeps each session on one connection",
       { table: this.#table },
     );
   }

@@ -8,7 +8,7 @@ import { createNode } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { createGateway } from "../../src/gateway/index.ts";
 import { token } from "./client.ts";
-import { logs, Sales } from "./shop.ts";
+import { eventLogs, Sales } from "./shop.ts";
 
 /** Node.js has the EventSource of the browsers, but only behind a flag. */
 const page = `
@@ -24,7 +24,7 @@ test("a real EventSource loses nothing in a deploy, and stops when its log was d
   await using node = await createNode({ network: "sse", data: "memory", listen: ["127.0.0.1:0"] });
   const sales = await node.open(Sales);
   await sales.append({ sku: "old" });
-  let gateway = createGateway(node, { token, logs });
+  let gateway = createGateway(node, { token, eventLogs });
   // An application that adds the token, which a page must not know.
   const server = createServer(async (incoming, outgoing) => {
     const lastEventId = String(incoming.headers["last-event-id"] ?? "");
@@ -50,7 +50,7 @@ test("a real EventSource loses nothing in a deploy, and stops when its log was d
   await gateway.close();
   await sales.append({ sku: "nail" });
   await expectLines("CLOSED", "CLOSED");
-  gateway = createGateway(node, { token, logs });
+  gateway = createGateway(node, { token, eventLogs });
   await expectLines("start", "nail");
   await sales.append({ sku: "screw" });
   await expectLines("screw");

@@ -6,7 +6,7 @@ import { loseQuorum } from "../stores/cluster.ts";
 import { connect, follow } from "./client.ts";
 
 const Numbers = defineEventLog("numbers", { schema: z.number(), retain: { forMs: 60_000 } });
-const logs = [Numbers];
+const eventLogs = [Numbers];
 const path = "/logs/numbers/events";
 
 const eventsOf = (...values: unknown[]) => values.map((value) => ({ value }));
@@ -22,7 +22,7 @@ const summaryOf = (text: string) =>
 
 test("events are appended with ids and keys, and read in pages", async () => {
   await using node = await createTestNode();
-  const { send } = connect(node, { logs });
+  const { send } = connect(node, { eventLogs });
   const json = { value: 7, id: "a", key: "k" };
   expect((await send(`POST ${path}`, { json })).body).toEqual({ offset: 0, isNew: true });
   expect((await send(`POST ${path}`, { json })).body).toEqual({ offset: 0, isNew: false });
@@ -43,7 +43,7 @@ test("events are appended with ids and keys, and read in pages", async () => {
 
 test("a list is appended whole or not at all, and once for its idempotency key", async () => {
   await using node = await createTestNode();
-  const { send } = connect(node, { logs });
+  const { send } = connect(node, { eventLogs });
   const invalid = await send(`POST ${path}`, { json: eventsOf(1, "2") });
   expect(invalid.body.errors).toMatchObject([{ field: "1.value" }]);
   const tooMany = await send(`POST ${path}`, { json: eventsOf(...Array(1_001).fill(1)) });
@@ -57,7 +57,7 @@ test("a list is appended whole or not at all, and once for its idempotency key",
 
 test("of concurrent requests with one id only one is told that it is new, also when they are repeated", async () => {
   await using node = await createTestNode();
-  const { send } = connect(node, { logs });
+  const { send } = connect(node, { eventLogs });
   const post = async (key: string) => {
     const request = { json: { value: 1, id: "a" }, headers: { "idempotency-key": key } };
     return (await send(`POST ${path}`, request)).body;
@@ -72,7 +72,7 @@ test("a client resumes exactly at another gateway, even before its first event",
   const log = await node.open(Numbers);
   await log.append(0);
   const resume = (text: string) =>
-    follow(node, connect(node, { logs }).start("GET /logs/numbers?start=latest", after(text)));
+    follow(node, connect(node, { eventLogs }).start("GET /logs/numbers?start=latest", after(text)));
   const opening = await (await resume("")).until(/\n\n/);
   expect(summaryOf(opening)).toEqual(['start {"offset":1}']);
 
@@ -92,7 +92,7 @@ test("a client resumes exactly at another gateway, even before its first event",
 test("a client that does not read has nothing buffered, and is told once what it has missed", async () => {
   await using node = await createTestNode();
   const log = await node.open(Numbers);
-  const { start, send } = connect(node, { logs });
+  const { start, send } = connect(node, { eventLogs });
   const slow = await follow(node, start("GET /logs/numbers"));
   for (const value of [0, 1, 2]) await log.append(value);
   await node.advance(70_000);
@@ -113,7 +113,7 @@ test("an event that does not fit the schema or JSON is reported, and the reader 
   const log = await node.open(defineEventLog("any", { schema: z.unknown() }));
   await log.appendMany(eventsOf([0], "one", [Number.NaN], [3]));
   const Lists = defineEventLog("any", { schema: z.array(z.unknown()) });
-  const { start, send } = connect(node, { logs: [Lists] });
+  const { start, send } = connect(node, { eventLogs: [Lists] });
   const client = await follow(node, start("GET /logs/any"));
   expect(summaryOf(await client.until(/\[3\]/)).slice(1)).toEqual([
     [0],
@@ -133,7 +133,7 @@ test("an event that does not fit the schema or JSON is reported, and the reader 
 
 test("a position in a log that was dropped and filled again is refused", async () => {
   await using node = await createTestNode();
-  const { start, send } = connect(node, { logs });
+  const { start, send } = connect(node, { eventLogs });
   await send(`POST ${path}`, { json: eventsOf(0, 1) });
   const client = await follow(node, start("GET /logs/numbers?start=latest"));
   const opening = await client.until(/\n\n/);
@@ -147,7 +147,7 @@ test("a position in a log that was dropped and filled again is refused", async (
 
 test("a client that reconnects during an outage or a shutdown is not given a status that stops it", async () => {
   await using cluster = await createTestCluster({ dataNodes: 3 });
-  const { gateway, send } = connect(cluster.dataNodes[0] as never, { logs });
+  const { gateway, send } = connect(cluster.dataNodes[0] as never, { eventLogs });
   const reconnecting = after("id: 0-1");
   await loseQuorum(cluster);
   expect((await send("GET /logs/numbers")).status).toBe(503);

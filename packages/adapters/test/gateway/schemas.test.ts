@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { connect } from "./client.ts";
-import { functions, logs, maps, queues, streams } from "./shop.ts";
+import { eventLogs, functions, maps, queues, streams } from "./shop.ts";
 
 let node: TestNode;
 beforeAll(async () => {
@@ -118,9 +118,13 @@ test("a schema that cannot be described still validates, and is reported", async
 });
 
 test("the OpenAPI document has every operation, and all its references resolve", async () => {
-  const { body: document } = await connect(node, { functions, queues, maps, logs, streams }).send(
-    "GET /openapi.json",
-  );
+  const { body: document } = await connect(node, {
+    functions,
+    queues,
+    maps,
+    eventLogs,
+    streams,
+  }).send("GET /openapi.json");
   const operations = Object.entries<object>(document.paths).map(
     ([path, each]) => `${Object.keys(each)} ${path}`,
   );

@@ -41,7 +41,7 @@ export const Sales = defineEventLog("sales", { schema: z.object({ sku: z.string(
 export const functions = [Quote, Count, Sum];
 export const queues = [Mails];
 export const maps = [Stock, Shelves];
-export const logs = [Sales];
+export const eventLogs = [Sales];
 export const streams = [Prices];
 
 /** Serves the functions of the shop, and runs its jobs. */

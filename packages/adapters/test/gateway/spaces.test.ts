@@ -9,7 +9,7 @@ const Mails = defineQueue("mails", { schema: z.number(), space });
 const Stock = defineMap("stock", { schema: z.number(), space });
 const Sales = defineEventLog("sales", { schema: z.number(), space });
 const Prices = defineMap("prices", { schema: z.number() });
-const exposed = { queues: [Mails], maps: [Stock, Prices], logs: [Sales] };
+const exposed = { queues: [Mails], maps: [Stock, Prices], eventLogs: [Sales] };
 const headers = { "idempotency-key": "order-1" };
 
 test("a repeated write is answered from its record after its target has moved", async () => {

@@ -47,7 +47,7 @@ describe("adding in a transaction", () => {
   it("adds a job and an event if the transaction commits, and neither if it rolls back", async () => {
     await using node = await createTestNode(quiet);
     const outbox = createOutbox(node);
-    outbox.relay(db, { pollMs: 60_000 });
+    outbox.relay(db, { pollIntervalMs: 60_000 });
     await node.advance(1_000);
     await db.transaction(async (tx) => {
       await outbox.add(tx, Mails, "undone");
@@ -58,7 +58,7 @@ describe("adding in a transaction", () => {
       await outbox.append(tx, Orders, "paid");
       return outbox.add(tx, Mails, "ann");
     });
-    await node.advance(100); // far less than `pollMs`
+    await node.advance(100); // far less than `pollIntervalMs`
 
     const mails = await node.open(Mails);
     expect(await mails.get(id)).toMatchObject({ value: "ann", state: "waiting" });
@@ -134,7 +134,7 @@ describe("adding in a transaction", () => {
       await outbox.add(tx, Mails, "new", { id: "c", replace: true });
     });
     await db.exec("UPDATE mosaik.outbox SET created_at = now() - interval '90 minutes'");
-    outbox.relay(db, { pollMs: 60_000 });
+    outbox.relay(db, { pollIntervalMs: 60_000 });
     await node.advance(1_000);
 
     const mails = await node.open(Mails);
@@ -553,11 +553,11 @@ describe("a test that skips time", () => {
   const dayMs = 86_400_000;
 
   it.each([
-    { dataNodes: 1, notify: true, pollMs: 1_000 },
-    { dataNodes: 3, notify: false, pollMs: 60_000 },
+    { dataNodes: 1, notify: true, pollIntervalMs: 1_000 },
+    { dataNodes: 3, notify: false, pollIntervalMs: 60_000 },
   ])(
     "takes few queries for ten days, and passes over no row: %j",
-    async ({ dataNodes, notify, pollMs }) => {
+    async ({ dataNodes, notify, pollIntervalMs }) => {
       await using cluster = await createTestCluster({ ...quiet, dataNodes });
       const [node, standby] = [await cluster.addNode(), await cluster.addNode()];
       let queries = 0;
@@ -569,7 +569,8 @@ describe("a test that skips time", () => {
       });
       const outbox = createOutbox(node, { notify });
       await db.transaction((tx) => outbox.add(tx, Mails, "welcome"));
-      for (const one of [node, standby]) createOutbox(one, { notify }).relay(server, { pollMs });
+      for (const one of [node, standby])
+        createOutbox(one, { notify }).relay(server, { pollIntervalMs });
       const startMs = node.now();
       const minutes: number[] = [];
       const [mails, bills] = [await node.open(Mails), await node.open(Bills)];

@@ -20,8 +20,8 @@ import {
 
 const Mails = defineQueue("mails", { schema: z.string() });
 /** With this, only a notification can wake the relay before a test gives up. */
-const rarely = { pollMs: 60_000 };
-const often = { pollMs: 50 };
+const rarely = { pollIntervalMs: 60_000 };
+const often = { pollIntervalMs: 50 };
 const patiently = { timeout: 40_000 };
 
 describe.skipIf(postgresVersion() === undefined)("with a PostgreSQL server", () => {

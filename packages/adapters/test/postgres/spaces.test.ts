@@ -173,7 +173,7 @@ it("a relay stops reporting the outage of a space in which another relay leads",
   createOutbox(node).relay(db);
   await cluster.advance(5_000);
   // This relay takes over the lead in `events`, and then reads no more rows.
-  createOutbox(await cluster.addNode(), { notify: false }).relay(db, { pollMs: 60_000 });
+  createOutbox(await cluster.addNode(), { notify: false }).relay(db, { pollIntervalMs: 60_000 });
   await cluster.advance(1_000);
   cluster.partition([node, dataNodes.default]);
   await cluster.advance(15_000);

@@ -93,7 +93,7 @@ function serve(sim: Simulation, process: Process, servers: Set<WebServer>): Prog
   });
   io.use((_, next) => void clock.after(dice.between(0, 50), () => next()));
   io.on("connection", (socket) => void socket.join("news"));
-  const gateway = createGateway(node, { token, logs: [Ticks, Orders] });
+  const gateway = createGateway(node, { token, eventLogs: [Ticks, Orders] });
   const server: WebServer = { name: `${machine.name}.${life}`, process, io, gateway, sent: 0 };
   servers.add(server);
   void (async () => {

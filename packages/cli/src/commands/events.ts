@@ -26,12 +26,12 @@ export async function followEvents(
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async ({ node, signal }) => {
-    const key = await readKeyOf(environment, options);
+    const readKey = await readKeyOf(environment, options);
     const following = new Set<PeerId>();
     const follow = ({ peer, tags }: PeerEntry): void => {
       if (following.has(peer) || isTool(tags)) return;
       following.add(peer);
-      followNode(node, peer, { key, signal, old: options.old === true }, (event) => {
+      followNode(node, peer, { readKey, signal, old: options.old === true }, (event) => {
         if (isWanted(event, options.kind ?? [])) print(printer, peer, event);
       })
         .catch((error: unknown) => {
@@ -51,7 +51,7 @@ export async function followEvents(
 }
 
 interface EventsRequest {
-  readonly key: string | undefined;
+  readonly readKey: string | undefined;
   readonly signal: AbortSignal;
   readonly old: boolean;
 }
@@ -59,10 +59,10 @@ interface EventsRequest {
 async function followNode(
   node: CliNode,
   peer: PeerId,
-  { key, signal, old }: EventsRequest,
+  { readKey, signal, old }: EventsRequest,
   each: (event: DiagnosticEvent | MissedEvents) => void,
 ): Promise<void> {
-  await using inspection = await inspectPeer(node, peer, { key, signal });
+  await using inspection = await inspectPeer(node, peer, { readKey, signal });
   const after = old ? 0 : Number.MAX_SAFE_INTEGER; // no event has that number yet, so only new ones are sent
   for await (const event of inspection.events({ after, signal })) each(event);
 }

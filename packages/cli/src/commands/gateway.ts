@@ -92,15 +92,15 @@ async function readTokens(environment: Environment, options: GatewayFlags): Prom
 async function importExposed({ cwd }: Environment, module: string): Promise<Exposed> {
   const path = resolve(cwd, module);
   if (!existsSync(path)) throw new CliError("FILE_ERROR", `${module} cannot be read: ENOENT`);
-  const { functions, queues, maps, logs, streams }: Exposed = await import(
+  const { functions, queues, maps, eventLogs, streams }: Exposed = await import(
     pathToFileURL(path).href
   ).catch((cause: unknown) => {
     throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause}`, { cause });
   });
-  if (functions ?? queues ?? maps ?? logs ?? streams)
-    return { functions, queues, maps, logs, streams };
+  if (functions ?? queues ?? maps ?? eventLogs ?? streams)
+    return { functions, queues, maps, eventLogs, streams };
   throw new CliError("INVALID_CONFIG", `${module} does not export an array of definitions`, {
-    hint: "export functions, queues, maps, logs or streams, as in: export const queues = [Mails];",
+    hint: "export functions, queues, maps, eventLogs or streams, as in: export const queues = [Mails];",
   });
 }
 

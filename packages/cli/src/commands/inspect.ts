@@ -30,11 +30,11 @@ export async function inspect(
   const printer = new Printer(environment, options, "ndjson");
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
   const port = options.port === undefined ? portDefault : portOf(options.port);
-  const key = await readKeyOf(environment, options);
+  const readKey = await readKeyOf(environment, options);
   // Without the tag of a tool, the node would count as a member of the network that it only watches.
   const tag = [...new Set(["inspector", toolTag, ...(options.tag ?? [])])];
   await withNode(environment, { ...options, tag }, async ({ node, signal }) => {
-    await using server = await serveInspector(node, { folder: () => folder, port, key });
+    await using server = await serveInspector(node, { folder: () => folder, port, readKey });
     const url = server.oneTimeUrl();
     if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);
     else printer.item({ event: "serving", url }, () => []);

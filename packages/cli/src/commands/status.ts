@@ -21,8 +21,8 @@ export async function assessOnce(
   options: InspectFlags,
   { node, signal }: NodeSession<CliNode>,
 ): Promise<NetworkHealth & { readonly reports: readonly NodeReport[] }> {
-  const key = await readKeyOf(environment, options);
-  using watch = watchNetwork(node, { key, everyMs: rateOverMs });
+  const readKey = await readKeyOf(environment, options);
+  using watch = watchNetwork(node, { readKey, everyMs: rateOverMs });
   const health = await watch.settle({ timeoutMs: options.timeout ?? timeoutDefaultMs, signal });
   return { ...health, reports: watch.reports };
 }
@@ -34,8 +34,8 @@ async function serveStatus(
   { node, signal }: NodeSession<CliNode>,
   address: string,
 ): Promise<void> {
-  const key = await readKeyOf(environment, options);
-  await using server = await serveVerdict(node, { listen: address, key });
+  const readKey = await readKeyOf(environment, options);
+  await using server = await serveVerdict(node, { listen: address, readKey });
   notice(
     environment,
     options,

@@ -22,7 +22,7 @@ export async function top(environment: Environment, options: TopOptions): Promis
       input: input as NodeJS.ReadStream,
       output: output as NodeJS.WriteStream,
       color: hasColor(environment, options),
-      key: await readKeyOf(environment, options),
+      readKey: await readKeyOf(environment, options),
       everyMs: options.every,
       signal,
     });

@@ -10,12 +10,12 @@ type DataAccess = Awaited<ReturnType<typeof dataAccessOf>>;
 /** Checks what the server's node may do with stored data, by the same rule as the command line. */
 export class DataRights {
   readonly #node: InspectorNode;
-  readonly #key: string | undefined;
+  readonly #readKey: string | undefined;
   #last: { readonly at: number; readonly access: Promise<DataAccess> } | undefined;
 
-  constructor(node: InspectorNode, key: string | undefined) {
+  constructor(node: InspectorNode, readKey: string | undefined) {
     this.#node = node;
-    this.#key = key;
+    this.#readKey = readKey;
   }
 
   /** @throws `NOT_ALLOWED` if the node lacks the right, or the reason why the data nodes cannot be asked. */
@@ -45,6 +45,6 @@ export class DataRights {
     using deadline = new Deadline(systemClock, inspectorLimits.openTimeoutMs, {
       reason: () => new MosaikError("UNAVAILABLE", "no data node answers"),
     });
-    return await dataAccessOf(this.#node, { key: this.#key, signal: deadline.signal });
+    return await dataAccessOf(this.#node, { readKey: this.#readKey, signal: deadline.signal });
   }
 }

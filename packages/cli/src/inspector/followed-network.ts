@@ -37,12 +37,12 @@ export class FollowedNetwork {
   /** `index` counts the events in the order of their arrival. */
   #events: { readonly index: number; readonly event: NodeEvent }[] = [];
 
-  constructor(node: InspectorNode, key: string | undefined, log: Logger) {
+  constructor(node: InspectorNode, readKey: string | undefined, log: Logger) {
     this.#node = node;
     const { openMax, openingMax, openTimeoutMs, backoff } = inspectorLimits;
     const why = `the inspector has reached its limit of ${openMax} nodes`;
     this.#watcher = new PeerWatcher(node, {
-      key,
+      readKey,
       nodesAtOnce: openMax,
       openingMax,
       openTimeoutMs,

@@ -70,7 +70,7 @@ const readOnlyUser = "You may read here, but not change anything.";
 export class InspectorHandler {
   readonly log: Logger;
   readonly #node: InspectorNode;
-  readonly #key: string | undefined;
+  readonly #readKey: string | undefined;
   readonly #folder: () => string | Promise<string>;
   readonly #rights: DataRights;
   readonly #closed = new AbortController();
@@ -83,15 +83,15 @@ export class InspectorHandler {
 
   constructor(
     node: InspectorNode,
-    key: string | undefined,
+    readKey: string | undefined,
     folder: () => string | Promise<string>,
   ) {
     node.closing.throwIfAborted();
     this.log = node.data.client.context.log.child("inspector");
     this.#node = node;
-    this.#key = key;
+    this.#readKey = readKey;
     this.#folder = folder;
-    this.#rights = new DataRights(node, key);
+    this.#rights = new DataRights(node, readKey);
     this.#closing = onAbort(node.closing, () => this.close());
   }
 
@@ -177,7 +177,7 @@ export class InspectorHandler {
   #run(procedure: Procedure, input: unknown, signal: AbortSignal): Promise<unknown> {
     const running = procedure.run(input, {
       node: this.#node,
-      key: this.#key,
+      readKey: this.#readKey,
       signal,
       inspectionOf: (peer) => this.#state?.inspectionOf(peer),
     });
@@ -209,7 +209,7 @@ export class InspectorHandler {
       throw new MosaikError("OVERLOADED", message);
     }
     this.#lingering?.cancel();
-    this.#state ??= new FollowedNetwork(this.#node, this.#key, this.log);
+    this.#state ??= new FollowedNetwork(this.#node, this.#readKey, this.log);
     this.#feeds += 1;
 
     const ended = new AbortController();

@@ -284,8 +284,11 @@ describe("a user can do no more than the application's node", () => {
   const otherKey = randomBytes(32).toString("hex");
 
   /** What a user with full access gets when listing, reading and deleting, and whether the page is told that it may act. */
-  async function tryAll(on: typeof node, key?: string) {
-    using inspector = createInspectorFrom(() => folder, on, { authorize: () => users["ann"], key });
+  async function tryAll(on: typeof node, readKey?: string) {
+    using inspector = createInspectorFrom(() => folder, on, {
+      authorize: () => users["ann"],
+      readKey,
+    });
     const options = { overrideGlobalObjects: false };
     const { url } = await listen(
       getRequestListener((request) => inspector.fetch(request), options),

@@ -26,10 +26,10 @@ export interface InspectorOptions<Incoming = unknown> {
    * The read key of the other nodes. Default: the key in the node's invite, or else the key that
    * this user's programs share on this machine.
    */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
 }
 
-const optionNames: OptionNames<InspectorOptions> = { authorize: true, key: true };
+const optionNames: OptionNames<InspectorOptions> = { authorize: true, readKey: true };
 
 /** The inspector as a request handler, from {@link createInspector}. Its functions do not use `this`, so you can pass them on. */
 export interface Inspector<Incoming = unknown> extends Disposable {
@@ -127,7 +127,7 @@ export function createInspectorFrom<Incoming = unknown>(
   const authorize = options?.authorize;
   const expected = "a function that returns { user, access } for those who may enter";
   checkType("authorize", expected, authorize, typeof authorize === "function");
-  const handler = new InspectorHandler(node, options.key, folder);
+  const handler = new InspectorHandler(node, options.readKey, folder);
 
   async function identify(
     request: Request,

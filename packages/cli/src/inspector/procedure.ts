@@ -13,7 +13,7 @@ export interface ProcedureContext {
   /** The server's node. It is an ordinary client, and the data nodes check its rights. */
   readonly node: InspectorNode;
   /** The read key of the other nodes, if one was given. */
-  readonly key: string | undefined;
+  readonly readKey: string | undefined;
   /** Aborts after a time limit, and for a read also when the page stops waiting. */
   readonly signal: AbortSignal;
   /** Returns the connection to the diagnostics of a peer, if the server has one open. */

@@ -22,7 +22,7 @@ export interface ServeInspectorOptions {
    * The read key of the nodes. Default: the key in the node's invite, or else the key that this
    * user's programs share on this machine.
    */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
   /** Closes the server when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -30,7 +30,7 @@ export interface ServeInspectorOptions {
 const optionNames: OptionNames<ServeInspectorOptions> = {
   folder: true,
   port: true,
-  key: true,
+  readKey: true,
   signal: true,
 };
 
@@ -65,7 +65,7 @@ export async function serveInspector(
   const links = new Set<string>();
 
   const inspector = createInspectorFrom<IncomingMessage>(options.folder ?? pageFolder, node, {
-    key: options.key,
+    readKey: options.readKey,
     authorize: (_, request) => hasToken(request) && { user: "the secret URL", access: "change" },
   });
 

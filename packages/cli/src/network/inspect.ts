@@ -53,7 +53,7 @@ export type InspectResult<Value> =
 export async function inspectNodes<Value>(
   node: CliNode,
   peers: Iterable<PeerId>,
-  init: { readonly key: string | undefined; readonly signal: AbortSignal },
+  init: { readonly readKey: string | undefined; readonly signal: AbortSignal },
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<Map<PeerId, InspectResult<Value>>> {
   const results = new Map<PeerId, InspectResult<Value>>();
@@ -71,11 +71,11 @@ export async function inspectNodes<Value>(
 async function inspectNode<Value>(
   node: CliNode,
   peer: PeerId,
-  { key, signal }: { readonly key: string | undefined; readonly signal: AbortSignal },
+  { readKey, signal }: { readonly readKey: string | undefined; readonly signal: AbortSignal },
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<InspectResult<Value>> {
   try {
-    await using inspection = await inspectPeer(node, peer, { key, signal });
+    await using inspection = await inspectPeer(node, peer, { readKey, signal });
     return { ok: true, value: await inspect(inspection) };
   } catch (error) {
     return { ok: false, error };
@@ -101,7 +101,7 @@ export async function readFromAll<Value>(
   { node, deadline: signal }: NodeSession<CliNode>,
   section: Section<Value>,
 ): Promise<SectionAnswers<Value>> {
-  const init = { key: await readKeyOf(environment, options), signal };
+  const init = { readKey: await readKeyOf(environment, options), signal };
   const results = await inspectNodes(node, inspectablePeers(node), init, async (client) => {
     const hasSection = client.sections.has(section.name);
     const value = hasSection ? await client.read(section, { signal }) : undefined;
@@ -118,8 +118,8 @@ export async function inspectToRead(
   { node, deadline: signal }: NodeSession<CliNode>,
   peer: PeerId,
 ): Promise<DiagnosticsClient> {
-  const key = await readKeyOf(environment, options);
-  return inspectPeer(node, peer, { key, signal });
+  const readKey = await readKeyOf(environment, options);
+  return inspectPeer(node, peer, { readKey, signal });
 }
 
 /**

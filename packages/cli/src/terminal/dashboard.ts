@@ -15,7 +15,7 @@ export interface DashboardOptions {
   /** Whether to use colours. */
   readonly color: boolean;
   /** The read key of the nodes, if they require one. */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
   /** The time between two updates, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
   /** An additional tab, which is shown first. */
@@ -37,8 +37,8 @@ export async function showDashboard(
   node: Parameters<typeof watchNetwork>[0] & { readonly network: string },
   options: DashboardOptions,
 ): Promise<DashboardEnd> {
-  const { key, everyMs = 1_000 } = options;
-  using network = watchNetwork(node, { key, everyMs });
+  const { readKey, everyMs = 1_000 } = options;
+  using network = watchNetwork(node, { readKey, everyMs });
   using dashboard = new Dashboard(node.network, options);
   using _ = readKeys(options.input, (pressed) => dashboard.press(pressed));
   const signal = AbortSignal.any([options.signal, dashboard.closed]);

@@ -12,7 +12,7 @@ const after = (ms: number): Moment => ({ wallMs: testNowMs + ms, monotonicMs: ms
 
 function createCatalog(init: Partial<CatalogInit> = {}): CatalogState {
   return new CatalogState({
-    network: testEntry().network,
+    network: testEntry().networkId,
     me: testEntry({ peer: me }),
     purgeMs: 300_000,
     driftMs: 10_000,
@@ -43,7 +43,7 @@ test("an update tells what was before", () => {
   merge(catalog, testSigned({ sequence: 1, tags: ["a"] }));
   const outcome = merge(catalog, testSigned({ sequence: 2, tags: ["b"] }));
   expect(outcome).toMatchObject({
-    events: [{ kind: "updated", entry: { tags: new Set("b") }, before: { tags: new Set("a") } }],
+    events: [{ kind: "updated", entry: { tags: new Set("b") }, previous: { tags: new Set("a") } }],
   });
 });
 

@@ -230,7 +230,7 @@ export class CatalogState {
       const entry = { ...before, tickets };
       this.#store({ ...living, entry });
       this.#snapshot = this.#snapshot.with(entry);
-      events.push({ kind: "updated", entry, before });
+      events.push({ kind: "updated", entry, previous: before });
     }
     return events;
   }
@@ -263,7 +263,7 @@ export class CatalogState {
   #refusal(signed: SignedEntry, now: Moment): EntryRefusal | undefined {
     const { entry, bytes } = signed;
     const { network, driftMs } = this.#init;
-    if (entry.network !== network) return "foreign";
+    if (entry.networkId !== network) return "foreign";
     const held = this.#held(entry.peer);
     if (held !== undefined) {
       const order = compareVersions(entry.version, held.version);
@@ -341,7 +341,7 @@ export class CatalogState {
     const event: CatalogChange =
       before === undefined
         ? { kind: "discovered", entry }
-        : { kind: "updated", entry, before: before.entry };
+        : { kind: "updated", entry, previous: before.entry };
     return { kind: "merged", events: [...events, event] };
   }
 

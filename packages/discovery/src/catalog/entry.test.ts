@@ -15,7 +15,7 @@ const credulous: Ed25519 = { ...ed25519, verify: () => true };
 const label = fc.stringMatching(/^[a-z0-9:.-]{1,20}$/);
 const entries: fc.Arbitrary<PeerEntry> = fc.record({
   peer: fc.constant(identity.peer),
-  network: fc.constant(testEntry().network),
+  networkId: fc.constant(testEntry().networkId),
   version: fc.record({ epoch: fc.nat(), sequence: fc.nat() }),
   at: fc.nat().map((ms) => new Date(ms)),
   addresses: fc.array(

@@ -176,7 +176,7 @@ function toWire(entry: PeerEntry, gone: boolean): Omit<WireEntry, "repeatMs"> {
   kinds.sort(([left], [right]) => (left < right ? -1 : 1));
   const more = [...(entry.more ?? [])].sort(([left], [right]) => (left < right ? -1 : 1));
   return {
-    network: encodeId(entry.network),
+    network: encodeId(entry.networkId),
     version: [entry.version.epoch, entry.version.sequence],
     at: entry.at.getTime(),
     gone,
@@ -195,7 +195,7 @@ function fromWire(peer: PeerId, wire: WireEntry): PeerEntry {
   const [epoch, sequence] = wire.version;
   return {
     peer,
-    network: decodeId<NetworkId>(wire.network),
+    networkId: decodeId<NetworkId>(wire.network),
     version: { epoch, sequence },
     at: clampedDate(wire.at),
     addresses: wire.addresses,
@@ -268,7 +268,7 @@ export class OwnEntry {
   }) {
     this.#entry = {
       peer: init.peer,
-      network: init.network,
+      networkId: init.network,
       version: { epoch: Math.max(0, Math.floor(init.nowMs)), sequence: 0 },
       at: clampedDate(Math.max(0, init.nowMs)),
       addresses: fitting(init.addresses),

@@ -161,7 +161,7 @@ export class CatalogStore implements ReplicatedCatalog {
     this.#options = options;
     this.#own = new OwnEntry({
       peer: context.peer,
-      network: context.network,
+      network: context.networkId,
       nowMs: context.clock.now(),
       tags: context.tags,
       addresses: context.addresses.value,
@@ -169,7 +169,7 @@ export class CatalogStore implements ReplicatedCatalog {
     });
     for (const ticket of context.tickets) this.#own.addTicket(ticket);
     this.#state = new CatalogState({
-      network: context.network,
+      network: context.networkId,
       me: this.#own.entry,
       ...options,
       peersMax: options.maxCatalogPeers,
@@ -536,7 +536,7 @@ export class CatalogStore implements ReplicatedCatalog {
   #report(events: readonly CatalogChange[]): void {
     for (const event of events) {
       const { peer, addresses } = event.entry;
-      if (event.kind === "updated" && sameTexts(addresses, event.before.addresses)) continue;
+      if (event.kind === "updated" && sameTexts(addresses, event.previous.addresses)) continue;
       if (event.kind !== "departed") this.#context.setAddresses(peer, addresses);
       else if (event.reason !== "unreachable") this.#context.setAddresses(peer, []);
     }

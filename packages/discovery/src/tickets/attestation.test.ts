@@ -23,7 +23,7 @@ const rule = attestedPeers(
 function showing(...tickets: readonly string[]): PeerInfo {
   return {
     peer: holder.peer,
-    network: networkId("test"),
+    networkId: networkId("test"),
     version: { epoch: 1, sequence: 1 },
     at: new Date(0),
     addresses: [],

@@ -17,7 +17,7 @@ const now = Date.now();
 function holder(...tickets: readonly string[]): PeerInfo {
   return {
     peer,
-    network: networkId("test"),
+    networkId: networkId("test"),
     version: { epoch: 1, sequence: 1 },
     at: new Date(0),
     addresses: [],

@@ -191,5 +191,5 @@ function isFor(
   if (claims.class !== options.class) return false;
   const { network } = claims;
   if (network === undefined) return options.anyNetwork === true;
-  return typeof network === "string" && network !== "" && networkId(network) === holder.network;
+  return typeof network === "string" && network !== "" && networkId(network) === holder.networkId;
 }

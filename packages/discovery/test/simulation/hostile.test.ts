@@ -35,7 +35,7 @@ async function neighbourly({ world, context, victim }: Scene) {
 function entryBy(identity: Identity, scene: Scene, change: Partial<PeerEntry> = {}): Uint8Array {
   const entry: PeerEntry = {
     peer: identity.peer,
-    network: scene.context.network,
+    networkId: scene.context.networkId,
     version: { epoch: 1, sequence: 1 },
     at: new Date(scene.context.clock.now()),
     addresses: [],
@@ -134,7 +134,7 @@ test.each<[string, (scene: Scene) => Partial<PeerEntry>, string]>([
     "future",
   ],
   ["too old", ({ context }) => ({ at: new Date(context.clock.now() - 600_000) }), "expired"],
-  ["of another network", () => ({ network: digest("x") as PeerEntry["network"] }), "foreign"],
+  ["of another network", () => ({ networkId: digest("x") as PeerEntry["networkId"] }), "foreign"],
 ])("an entry %s goes nowhere", async (_what, change, reason) => {
   const scene = await attacked(5);
   const entry = entryBy(sybil(1), scene, change(scene));

@@ -352,7 +352,7 @@ test("changes reach everybody at once, and those of one turn together", async ()
   expect(tookMs).toBeLessThan(200);
   expect(n5.discovery.catalog.value.offering("stream.producer", id)).toHaveLength(1);
   await world.run(1_000);
-  expect(seen).toMatchObject([{ kind: "updated", before: { tags: new Set() } }]);
+  expect(seen).toMatchObject([{ kind: "updated", previous: { tags: new Set() } }]);
   offer[Symbol.dispose]();
   offer[Symbol.dispose]();
   await world.runUntil(

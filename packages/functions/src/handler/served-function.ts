@@ -83,7 +83,7 @@ export const serveOptions: OptionNames<ServeOptions> = {
  * The code that runs each call of a function. If it throws an error that the function does not
  * declare, the caller gets `HANDLER_FAILED`.
  */
-export type Handler<Input, Output> = (
+export type FunctionHandler<Input, Output> = (
   input: Input,
   context: CallContext,
 ) => Output | PromiseLike<Output>;
@@ -103,7 +103,7 @@ export interface ServedFunction extends AsyncDisposable {
   readonly abandoned: number;
   /**
    * Stops serving the function, so that new calls go to other handlers. Running calls get five
-   * seconds (`closeDeadlineMs`) to finish, and then their `signal` aborts. Calling it again has no
+   * seconds (`closeTimeoutMs`) to finish, and then their `signal` aborts. Calling it again has no
    * effect.
    *
    * @example
@@ -122,7 +122,7 @@ type Send = (frame: HandlerFrame) => void;
 export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
   readonly #environment: FunctionsEnvironment;
-  readonly #handler: Handler<unknown, unknown>;
+  readonly #handler: FunctionHandler<unknown, unknown>;
   /** The right that a caller must have. */
   readonly #right: Right<PeerInfo>;
   readonly #reviews: Disposable;
@@ -149,7 +149,7 @@ export class FunctionServer implements ServedFunction {
   constructor(
     environment: FunctionsEnvironment,
     definition: AnyFunction,
-    handler: Handler<unknown, unknown>,
+    handler: FunctionHandler<unknown, unknown>,
     options: ServeOptions,
     onClose: (closing: Promise<void>) => void,
   ) {
@@ -218,14 +218,14 @@ export class FunctionServer implements ServedFunction {
    * calls.
    */
   async drain(withinMs: number): Promise<void> {
-    const { closeDeadlineMs, withdrawn } = this.#environment;
+    const { closeTimeoutMs, withdrawn } = this.#environment;
     const { id, input, output } = this.definition;
     this.#isDraining = true;
     withdrawn.add(id);
     this.#offer[Symbol.dispose]();
     // A streaming call may be a subscription that never ends, and would make every shutdown take its whole time.
     const isStreaming = (itemSchemaOf(input) ?? itemSchemaOf(output)) !== undefined;
-    await this.#finish(isStreaming ? Math.min(withinMs, closeDeadlineMs) : withinMs);
+    await this.#finish(isStreaming ? Math.min(withinMs, closeTimeoutMs) : withinMs);
   }
 
   /**
@@ -302,11 +302,11 @@ export class FunctionServer implements ServedFunction {
   }
 
   async #close(): Promise<void> {
-    const { closeDeadlineMs, context } = this.#environment;
+    const { closeTimeoutMs, context } = this.#environment;
     this.#offer[Symbol.dispose]();
     // The calls that a closing node has aborted have already had their grace period.
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
-    if (!isOver) await this.#finish(context.lifecycle.limitMs(closeDeadlineMs));
+    if (!isOver) await this.#finish(context.lifecycle.limitMs(closeTimeoutMs));
     this.#reviews[Symbol.dispose]();
     this.#meter[Symbol.dispose]();
   }

@@ -32,7 +32,7 @@ class Story {
 
   /** Starts a node that serves both functions: slowly, with errors, and with a limit. */
   async startHandler(): Promise<void> {
-    const node = await this.#cluster.node({ options: { tuning: { closeDeadlineMs: 500 } } });
+    const node = await this.#cluster.node({ options: { tuning: { closeTimeoutMs: 500 } } });
     const slowness = this.#random.next() * 200;
     for (const definition of [Charge, Look]) {
       const run = async (call: number): Promise<number> => {
@@ -151,7 +151,7 @@ describe("patient idempotent calls are all answered, whatever happens to their o
         async (cluster) => {
           const random = cluster.world.random("story");
           const startHandler = async (): Promise<Node> => {
-            const node = await cluster.node({ options: { tuning: { closeDeadlineMs: 100 } } });
+            const node = await cluster.node({ options: { tuning: { closeTimeoutMs: 100 } } });
             node.functions.serve(Look, async (call) => {
               await cluster.sleep(500 + random.next() * 1_000);
               return call;

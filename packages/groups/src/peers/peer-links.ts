@@ -559,7 +559,7 @@ export class PeerLinks {
     const { id, announced } = identity;
     const session = new PeerHandshake({
       role,
-      network: context.network,
+      network: context.networkId,
       group: id,
       announced,
       keys: identity.bondKeys,

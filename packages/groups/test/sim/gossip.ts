@@ -246,7 +246,7 @@ export class View {
     const { peer, context, epoch } = this.process;
     return {
       peer,
-      network: context.network,
+      networkId: context.networkId,
       version: { epoch: Math.max(epoch, this.#epoch), sequence: this.#sequence },
       at: new Date(0),
       addresses: [],

@@ -71,7 +71,7 @@ export class Process {
     this.address = `${(number * 7) % 10}`;
     this.context = {
       host: { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) },
-      network: networkId,
+      networkId,
       peer,
       identity: identityOf(peer),
       ed25519,

@@ -23,7 +23,7 @@ export interface DataAccess {
  * Data nodes check the grants of every request, but a network without grants lets every program read and write. There,
  * a tool keeps to this answer, so that whoever was given only a read key cannot change anything with it.
  *
- * @param options - `key` is the read key, if the tool has one.
+ * @param options - `readKey` is the read key, if the tool has one.
  * @throws `NOT_ALLOWED` if the tool may not even list the data, and `UNAVAILABLE` if no data node is running.
  */
 export async function dataAccessOf(
@@ -32,7 +32,10 @@ export async function dataAccessOf(
     readonly diagnostics: DiagnosticsService;
     readonly data: Keyspace;
   },
-  { key, signal }: { readonly key?: string | undefined; readonly signal?: AbortSignal | undefined },
+  {
+    readKey,
+    signal,
+  }: { readonly readKey?: string | undefined; readonly signal?: AbortSignal | undefined },
 ): Promise<DataAccess> {
   const catalog = node.discovery.catalog.value;
   // An application that mounts the inspector may be a data node itself. It may hold the data, and is its own operator.
@@ -44,7 +47,7 @@ export async function dataAccessOf(
   const answered = new AbortController();
   const options = {
     signal: AbortSignal.any([answered.signal, ...(signal ? [signal] : [])]),
-    ...(key !== undefined && { key }),
+    ...(readKey !== undefined && { readKey }),
   };
   const answers: DataAccess[] = [];
   const asking = dataNodes.map(async (peer) => {

@@ -30,14 +30,18 @@ import { trustedOffers } from "./trust/sources.ts";
 /** Options of {@link watchNetwork}. */
 export interface WatchNetworkOptions {
   /** The read key of the other nodes. Default: the key in this node's invite, or else its own. */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
   /** The time between two reports of a node, in milliseconds. Default: 1,000. */
   readonly everyMs?: number | undefined;
   /** Closes the watch when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
-const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true, signal: true };
+const optionNames: OptionNames<WatchNetworkOptions> = {
+  readKey: true,
+  everyMs: true,
+  signal: true,
+};
 
 /**
  * Keeps reading the diagnostics of this node and of the other nodes in its catalog, and reports
@@ -45,7 +49,7 @@ const optionNames: OptionNames<WatchNetworkOptions> = { key: true, everyMs: true
  *
  * The watch reads 64 nodes at a time, and a node that does not answer does not delay the others
  * among them. The nodes of a larger network take turns, each of which lasts about `everyMs`. Nodes
- * on other machines answer only if `key` is their read key. The watch ends when it or its node is
+ * on other machines answer only if `readKey` is their read key. The watch ends when it or its node is
  * closed.
  *
  * If this node checks grants, it accepts reports about the shared data only from peers with `keep:data`.
@@ -98,9 +102,9 @@ export class NetworkWatch implements Disposable {
     this.#node = node;
     this.#clock = node.diagnostics.clock;
     const { nodesAtOnce, answerMs } = networkWatchLimits;
-    const { key, everyMs = networkWatchLimits.everyMs } = options;
+    const { readKey, everyMs = networkWatchLimits.everyMs } = options;
     this.#watcher = new PeerWatcher(node, {
-      key,
+      readKey,
       nodesAtOnce,
       openingMax: nodesAtOnce,
       openTimeoutMs: answerMs,

@@ -16,7 +16,7 @@ function setUp(open: () => Promise<unknown>) {
   };
   const heard: string[] = [];
   const watcher = new PeerWatcher(node as unknown as WatchingNode, {
-    key: undefined,
+    readKey: undefined,
     nodesAtOnce: 3,
     openingMax: 1,
     openTimeoutMs: 1_000,

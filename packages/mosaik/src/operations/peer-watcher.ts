@@ -21,7 +21,7 @@ export interface WatchingNode extends Pick<NodeHandle, "peer" | "connections" | 
 /** What a tool reads from each peer, and how it learns the outcome. Nothing is called for a peer that was dropped. */
 export interface PeerReader {
   /** The read key of the other nodes. */
-  readonly key: string | undefined;
+  readonly readKey: string | undefined;
   /** How many peers are read at the same time. Further peers wait for their turn. */
   readonly nodesAtOnce: number;
   /** How many of their connections are being opened at the same time. */
@@ -175,10 +175,10 @@ export class PeerWatcher {
 
   async #open(watched: WatchedPeer, signal: AbortSignal): Promise<DiagnosticsClient> {
     const { peer } = watched;
-    const { key } = this.#reader;
+    const { readKey } = this.#reader;
     const { connections } = this.#node;
     const isConnected = () => peer === this.#node.peer || connections.value.has(peer);
-    const direct = inspectPeer(this.#node, peer, { signal, key });
+    const direct = inspectPeer(this.#node, peer, { signal, readKey });
     const via = isConnected() ? undefined : this.#forwarder();
     watched.isForwarded = via !== undefined;
     if (via === undefined) return direct;
@@ -186,7 +186,7 @@ export class PeerWatcher {
     await waitAtMost(this.#clock, networkWatchLimits.directMs, Promise.allSettled([direct]));
     watched.isForwarded = !isConnected();
     if (!watched.isForwarded) return direct;
-    const forwarded = inspectPeer(this.#node, peer, { signal, key, via }, watched.entry);
+    const forwarded = inspectPeer(this.#node, peer, { signal, readKey, via }, watched.entry);
     // The direct dial may only be slow, so the first client counts, and the other is closed.
     const first = await Promise.any([direct, forwarded]).catch(() => forwarded);
     for (const opening of [direct, forwarded])

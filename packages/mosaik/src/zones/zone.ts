@@ -2,8 +2,8 @@ import type {
   CallOptions,
   DeclaredErrors,
   FunctionDefinition,
+  FunctionHandler,
   Functions,
-  Handler,
   ServedFunction,
   ServeOptions,
 } from "@mosaik/functions";
@@ -97,7 +97,7 @@ export class Zone {
     Thrown = Errors,
   >(
     definition: FunctionDefinition<Input, Output, Errors, Given, Returned, Thrown>,
-    handler: Handler<Input, NoInfer<Returned>>,
+    handler: FunctionHandler<Input, NoInfer<Returned>>,
     options: ServeOptions = {},
   ): ServedFunction {
     return this.#services.functions.serve(this.function(definition), handler, options);

@@ -36,7 +36,15 @@ export async function join({ invite, key }: { invite: string; key: string }): Pr
   look = async () => {
     const { value: total } = await group.query("total", undefined, { consistency: "weak" });
     const neighbours = (await own.read(CatalogSection)).neighbours.length;
-    return { peer: node.peer, ticks, newest, inOrder, gaps: numbers.stats.gaps, total, neighbours };
+    return {
+      peer: node.peer,
+      ticks,
+      newest,
+      inOrder,
+      gaps: numbers.totals.gaps,
+      total,
+      neighbours,
+    };
   };
   void (async () => {
     for await (const { n } of numbers) {

@@ -107,7 +107,7 @@ describe("two pages", () => {
     const before = await relayed();
     await read(count);
     expect((await relayed()) - before).toBeLessThan(40_000);
-    expect(blocks.stats.gaps).toBe(0);
+    expect(blocks.totals.gaps).toBe(0);
   });
 
   it("without WebRTC exchange it through the relay", async () => {

@@ -27,8 +27,8 @@ async function handleAll(
   node.streams.work(Items, "workers", (id, { signal }) => handle("item", id, signal), {
     concurrency: 4,
   });
-  void node.schedule("tick", "* * * * * *", ({ at, signal }) =>
-    handle("run", at.toISOString(), signal),
+  void node.schedule("tick", "* * * * * *", ({ scheduledAt, signal }) =>
+    handle("run", scheduledAt.toISOString(), signal),
   );
 }
 

@@ -185,7 +185,7 @@ test("a node whose only seed leads to itself under another name has joined, with
     network: "quiet",
     listen: [`127.0.0.1:${port}`],
     seeds: [`/dns4/localhost/tcp/${port}`, `/ip6/::ffff:7f00:1/tcp/${port}`],
-    joinWithinMs: 5_000,
+    joinTimeoutMs: 5_000,
     diagnostics: { loopback: true },
   });
   const inspection = await node.diagnostics.inspect(node.peer);

@@ -15,7 +15,7 @@ function startNode() {
     network: "shop",
     transport: libp2pTransport({ listen: [], mdns: false }),
     services: { discovery: discovery(), diagnostics: diagnostics({ loopback: false }) },
-    joinWithinMs: 5_000,
+    joinTimeoutMs: 5_000,
   });
 }
 

@@ -16,7 +16,7 @@ test("a catalog that does not fit into one answer is read page by page", async (
     const ids = new Set(Array.from({ length: 64 }, (_, at) => digest("stream", String(at))));
     for (let count = 0; count < 300; count++) {
       const identity = cachingEd25519.identity(network.world.random(`key ${count}`).bytes(32));
-      const [nowMs, { network: id }] = [node.clock.now(), node.discovery.catalog.value.me];
+      const [nowMs, { networkId: id }] = [node.clock.now(), node.discovery.catalog.value.me];
       const own = new OwnEntry({
         peer: identity.peer,
         network: id,

@@ -557,7 +557,7 @@ describe("a node without keep:data", () => {
       const impostor = await scene.visit([{ class: "join" }], { data: "memory", founders: 1 });
       await (await impostor.open(Prices)).set("nail", 1);
       const { discovery, raw } = await scene.visit([{ class: "join" }]);
-      const key = keyspaceGroupKey(raw.network, false);
+      const key = keyspaceGroupKey(raw.networkId, false);
       discovery.offer(
         "group.member",
         groupIdentity({ key, name: keyspaceMachine("default").name }).announced,

@@ -18,5 +18,5 @@ it("a producer waits for the consumer groups that an `allow.work` rule has chose
     await producer.when.subscribed({ atLeast: 2 });
     for (let number = 0; number < 100; number++) await producer.send(number);
     await producer.flush();
-    expect(worker.stats).toMatchObject({ done: 100, gaps: 0 });
+    expect(worker.totals).toMatchObject({ completed: 100, gaps: 0 });
   }));

@@ -33,7 +33,7 @@ async function optionsOf(accepted: readonly Keys[]) {
   const options = optionsFromEnv({ network }, { MOSAIK_SECRET, MOSAIK_ADMIT });
   const valid = new Set<string>();
   for (const [number, ticket] of [...old.tickets, ...next.tickets]) {
-    const holder = { peer: peerOf(number), network: networkId(network), tickets: [ticket] };
+    const holder = { peer: peerOf(number), networkId: networkId(network), tickets: [ticket] };
     if (await options.admit?.(holder, Date.now())) valid.add(ticket);
   }
   const admit: typeof options.admit = ({ tickets }) => tickets.some((each) => valid.has(each));

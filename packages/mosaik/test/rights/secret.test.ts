@@ -21,7 +21,11 @@ async function meet(scene: Scene, options: Partial<NodeOptions>) {
   const node = await scene.visit([], { data: "memory", founders: 1, ...options, diagnostics });
   const visitor = await scene.visit([], options.secret === undefined ? {} : { secret });
   await visitor.connect(node.addresses[0] ?? "");
-  return { node, visitor, inspect: () => visitor.diagnostics.inspect(node.peer, { key: secret }) };
+  return {
+    node,
+    visitor,
+    inspect: () => visitor.diagnostics.inspect(node.peer, { readKey: secret }),
+  };
 }
 
 test("a secret that is the only key allows reading, editing, a backup and a restore", async () => {
@@ -72,7 +76,7 @@ test.each<[string, { key?: string; loopback?: true }, object]>([
   const story = async (): Promise<unknown> => {
     const { visitor } = await meet(scene, { secret, diagnostics: { readKey, loopback } });
     await visitor.data.list();
-    return dataAccessOf(visitor, { key }).catch((error: unknown) => error);
+    return dataAccessOf(visitor, { readKey: key }).catch((error: unknown) => error);
   };
   expect(await scene.world.settle(story())).toMatchObject(expected);
 });

@@ -412,7 +412,9 @@ describe("a move", () => {
       tokens.push(token);
       return new Promise((stop) => signal.addEventListener("abort", stop));
     });
-    void node.schedule("report", { everyMs: 10_000 }, ({ at }) => times.push(at.getTime()));
+    void node.schedule("report", { everyMs: 10_000 }, ({ scheduledAt }) =>
+      times.push(scheduledAt.getTime()),
+    );
     await cluster.advanceUntil(() => times.length === 1);
     await move(spaces, { to, elections: ["importer"], schedules: ["report"] });
     await cluster.advanceUntil(() => times.length === 2);

@@ -69,7 +69,9 @@ test("a week passes without a warning, an election or a missed run", { tags: "sl
   await using cluster = await createTestCluster({ log });
   const lateMs: number[] = [];
   const setup = (node: TestNode): void =>
-    void node.schedule("nightly", "0 3 * * *", ({ at }) => lateMs.push(node.now() - at.getTime()));
+    void node.schedule("nightly", "0 3 * * *", ({ scheduledAt }) =>
+      lateMs.push(node.now() - scheduledAt.getTime()),
+    );
   const node = await cluster.addNode({ setup });
   await cluster.addNode({ setup });
   const counts = await node.open(Counts);

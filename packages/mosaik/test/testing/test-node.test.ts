@@ -202,9 +202,9 @@ describe("time", () => {
     await using node = await createTestNode();
     const times: Date[] = [];
     const first = new Promise<Date>((resolve) => {
-      void node.schedule("monthly", "0 0 2 * *", ({ at }) => {
-        times.push(at);
-        resolve(at);
+      void node.schedule("monthly", "0 0 2 * *", ({ scheduledAt }) => {
+        times.push(scheduledAt);
+        resolve(scheduledAt);
       });
     });
     expect(await node.advanceUntil(first)).toEqual(new Date("2026-01-02"));

@@ -57,7 +57,7 @@ it.each([1, 2])(
       await network.until(() => received.at(-1) === sent.at(-1), 60_000);
       expect(received).toEqual(sent);
       expect(leaked).toEqual([[], [], []]);
-      expect([namesake.stats.items, namesake.refusals.size]).toEqual([0, 0]);
+      expect([namesake.totals.items, namesake.refusals.size]).toEqual([0, 0]);
     });
   },
 );

@@ -56,6 +56,6 @@ it("the relay between two members gets no item, recent item or initial state", a
   expect(text).not.toContain("secret");
   for (const spy of spies) {
     await vi.waitFor(() => expect(spy.refusals.get(shop.peer)).toBe("not-allowed"), 10_000);
-    expect(spy.stats.items).toBe(0);
+    expect(spy.totals.items).toBe(0);
   }
 });

@@ -66,7 +66,7 @@ describe("members of a zone", () => {
         expect(await bank?.zone.consume(Orders, { start }).receive()).toBe(item);
         const spy = forged.consume(Orders, { start });
         await cluster.until(() => spy.refusals.size > 0);
-        expect([...spy.refusals.values(), spy.stats.items]).toEqual(["not-allowed", 0]);
+        expect([...spy.refusals.values(), spy.totals.items]).toEqual(["not-allowed", 0]);
       }
 
       bank?.zone.serve(Quote, (item) => `${item}: 3`);

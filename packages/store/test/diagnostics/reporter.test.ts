@@ -64,7 +64,9 @@ test("a data node reports the last and the next run of a schedule as metrics", (
   inCluster(async (cluster) => {
     const { client, tool } = await start(cluster);
     const first = await new Promise<number>((resolve) => {
-      void client.schedule("poll", { everyMs: 8_000 }, ({ at }) => resolve(at.getTime() / 1_000));
+      void client.schedule("poll", { everyMs: 8_000 }, ({ scheduledAt }) =>
+        resolve(scheduledAt.getTime() / 1_000),
+      );
     });
     await cluster.sleep(6_000);
     expect(await tool.read(MetricsSection)).toMatchObject({

@@ -1,4 +1,4 @@
-import { defineStream, type RecordingGap } from "@mosaik/streams";
+import { defineStream, type StreamGap } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog, type EventLog, type LoggedEvent } from "../../src/work/event-log/index.ts";
@@ -10,8 +10,8 @@ const Numbers = defineStream("numbers", { schema: z.number(), partitionBy: (valu
 
 async function startRecorder(cluster: Cluster, options: NumberOptions = {}) {
   const node = await viewer(cluster);
-  const gaps: RecordingGap["count"][] = [];
-  const onGap = ({ count }: RecordingGap) => gaps.push(count);
+  const gaps: StreamGap["count"][] = [];
+  const onGap = ({ count }: StreamGap) => gaps.push(count);
   node.streams.record(Numbers, await node.open(numbers(options)), { onGap });
   return { node, gaps };
 }

@@ -513,7 +513,7 @@ export class Program {
     const askedAt = this.#setting.now();
     return this.#node.schedule("report", `*/${scheduleEveryMs / 1_000} * * * * *`, async (run) => {
       const end = this.#hold("schedule", run, askedAt, {
-        scheduledFor: run.at.getTime(),
+        scheduledFor: run.scheduledAt.getTime(),
         idempotencyKey: run.idempotencyKey,
       });
       await this.#pause(600);

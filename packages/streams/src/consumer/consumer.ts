@@ -121,8 +121,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    * The totals of all subscriptions since the consumer was created, including subscriptions that
    * have ended.
    */
-  get stats(): ConsumerTotals {
-    return this.#raw.stats;
+  get totals(): ConsumerTotals {
+    return this.#raw.totals;
   }
 
   /**
@@ -235,20 +235,20 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    * Iterates over arrays of the items that have arrived. It does not wait for an array to fill up.
    * This is the fastest way to read.
    *
-   * @param options - `max` is the maximum number of items in an array. Default: 1,024.
-   * @throws `RangeError` if `max` is not an integer of at least 1.
+   * @param options - `maxItems` is the maximum number of items in an array. Default: 1,024.
+   * @throws `RangeError` if `maxItems` is not an integer of at least 1.
    * @example
    * ```ts
-   * for await (const orders of consumer.batches({ max: 100 })) {
+   * for await (const orders of consumer.batches({ maxItems: 100 })) {
    *   await Promise.all(orders.map((order) => ship(order)));
    * }
    * ```
    */
-  batches(options: { readonly max?: number } = {}): AsyncIterable<readonly Item[]> {
-    checkOptions("batches()", options, { max: true });
-    const { max = batchItemsDefault } = options;
-    checkInteger("max", max, 1);
-    return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(this.#owner, max) };
+  batches(options: { readonly maxItems?: number } = {}): AsyncIterable<readonly Item[]> {
+    checkOptions("batches()", options, { maxItems: true });
+    const { maxItems = batchItemsDefault } = options;
+    checkInteger("maxItems", maxItems, 1);
+    return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(this.#owner, maxItems) };
   }
 
   /**

@@ -53,7 +53,7 @@ type HandlerOutcome = "done" | "failed" | "unreadable";
  * Invariant: an item is acknowledged only after the handler has returned for it.
  */
 export class HandlerPool<Item> implements MemberListener {
-  readonly counts = { done: 0, failed: 0 };
+  readonly counts = { completed: 0, failed: 0 };
   readonly #context: ServiceContext;
   readonly #log: Logger;
   readonly #definition: StreamDefinition<Item, never>;
@@ -273,7 +273,7 @@ export class HandlerPool<Item> implements MemberListener {
     parcel.run = undefined;
     if (settlements.isOver) return;
     if (outcome !== "done") return this.#giveBack(parcel, outcome);
-    this.counts.done++;
+    this.counts.completed++;
     parcel.at++;
     parcel.failures = 0;
     settlements.finish(assignment.firstId + at, itemCost(assignment.items[at]?.byteLength ?? 0));

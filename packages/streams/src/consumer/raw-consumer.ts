@@ -292,7 +292,7 @@ export class RawConsumer {
   }
 
   /** The totals of all subscriptions, including subscriptions that have ended. */
-  get stats(): ConsumerTotals {
+  get totals(): ConsumerTotals {
     const { items, bytes, gaps, filtered } = this.#consumer.stats;
     return { items, bytes, gaps, filtered };
   }
@@ -329,7 +329,7 @@ export class RawConsumer {
       ...(this.#consumer.request.group && { group: this.#consumer.request.group.name }),
       ...(filter && { filter: formatFilter(filter) }),
       ...(lag && { lag: formatLagChoice(lag) }),
-      ...this.stats,
+      ...this.totals,
       producers: Object.fromEntries(producers),
       refusals: Object.fromEntries(this.refusals),
     };

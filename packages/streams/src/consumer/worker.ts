@@ -20,7 +20,7 @@ export interface WorkerTotals {
    */
   readonly gaps: number;
   /** The number of items that this member has acknowledged. */
-  readonly done: number;
+  readonly completed: number;
   /** How often the handler has thrown. */
   readonly failed: number;
 }
@@ -61,8 +61,8 @@ export class StreamWorker {
   }
 
   /** The totals since the worker started. */
-  get stats(): WorkerTotals {
-    const { items, bytes, gaps } = this.#raw.stats;
+  get totals(): WorkerTotals {
+    const { items, bytes, gaps } = this.#raw.totals;
     return { items, bytes, gaps, ...this.#pool.counts };
   }
 

@@ -376,7 +376,7 @@ export class FanOut {
   }
 
   async #finish(reason: "done" | "going-away"): Promise<void> {
-    const { context, closeDeadlineMs: idleMs } = this.#environment;
+    const { context, closeTimeoutMs: idleMs } = this.#environment;
     this.#isOpen = false;
     this.#sampler?.close();
     this.#stopWaitingForFirst();

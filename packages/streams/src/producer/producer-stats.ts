@@ -67,7 +67,7 @@ export class ProducerStats {
   warnOfUnfinished(consumers: readonly PeerId[]): void {
     if (consumers.length === 0) return;
     const message =
-      "the producer closed before all consumers had its last items, which may be lost: await flush() first, or increase closeDeadlineMs";
+      "the producer closed before all consumers had its last items, which may be lost: await flush() first, or increase closeTimeoutMs";
     this.#context.log.child(this.#stream).warn(message, { consumers });
   }
 

@@ -212,7 +212,7 @@ export class Producer<Item, Input = Item> {
 
   /**
    * Stops producing. Sends what is queued, and waits for as long as the consumers keep receiving it.
-   * It gives up when nothing has moved for two seconds ({@link StreamsTuning.closeDeadlineMs}), or at
+   * It gives up when nothing has moved for two seconds ({@link StreamsTuning.closeTimeoutMs}), or at
    * the deadline of `node.close()`. **Items that are still
    * queued then are lost**, and the producer logs a warning. To avoid this, call
    * {@link flush} first. It is safe to call more than once.

@@ -94,7 +94,7 @@ async function story(
   accounts.forEach((account, index) => {
     expect(account.faults).toEqual([]);
     const books = [...account.books.values()];
-    expect(consumers[index]?.stats).toMatchObject({
+    expect(consumers[index]?.totals).toMatchObject({
       items: books.reduce((sum, book) => sum + book.items, 0),
       gaps: books.reduce((sum, book) => sum + book.missed, 0),
     });

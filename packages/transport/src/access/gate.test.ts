@@ -12,7 +12,7 @@ import type { TicketRule } from "./rules.ts";
 const network = networkId("test");
 const authority = ed25519.identity(new Uint8Array(32).fill(1));
 const peerAt = (at: number) => at.toString(16).padStart(64, "0") as PeerId; // any 64 digits
-const ada = { peer: peerAt(1), network, tickets: [] };
+const ada = { peer: peerAt(1), networkId: network, tickets: [] };
 const readPrices = { grant: "read:collection:prices" } as const;
 
 function setUp(settings: Pick<GateInit, "admit" | "grants" | "operators"> = {}) {

@@ -296,7 +296,7 @@ export class NodeGate implements Gate {
 
   #questionAbout(who: Applicant, now: number): Question {
     const shown = this.#shown.get(who.peer) ?? who.tickets ?? noTickets;
-    return { ...who, network: this.#init.network, tickets: this.#withoutRevoked(shown, now) };
+    return { ...who, networkId: this.#init.network, tickets: this.#withoutRevoked(shown, now) };
   }
 
   #withoutRevoked(tickets: readonly string[], now: number): readonly string[] {

@@ -28,7 +28,7 @@ export interface TicketHolder {
   /** The id of the peer. */
   readonly peer: PeerId;
   /** The id of the network in which the peer shows its tickets. */
-  readonly network: NetworkId;
+  readonly networkId: NetworkId;
   /** Up to 8 tickets, each of at most 8 KiB. */
   readonly tickets: readonly string[];
 }

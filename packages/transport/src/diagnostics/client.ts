@@ -70,7 +70,7 @@ type PendingRequests = Map<number, PendingDiagnosticsRequest>;
  */
 export function connectClient(
   link: DiagnosticsLink,
-  { network, peer, random, clock }: ServiceContext,
+  { networkId: network, peer, random, clock }: ServiceContext,
   key: Uint8Array | undefined,
   to?: PeerId,
 ): Promise<DiagnosticsClient> {

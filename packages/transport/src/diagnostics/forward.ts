@@ -32,7 +32,7 @@ export async function forward(
     message(message) {
       if (message.kind !== "challenge") return toClient(message);
       const challenge = {
-        scope: [context.network],
+        scope: [context.networkId],
         dialler: context.peer,
         acceptor: peer,
         diallerNonce: nonce,

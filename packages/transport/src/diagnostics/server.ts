@@ -180,7 +180,7 @@ export class DiagnosticsServer {
     { proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
     { nonce: diallerNonce, to, isForwarded }: MessageOfKind<"hello">,
   ): Promise<void> {
-    const { network, peer, connections, gate } = this.#context;
+    const { networkId: network, peer, connections, gate } = this.#context;
     const challenge = {
       scope: [network],
       dialler: this.#link.peer,

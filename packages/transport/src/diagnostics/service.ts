@@ -57,7 +57,7 @@ export interface InspectPeerOptions {
    * The read key of the peer. Operators do not need it. Default: the key in an invite among this
    * node's seeds, then this node's own `readKey`, then the local key.
    */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
   /**
    * @internal A peer that forwards the connection, which then allows neither actions nor application data. It needs the
    * read key of both peers, unless the network's secret is their only key.
@@ -66,7 +66,7 @@ export interface InspectPeerOptions {
   readonly signal?: AbortSignal;
 }
 
-const inspectNames: OptionNames<InspectPeerOptions> = { key: true, via: true, signal: true };
+const inspectNames: OptionNames<InspectPeerOptions> = { readKey: true, via: true, signal: true };
 
 /**
  * The diagnostics service for `composeNode`. It lets the command line and the inspector read the
@@ -164,7 +164,7 @@ export class DiagnosticsService {
     checkOptions("inspect()", options, hideOptions(inspectNames, ["via"]));
     const { signal, via } = options;
     const { context, registry } = this.#resources;
-    const given = proofKey(options.key ?? registry.invitedKey ?? this.#ownKey);
+    const given = proofKey(options.readKey ?? registry.invitedKey ?? this.#ownKey);
     const key = given ?? (await this.#resources.localKey());
     signal?.throwIfAborted();
     if (this.#closed) throw new MosaikError("CLOSED", "the node is closed");

@@ -142,7 +142,7 @@ class Libp2pTransport implements Transport {
    * already be listening.
    */
   async #discover(): Promise<void> {
-    const { network, clock, random, log } = this.#context;
+    const { networkId: network, clock, random, log } = this.#context;
     const { isThisMachineOnly = false } = this.#settings;
     const { peerId } = this.#node.libp2p;
     this.#lan = await this.#platform.discovery?.({

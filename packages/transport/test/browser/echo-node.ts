@@ -5,7 +5,7 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 
 // A node in a process of its own that sends back what it is sent. It writes one line: who and where.
 const transport = await libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] })({
-  network: networkId("browser"),
+  networkId: networkId("browser"),
   identity: ed25519.identity(systemRandom.bytes(32)),
   clock: systemClock,
   random: systemRandom,

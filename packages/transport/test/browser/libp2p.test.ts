@@ -26,7 +26,7 @@ afterEach(async () => {
 
 async function start(): Promise<Transport> {
   const transport = await libp2pTransport()({
-    network: networkId("browser"),
+    networkId: networkId("browser"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,

@@ -4,7 +4,7 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 
 // A relay in a process of its own that admits everybody. It writes one line: who and where.
 const transport = await libp2pTransport({ listen: ["ws://127.0.0.1:0"], relay: true })({
-  network: networkId("browser"),
+  networkId: networkId("browser"),
   identity: ed25519.identity(systemRandom.bytes(32)),
   clock: systemClock,
   random: systemRandom,

@@ -71,7 +71,7 @@ export class Fixture {
   async transport(): Promise<Transport> {
     const { clock, random } = this.environment;
     const identity = ed25519.identity(random.bytes(32));
-    const context = { network: this.network, identity, clock, random, log: silentLogger };
+    const context = { networkId: this.network, identity, clock, random, log: silentLogger };
     const transport = await this.environment.transport(context);
     this.#transports.push(transport);
     expect(transport.peer).toBe(identity.peer);

@@ -22,7 +22,7 @@ export async function createStrangers(addresses: readonly string[]): Promise<Str
   const sockets = new Set<Socket>();
   const { signal } = new AbortController();
   const stranger = await libp2pTransport({ listen: [], tuning: { maxConnections: 100_000 } })({
-    network: networkId("echo"),
+    networkId: networkId("echo"),
     clock,
     random: systemRandom,
     log: silentLogger,

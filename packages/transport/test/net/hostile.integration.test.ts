@@ -42,7 +42,7 @@ async function startAttacker(
   connected: (connection: Connection) => void = () => {},
 ): Promise<Transport> {
   const started = await libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] })({
-    network: networkId("echo"),
+    networkId: networkId("echo"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,

@@ -42,7 +42,7 @@ async function startPlain(
 
 async function startOurs(): Promise<Transport> {
   const ours = await libp2pTransport({ listen: ["127.0.0.1:0"] })({
-    network: networkId("interop"),
+    networkId: networkId("interop"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,

@@ -23,7 +23,7 @@ interface Node {
 
 async function create(options: Libp2pTransportOptions = {}): Promise<Node> {
   const transport = await libp2pTransport({ listen: ["127.0.0.1:0"], ...options })({
-    network: networkId("net"),
+    networkId: networkId("net"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,

@@ -21,7 +21,7 @@ let node: Transport;
 
 async function startTransport(listen: readonly string[]): Promise<Transport> {
   const transport = await libp2pTransport({ listen })({
-    network: networkId("tls"),
+    networkId: networkId("tls"),
     identity: ed25519.identity(systemRandom.bytes(32)),
     clock,
     random: systemRandom,

@@ -14,7 +14,7 @@ export async function canStop(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async ({ node, signal }) => {
-    using watch = watchNetwork(node, { key: await readKeyOf(environment, options) });
+    using watch = watchNetwork(node, { readKey: await readKeyOf(environment, options) });
     const timeoutMs = options.timeout ?? timeoutDefaultMs;
     const obstacle = await watch.whyNotStop(name, { timeoutMs, signal });
     if (obstacle !== undefined) {

@@ -108,12 +108,12 @@ export async function readDataNodes(
       hint: "start one with mosaik node --dir FOLDER, or pass `dir` to createNode",
     });
   }
-  const key = await readKeyOf(environment, options);
+  const readKey = await readKeyOf(environment, options);
   // Data nodes that hang must not hide those of other spaces, so each has its own place in line and its own deadline.
   const results = await Promise.allSettled(
     offering.map(async (peer) => {
       const signal = session.deadline;
-      await using inspection = await inspectPeer(node, peer, { key, signal });
+      await using inspection = await inspectPeer(node, peer, { readKey, signal });
       const [dataNode, placement] = await Promise.all([
         inspection.read(DataNodeSection, { signal }),
         inspection.read(PlacementSection, { signal }),
@@ -209,8 +209,8 @@ export async function connectToSpaces(
     throw new CliError("NO_QUORUM", problems.join("; "), { hint: "mosaik data status" });
   }
   if (intent !== "list") {
-    const key = await readKeyOf(environment, options);
-    const { mayRead, mayAct } = await dataAccessOf(node, { key, signal: session.deadline });
+    const readKey = await readKeyOf(environment, options);
+    const { mayRead, mayAct } = await dataAccessOf(node, { readKey, signal: session.deadline });
     if (intent === "act" && !mayAct) throw notAnOperator(options, "a data node");
     if (!mayRead) {
       const message = 'reading this data needs the read key, or the grant "operate:node"';

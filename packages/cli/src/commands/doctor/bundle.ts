@@ -37,7 +37,7 @@ export async function bundle(environment: Environment, options: BundleOptions): 
   const file = resolve(environment.cwd, options.out ?? "mosaik-bundle.json.gz");
   await withNode(environment, options, async ({ node, deadline }) => {
     const peers = [node.peer, ...inspectablePeers(node)];
-    const init = { key: await readKeyOf(environment, options), signal: deadline };
+    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers, init, (inspection) =>
       readAll(inspection, deadline),
     );

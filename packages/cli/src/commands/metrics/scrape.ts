@@ -24,7 +24,7 @@ export async function scrape(
       peer === undefined
         ? inspectablePeers(node)
         : [await findPeer(environment, options, session, peer)];
-    const init = { key: await readKeyOf(environment, options), signal: deadline };
+    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers.sort(), init, (inspection) =>
       inspection.read(MetricsSection, { signal: deadline }),
     );

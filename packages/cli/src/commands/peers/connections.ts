@@ -75,7 +75,7 @@ export async function why(
     const { node, deadline } = session;
     const find = (text: string) => findPeer(environment, options, session, text);
     const peers = [await find(one), await find(other)] as const;
-    const init = { key: await readKeyOf(environment, options), signal: deadline };
+    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers, init, (inspection) =>
       readReport(inspection, { signal: deadline }),
     );
@@ -112,7 +112,7 @@ export async function printGraph(
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async ({ node, deadline }) => {
     const { peers } = node.discovery.catalog.value;
-    const init = { key: await readKeyOf(environment, options), signal: deadline };
+    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
     const results = await inspectNodes(node, peers.keys(), init, (inspection) =>
       inspection.read(ConnectionsSection, { signal: deadline }),
     );

@@ -57,9 +57,9 @@ async function peerRows(
   const entries = [...node.discovery.catalog.value.peers.values()]
     .filter((entry) => passes(entry, options))
     .sort((a, b) => (a.peer < b.peer ? -1 : 1));
-  const key = await readKeyOf(environment, options);
+  const readKey = await readKeyOf(environment, options);
   const peers = entries.map(({ peer }) => peer);
-  const results = await inspectNodes(node, peers, { key, signal: deadline }, (inspection) =>
+  const results = await inspectNodes(node, peers, { readKey, signal: deadline }, (inspection) =>
     inspection.read(NodeSection, { signal: deadline }),
   );
   const present = entries.map((entry) => {

@@ -43,7 +43,7 @@ async function factsOf(
 ) {
   const entry = node.discovery.catalog.value.peers.get(peer);
   const others = inspectablePeers(node);
-  const init = { key: await readKeyOf(environment, options), signal: deadline };
+  const init = { readKey: await readKeyOf(environment, options), signal: deadline };
   const results = await inspectNodes(node, others, init, async (inspection) => ({
     dials: (await inspection.read(DialsSection, { signal: deadline }))[peer] ?? [],
     entry: await inspection.read(CatalogEntrySection, { query: { peer }, signal: deadline }),

@@ -36,13 +36,13 @@ const target = {
 
 /** Uses the server's open connection to a peer if there is one, because a node accepts only a few from each peer. */
 async function withInspection(
-  { node, key, signal, inspectionOf }: ProcedureContext,
+  { node, readKey, signal, inspectionOf }: ProcedureContext,
   peer: PeerId,
   use: (client: DiagnosticsClient) => Promise<unknown>,
 ): Promise<unknown> {
   const open = inspectionOf?.(peer);
   if (open !== undefined) return use(open);
-  await using client = await inspectPeer(node, peer, { key, signal });
+  await using client = await inspectPeer(node, peer, { readKey, signal });
   return await use(client);
 }
 

@@ -140,14 +140,14 @@ export interface ServeVerdictOptions {
    */
   readonly listen?: string | undefined;
   /** The read key of the other nodes. Default: the key in this node's invite, or else its own. */
-  readonly key?: string | undefined;
+  readonly readKey?: string | undefined;
   /** Closes the server when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
 const verdictOptionNames: OptionNames<ServeVerdictOptions> = {
   listen: true,
-  key: true,
+  readKey: true,
   signal: true,
 };
 
@@ -176,7 +176,7 @@ export async function serveVerdict(
 ): Promise<HttpServer> {
   checkNode("serveVerdict()", node, ["discovery", "diagnostics"]);
   checkOptions("serveVerdict()", options, verdictOptionNames);
-  const watch = watchNetwork(node, { key: options?.key });
+  const watch = watchNetwork(node, { readKey: options?.readKey });
   const settled = watch.settle();
   settled.catch(() => {}); // It fails only when the watch closes, and no scrape may be waiting.
   const read = async (): Promise<string> => {

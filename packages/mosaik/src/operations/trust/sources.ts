@@ -116,7 +116,7 @@ function reporterOf(node: ToolNode, peer: PeerId): Reporter {
 function spaceGroupIds({ discovery, diagnostics: { context } }: ToolNode): string[] {
   const spaces = new Set([defaultSpace, ...servedSpaces(context, discovery)]);
   return [true, false].flatMap((isDurable) => {
-    const key = keyspaceGroupKey(context.network, isDurable);
+    const key = keyspaceGroupKey(context.networkId, isDurable);
     return [...spaces].map((space) => groupIdentity({ key, name: keyspaceMachineName(space) }).id);
   });
 }

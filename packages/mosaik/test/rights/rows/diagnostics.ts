@@ -27,7 +27,7 @@ function inspecting(node: SceneNode, open: (client: DiagnosticsClient) => Attemp
   return (visitor: SceneNode): Attempt => {
     let opening: Promise<Attempt> | undefined;
     return async () => {
-      opening ??= visitor.diagnostics.inspect(node.peer, { key }).then(open);
+      opening ??= visitor.diagnostics.inspect(node.peer, { readKey: key }).then(open);
       return (await opening)();
     };
   };

@@ -188,7 +188,7 @@ export const rows: readonly Row[] = [
   }),
   {
     ...row("replicates the key space", ["keep:data"], async (visitor, db, scene) => {
-      const key = keyspaceGroupKey(visitor.raw.network, false);
+      const key = keyspaceGroupKey(visitor.raw.networkId, false);
       const copy = await visitor.groups.join(keyspaceMachine("default"), {
         key,
         participation: "observer",

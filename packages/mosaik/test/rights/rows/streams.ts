@@ -26,7 +26,7 @@ const late = { recent: {}, initialState: () => [1] };
 /** Says whether a new consumer gets an item that was sent earlier, and closes it. */
 async function readsPast(scene: Scene, consumer: Consumer<number, unknown>): Promise<boolean> {
   await using reader = consumer;
-  return await scene.comesTrue(() => reader.stats.items > 0);
+  return await scene.comesTrue(() => reader.totals.items > 0);
 }
 
 export const rows: readonly Row[] = [

@@ -81,7 +81,7 @@ export function wiredDataNode(
       if (options.leaveOnClose && !storage.durable)
         throw new TypeError("`leaveOnClose` needs a data node on disk");
       if (options.joinOnly && !storage.durable) throw joinOnlyInMemory();
-      const key = keyspaceGroupKey(context.network, storage.durable);
+      const key = keyspaceGroupKey(context.networkId, storage.durable);
       const readers = new Map();
       localReaders.set(discovery, readers);
       return startDataNode({ context, discovery, groups, options, storage, key, readers }, spaces);

@@ -8,7 +8,7 @@ import {
   sleep,
   waitAtMost,
 } from "@mosaik/primitives/internal";
-import type { Delivery, Recorder, RecordingGap } from "@mosaik/streams";
+import type { Delivery, Recorder, StreamGap } from "@mosaik/streams";
 import type { Recording } from "@mosaik/streams/internal";
 import { defineProblem } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
@@ -231,7 +231,7 @@ export class StreamRecorder<Item> implements Recorder {
     return 0;
   }
 
-  #reportGap(gap: RecordingGap): void {
+  #reportGap(gap: StreamGap): void {
     const { log } = this.#client.context;
     const { onGap } = this.#recording;
     if (onGap === undefined)

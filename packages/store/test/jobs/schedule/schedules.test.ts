@@ -10,7 +10,12 @@ const hourMs = 3_600_000;
 
 /** Runs a schedule on a node, and adds the time of each run to `times`. */
 function follow(node: Client, cron: string, times: number[], options?: ScheduledRunOptions) {
-  return node.schedule("report", cron, ({ at }) => void times.push(at.getTime()), options);
+  return node.schedule(
+    "report",
+    cron,
+    ({ scheduledAt }) => void times.push(scheduledAt.getTime()),
+    options,
+  );
 }
 
 /** The distinct distances between consecutive times, in seconds, in the order in which they first occur. */
@@ -80,8 +85,8 @@ describe("node.schedule", () => {
     inCluster(async (cluster) => {
       const node = await aloneAt(cluster, "2027-01-01T12:00:00Z");
       const times: number[] = [];
-      void node.schedule("report", { everyMs: 1_000 }, async ({ at }) => {
-        if (times.push(at.getTime()) === 1) await sleep(node.clock, 5_500);
+      void node.schedule("report", { everyMs: 1_000 }, async ({ scheduledAt }) => {
+        if (times.push(scheduledAt.getTime()) === 1) await sleep(node.clock, 5_500);
       });
       await cluster.sleep(10_000);
       expect(gaps(times)).toEqual([5, 1]);
@@ -108,7 +113,7 @@ describe("node.schedule", () => {
     }));
 
   test.each([
-    ["repeat", [1, 2, 3]],
+    ["retry", [1, 2, 3]],
     ["skip", [1]],
   ] as const)(
     "with interrupted: %s, starts a run that kills its nodes as attempts %j",
@@ -129,7 +134,7 @@ describe("node.schedule", () => {
         }
         await cluster.sleep(10_000);
         expect(runs.map(({ attempt }) => attempt)).toEqual(expected);
-        expect(new Set(runs.map((run) => run.at.getTime())).size).toBe(1);
+        expect(new Set(runs.map((run) => run.scheduledAt.getTime())).size).toBe(1);
       }),
   );
 

@@ -30,7 +30,7 @@ export interface CronOptions {
   /**
    * What happens to scheduled times that could not start within 15 seconds, because no node was
    * running or the previous run took too long. With `"once"`, a single run makes up for all of
-   * them, and its `at` is the latest missed time. With `"skip"`, missed runs are skipped. Default:
+   * them, and its `scheduledAt` is the latest missed time. With `"skip"`, missed runs are skipped. Default:
    * `"once"`.
    */
   readonly missed?: "once" | "skip" | undefined;

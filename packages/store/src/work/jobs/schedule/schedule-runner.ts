@@ -41,7 +41,7 @@ const ScheduleStalled = defineProblem<{ schedule: string }>("schedule.stalled", 
  */
 export interface ScheduledRun extends Leadership {
   /** The scheduled time. */
-  readonly at: Date;
+  readonly scheduledAt: Date;
   /**
    * A string of 32 hexadecimal digits that is the same in every run for this time, and different for
    * every other time, schedule and network. Pass it to other systems, so that they can ignore a
@@ -58,7 +58,7 @@ export class ScheduleRunner {
   readonly #records: CollectionRef;
   readonly #terms: ScheduleTerms;
   readonly #run: (run: ScheduledRun) => unknown;
-  readonly #repeatsInterrupted: boolean;
+  readonly #retriesInterrupted: boolean;
   #known: ScheduleUpdate["known"] = null;
   /** When this node's latest run began and ended, in agreed wall-clock time. */
   #latestRun = { fromMs: 0, untilMs: 0 };
@@ -72,14 +72,14 @@ export class ScheduleRunner {
     records: CollectionRef,
     terms: ScheduleTerms,
     run: (run: ScheduledRun) => unknown,
-    interrupted: "repeat" | "skip",
+    interrupted: "retry" | "skip",
   ) {
     this.#client = client;
     this.#problems = client.context.diagnostics.problems();
     this.#records = records;
     this.#terms = terms;
     this.#run = run;
-    this.#repeatsInterrupted = interrupted === "repeat";
+    this.#retriesInterrupted = interrupted === "retry";
   }
 
   /** While the function runs, a promise that resolves when it has ended. */
@@ -145,7 +145,7 @@ export class ScheduleRunner {
     const { signal, lease } = leadership;
     if (atMs === undefined) return this.#advance(before, progress, leadership);
     const attempt = progress.attempts + 1;
-    const attempts = this.#repeatsInterrupted ? attempt : 0;
+    const attempts = this.#retriesInterrupted ? attempt : 0;
     const started = await this.#advance(before, { ...progress, attempts }, leadership);
     if (started === null) return null;
     // Reading `isHeld` also aborts the signal if the process was paused while the start was being
@@ -154,14 +154,14 @@ export class ScheduleRunner {
     // The node began to close in that moment, so the next node gets the run as if it had never been started.
     if (signal.aborted) return this.#advance(started, before, leadership);
 
-    const at = new Date(atMs);
-    const identity = [this.#client.context.network, this.#terms.name, atMs];
+    const scheduledAt = new Date(atMs);
+    const identity = [this.#client.context.networkId, this.#terms.name, atMs];
     const idempotencyKey = idempotencyKeyOf(identity);
     const fromMs = this.#client.at(this.#records).time().wallMs;
     this.#running = Promise.withResolvers();
     try {
       using _ = this.#reportIfOverdue(Math.max(fromMs, started.nextMs) + stallMs, stopped);
-      await detached(() => this.#run({ ...leadership, at, attempt, idempotencyKey }));
+      await detached(() => this.#run({ ...leadership, scheduledAt, attempt, idempotencyKey }));
       this.#forgetFailures();
     } catch (error) {
       if (!lease.isHeld || signal.aborted) return null; // it was interrupted, and stays unfinished

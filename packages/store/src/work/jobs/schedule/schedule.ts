@@ -25,10 +25,10 @@ import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
 export interface ScheduledRunOptions extends ElectionOptions, CronOptions {
   /**
    * What happens to a run whose node dies, or that throws after its signal has aborted. With
-   * `"repeat"`, the run starts again with the same `at`, up to three times in total. With `"skip"`,
-   * a scheduled time never starts twice. Default: `"repeat"`.
+   * `"retry"`, the run starts again with the same `scheduledAt`, up to three times in total. With `"skip"`,
+   * a scheduled time never starts twice. Default: `"retry"`.
    */
-  readonly interrupted?: "repeat" | "skip" | undefined;
+  readonly interrupted?: "retry" | "skip" | undefined;
 }
 
 const optionNames: OptionNames<ScheduledRunOptions> = {
@@ -63,7 +63,7 @@ export interface Schedules {
    * runs this schedule.
    * @example
    * ```ts
-   * void node.schedule("cleanup", "0 3 * * *", ({ at }) => console.log("cleaning up for", at), {
+   * void node.schedule("cleanup", "0 3 * * *", ({ scheduledAt }) => console.log(scheduledAt), {
    *   timeZone: "Europe/Berlin",
    * });
    * ```
@@ -127,10 +127,10 @@ export function schedules(): ServiceFactory<Schedules, { data: Keyspace }> {
         checkOptions("schedule()", options, optionNames);
         const terms = checkTerms(client, name, times, options);
         checkType("the third argument of schedule", "a function", run, typeof run === "function");
-        const { interrupted = "repeat" } = options;
-        if (interrupted !== "repeat" && interrupted !== "skip")
+        const { interrupted = "retry" } = options;
+        if (interrupted !== "retry" && interrupted !== "skip")
           throw new RangeError(
-            `interrupted must be "repeat" or "skip", got "${String(interrupted)}"`,
+            `interrupted must be "retry" or "skip", got "${String(interrupted)}"`,
           );
         const records = lockRef(schedulesCollection, { sort: "schedule", name }, options);
         const runner = new ScheduleRunner(client, records, terms, run, interrupted);

@@ -475,7 +475,7 @@ export class Run<Value> {
     const origin = settings?.scheduledMs ?? stepLog;
     // A job that was restarted has a step log, which is loaded before its handler is called.
     const generation = this.#workflow?.stepLog.generation ?? 0;
-    return [client.context.network, queue.name, this.#id, origin, generation];
+    return [client.context.networkId, queue.name, this.#id, origin, generation];
   }
 
   #openWorkflow(): RunWorkflow {
