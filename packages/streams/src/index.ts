@@ -24,11 +24,12 @@ export {
   type StreamPolicy,
 } from "./define-stream.ts";
 export type { FieldFilter, FilterValue, StreamFilter } from "./filter.ts";
+export type { StreamGap } from "./gap.ts";
 export type { LagChoice } from "./lag-choice.ts";
 export type { SendOutcome } from "./producer/fan-out.ts";
 export type { EgressOptions, LagOptions, ProduceOptions } from "./producer/produce-options.ts";
 export type { Producer, SendOptions } from "./producer/producer.ts";
-export type { Recorder, RecordOptions, StreamGap } from "./record.ts";
+export type { Recorder, RecordOptions } from "./record.ts";
 export type { ProducerPosition, StreamPosition, StreamStart } from "./start.ts";
 export { type Streams, streams } from "./streams.ts";
 export type { RefusalReason, StreamReason } from "./wire.ts";

@@ -1,14 +1,7 @@
-import type { PeerId } from "@mosaik/primitives";
 import type { Consumer } from "./consumer/consumer.ts";
 import type { ConsumeOptions } from "./consumer/raw-consumer.ts";
+import type { StreamGap } from "./gap.ts";
 import type { ProducerPosition } from "./start.ts";
-
-/** Items of a producer that are missing in a recording. */
-export interface StreamGap {
-  readonly producer: PeerId;
-  /** Their exact number. It is `undefined` if the producer has restarted, and may have sent items that did not arrive. */
-  readonly count: number | undefined;
-}
 
 /** Options of {@link Streams.record}. */
 export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {

@@ -131,3 +131,10 @@ test("the server stops listening when its signal aborts", async () => {
   stop.abort();
   await expect(fetch(url)).rejects.toMatchObject({ cause: { code: "ECONNREFUSED" } });
 });
+
+test("close() stops the server, and may be called again", async () => {
+  await using own = await serveInspector(node, { folder: () => folder });
+  await own.close();
+  await expect(fetch(own.url)).rejects.toThrow();
+  await own.close();
+});

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { MosaikError } from "@mosaik/primitives";
-import { checkOptions, type OptionNames, onAbort } from "@mosaik/primitives/internal";
+import { checkOptions, hideOptions, type OptionNames, onAbort } from "@mosaik/primitives/internal";
 import { securityHeaders } from "./handler.ts";
 import { createInspectorFrom } from "./inspector.ts";
 import { pageFolder } from "./page-files.ts";
@@ -14,6 +14,8 @@ export interface ServeInspectorOptions {
   /**
    * Returns the absolute path of the folder with the built page. It is called each time a file is
    * requested. Default: the page that ships with this package.
+   *
+   * @internal
    */
   readonly folder?: (() => string | Promise<string>) | undefined;
   /** The port on 127.0.0.1. Default: a free port. */
@@ -46,13 +48,15 @@ export interface InspectorServer extends AsyncDisposable {
    * process argument.
    */
   oneTimeUrl(): string;
+  /** Stops the server and ends its connections. The node keeps running. It is safe to call more than once. */
+  close(): Promise<void>;
 }
 
 /**
  * Serves the inspector on the loopback interface, under a secret path. The page talks only to this server, which
  * reaches the other nodes through `node`, so the secret, the keys and the tickets of the node never get to the browser.
  * Requests without the path, from other origins, or for a foreign host name (DNS rebinding) are refused. The server
- * stops when it is disposed of, or with the node.
+ * stops when it is closed, or with the node.
  *
  * @throws `LISTEN_FAILED` if the port cannot be used.
  */
@@ -60,7 +64,7 @@ export async function serveInspector(
   node: InspectorNode,
   options: ServeInspectorOptions = {},
 ): Promise<InspectorServer> {
-  checkOptions("serveInspector()", options, optionNames);
+  checkOptions("serveInspector()", options, hideOptions(optionNames, ["folder"]));
   const token = newToken();
   const links = new Set<string>();
 
@@ -97,14 +101,18 @@ export async function serveInspector(
   server.on("error", () => {}); // A failure to accept one connection must not end the process.
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`; // It listens on TCP.
 
-  const close = (): Promise<void> =>
+  const stop = (): Promise<void> =>
     new Promise((resolve) => {
       server.close(() => resolve());
       server.closeAllConnections();
       inspector.close();
     });
   const ended = AbortSignal.any([node.closing, ...(options.signal ? [options.signal] : [])]);
-  const closing = onAbort(ended, () => void close());
+  const closing = onAbort(ended, () => void stop());
+  const close = (): Promise<void> => {
+    closing[Symbol.dispose]();
+    return stop();
+  };
   return {
     url: `${origin}/${token}/`,
     oneTimeUrl() {
@@ -112,10 +120,8 @@ export async function serveInspector(
       links.add(path);
       return origin + path;
     },
-    [Symbol.asyncDispose]() {
-      closing[Symbol.dispose]();
-      return close();
-    },
+    close,
+    [Symbol.asyncDispose]: close,
   };
 }
 

@@ -17,6 +17,8 @@ import { pooledRandom, startTimer } from "./portable.ts";
 /**
  * Computes the 32-byte SHA-256 hash in JavaScript, because browsers have no synchronous
  * implementation.
+ *
+ * @internal
  */
 export { sha256 as systemSha256 } from "../ids.ts";
 
@@ -80,15 +82,27 @@ export const systemRandom: Random = pooledRandom((bytes) => {
   }
 });
 
-/** Does nothing: a browser has no diagnostics channels. */
+/**
+ * Does nothing: a browser has no diagnostics channels.
+ *
+ * @internal
+ */
 export function countRead(_bytes: number): void {}
 
-/** A page has no script, and its host is the site that serves it. */
+/**
+ * A page has no script, and its host is the site that serves it.
+ *
+ * @internal
+ */
 export function processFacts(): ProcessFacts {
   return { script: "page", host: globalThis.location?.hostname ?? "" };
 }
 
-/** A host that measures nothing, because browsers delay the timers of hidden pages on purpose. */
+/**
+ * A host that measures nothing, because browsers delay the timers of hidden pages on purpose.
+ *
+ * @internal
+ */
 export function systemHost(_clock: Clock): Host {
   return { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) };
 }

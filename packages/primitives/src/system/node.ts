@@ -34,6 +34,7 @@ import { generateStruct } from "./generated-struct.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 import { ignoreRejections } from "./unhandled-rejections.ts";
 
+/** @internal */
 export { countRead } from "./reads.ts";
 
 // The DER envelopes of RFC 8410 around the 32 bytes of a key.
@@ -73,6 +74,8 @@ export const ed25519: Ed25519 = {
 /**
  * Computes the 32-byte SHA-256 hash with `node:crypto`, which is several times faster than the
  * portable `sha256`.
+ *
+ * @internal
  */
 export function systemSha256(bytes: Uint8Array): Uint8Array {
   // Allocating a Buffer for the result would take as long as hashing a few hundred bytes.
@@ -115,7 +118,11 @@ function publicKeyOf(peer: PeerId): KeyObject {
   return key;
 }
 
-/** The script and the host of this process. */
+/**
+ * The script and the host of this process.
+ *
+ * @internal
+ */
 export function processFacts(): ProcessFacts {
   const script = process.argv[1] ?? "";
   try {
@@ -125,7 +132,11 @@ export function processFacts(): ProcessFacts {
   }
 }
 
-/** The host of a node that runs on this clock. In virtual time it has no id, because its machine is simulated too. */
+/**
+ * The host of a node that runs on this clock. In virtual time it has no id, because its machine is simulated too.
+ *
+ * @internal
+ */
 export function systemHost(clock: Clock): Host {
   return {
     id: clock === systemClock ? hostId() : undefined,

@@ -6,6 +6,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import { concurrencyMax } from "../config.ts";
+import type { StreamGap } from "../gap.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
 
 /** One attempt to handle an item of a consumer group. */
@@ -52,7 +53,7 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
    * crash. Like an item, a gap is reported again if the member disconnects before acknowledging it.
    * Default: a warning is logged if `count` is known.
    */
-  readonly onGap?: (gap: { readonly producer: PeerId; readonly count: number | undefined }) => void;
+  readonly onGap?: (gap: StreamGap) => void;
   /** Begins the graceful `close()` of the worker when it aborts, so running handlers may finish. */
   readonly signal?: AbortSignal | undefined;
   /** Advanced settings. */
