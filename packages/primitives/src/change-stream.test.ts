@@ -13,6 +13,26 @@ it("pending reads get the items in order, then the failure, then the end", async
   expect(await Promise.all(reads)).toEqual([{ done: false, value: 1 }, error, done]);
 });
 
+it("ready items overtake no pending read, and their failure ends the stream", async () => {
+  const error = new Error("broken");
+  const page = (function* (): Generator<number, undefined> {
+    yield* [1, 2, 3];
+    throw error;
+  })();
+  let ready: typeof page | undefined;
+  async function* open() {
+    ready = page;
+    await Promise.resolve();
+    yield* page;
+    yield 4;
+  }
+  const items = changeStream(open, undefined, () => ready?.next().value);
+  const reads = [...(await Promise.all([items.next(), items.next()])), await items.next()];
+  expect(reads.map(({ value }) => value)).toEqual([1, 2, 3]);
+  await expect(items.next()).rejects.toBe(error);
+  expect(await items.next()).toEqual(done);
+});
+
 it("it ends even if its generator never stops waiting", async () => {
   const items = changeStream(async function* () {
     yield await new Promise(() => {});

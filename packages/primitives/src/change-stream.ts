@@ -17,10 +17,13 @@ const done = { done: true, value: undefined } as const;
  *
  * @param open - Is called at once. Its argument aborts when the iteration has ended for any reason. The iterator must
  * then stop waiting, and whatever it still yields or throws is ignored.
+ * @param takeReady - Takes the next item if that needs no waiting, which saves the promises of the iterator. It is not
+ * called while the iterator has a pending read.
  */
 export function changeStream<Item>(
   open: (ended: AbortSignal) => AsyncIterator<Item, unknown>,
   signal?: AbortSignal,
+  takeReady?: () => Item | undefined,
 ): ChangeStream<Item> {
   const ended = new AbortController();
   const items = open(ended.signal);
@@ -46,6 +49,13 @@ export function changeStream<Item>(
   const stream: ChangeStream<Item> = {
     next: () => {
       if (ended.signal.aborted) return Promise.resolve(done);
+      try {
+        const value = reads.length === 0 ? takeReady?.() : undefined;
+        if (value !== undefined) return Promise.resolve({ done: false, value });
+      } catch (error) {
+        end();
+        return Promise.reject(error);
+      }
       const read = Promise.withResolvers<IteratorResult<Item>>();
       reads.push(read);
       items.next().then(answer, fail);

@@ -30,6 +30,10 @@ export class EventReader<Value> {
   readonly #format: EventFormat<Value>;
   readonly #onFallback: FallbackListener | undefined;
   readonly #ended = new AbortController();
+  /** The rest of the current page. The caller takes from it directly, so the loop over the pages sees only what is left. */
+  #unread: Generator<LoggedEvent<Value>, undefined> | undefined;
+  /** The offset of the next event that the caller gets. */
+  #offset = 0;
 
   constructor(
     client: KeyspaceClient,
@@ -64,7 +68,7 @@ export class EventReader<Value> {
       return this.#iterate(first, tail, onGap);
     };
     // With `follow: false`, an abort must throw. Otherwise the caller would believe that it has read the whole log.
-    this.events = changeStream(open, follow ? signal : undefined);
+    this.events = changeStream(open, follow ? signal : undefined, () => this.#unread?.next().value);
   }
 
   /**
@@ -90,20 +94,16 @@ export class EventReader<Value> {
         const { output: page, point } =
           followed ?? (await this.#client.read(call(this.#log, readEvents, start), { signal }));
         if (!tail) end = Math.min(end, page.next);
-        let { offset } = page;
-        if (offset < page.first) {
-          const gap = { from: offset, to: Math.min(page.first, end) };
+        if (page.offset < page.first) {
+          const gap = { from: page.offset, to: Math.min(page.first, end) };
           if (onGap === undefined) throw eventsMissed(this.#log.name, gap);
           await onGap(gap);
-          offset = page.first;
         }
-        const usage = this.#client.usage.of(this.#log);
-        for (const event of this.#eventsOf(page, offset, end)) {
-          signal.throwIfAborted();
-          usage.taken += 1;
-          yield event;
-          offset++;
-        }
+        this.#offset = Math.max(page.offset, page.first);
+        this.#unread = this.#eventsOf(page, end);
+        for (const event of this.#unread) yield event;
+        this.#unread = undefined;
+        const offset = this.#offset;
         if (offset >= end) return;
         if (tail && followed) followed = await tail.readNext(followed, offset, signal);
         else start = { kind: "resume", offset, version: point.version };
@@ -114,17 +114,22 @@ export class EventReader<Value> {
     }
   }
 
-  *#eventsOf({ blocks }: EventPage, from: number, end: number): Generator<LoggedEvent<Value>> {
+  *#eventsOf({ blocks }: EventPage, end: number): Generator<LoggedEvent<Value>, undefined> {
+    const { signal } = this.#ended;
+    const usage = this.#client.usage.of(this.#log);
     for (const [, { value: bytes, version }] of blocks.entries) {
       const { atMs, firstOffset, events } = layout.decode(blockLayout, bytes);
       for (const [index, { id, key, value: encoded }] of events.entries()) {
         const offset = firstOffset + index;
-        if (offset < from || offset >= end) continue;
+        if (offset < this.#offset || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
         if (this.#onFallback !== undefined) {
           const fields = this.#format.fallbacksIn(encoded, value);
           if (fields.length > 0) this.#onFallback(offset, fields);
         }
+        signal.throwIfAborted();
+        usage.taken += 1;
+        this.#offset++;
         yield {
           offset,
           version,
