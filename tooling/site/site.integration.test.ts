@@ -185,7 +185,7 @@ async function firstResult(query: string): Promise<string | undefined> {
 
 test.each([
   ["ttl", "guides/cache"],
-  ["transaction", "guides/collections"],
+  ["transaction", "guides/transactions"],
   ["lock", "guides/locks"],
   ["cache", "guides/cache"],
   ["dead letter", "guides/jobs"],

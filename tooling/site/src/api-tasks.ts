@@ -48,7 +48,7 @@ export const tasks: readonly Task[] = [
   task("event-logs", "Event logs", "guides/event-logs", /^store\/src\/work\/event-log\//),
   task("workflows", "Workflows", "guides/workflows", /^store\/src\/work\/jobs\/workflow\//),
   task("collections", "Collections", "guides/collections", /^store\/src\/collections\//),
-  task("transactions", "Transactions", "guides/shared-state", /^store\/src\/client\/transaction\//),
+  task("transactions", "Transactions", "guides/transactions", /^store\/src\/client\/transaction\//),
   task(
     "locks",
     "Locks, elections and cron",
