@@ -1,19 +1,16 @@
 import { defineStream } from "mosaik";
 import { z } from "zod";
 import type { Context } from "../context.ts";
-import { finishedConsumer, context as streams } from "./streams.ts";
+import { finishedConsumer } from "./streams.ts";
 
-const Quotes = defineStream("quotes", {
-  schema: z.object({ symbol: z.string(), price: z.number() }),
-});
-const quote = { symbol: "EURUSD", price: 1.2 };
+const Quote = z.object({ symbol: z.string(), price: z.number() });
+const Quotes = defineStream("quotes", { schema: Quote });
 
 export const context = {
-  Orders: streams.Orders,
-  ship: streams.ship,
+  Quote: () => Quote,
   Quotes: () => Quotes,
-  quotes: () => [quote],
+  checkAlerts: () => async (_quote: z.infer<typeof Quote>) => {},
   // Before `producer`, because a node has one producer for each stream at a time.
-  consumer: (node) => finishedConsumer(node, Quotes, quote),
+  consumer: (node) => finishedConsumer(node, Quotes, { symbol: "EURUSD", price: 1.2 }),
   producer: (node) => node.streams.produce(Quotes, { onlineWhen: { atLeast: 0 } }),
 } satisfies Context;
