@@ -50,7 +50,7 @@ const handedOver = new MosaikError(
   "the job was handed over, and another run will continue it",
 );
 
-/** The phases of a run. They are drawn in docs/design/jobs.md. */
+/** The phases of a run. They are drawn in docs/images/run-states.svg. */
 type Phase =
   | { readonly state: "new" }
   | { readonly state: "running"; readonly timeout: Timer | undefined }
