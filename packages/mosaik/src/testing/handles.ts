@@ -118,7 +118,7 @@ export class Handles {
     if (steps.test(path)) return this.#step(what, result);
     const promise = this.awaitable(what, kind, result.then(returned));
     // As on a real node, an election that the node's close ends is no unhandled rejection.
-    if (key === "elect") promise.catch(() => {});
+    if (key === "elect" || key === "lead") promise.catch(() => {});
     return promise;
   }
 

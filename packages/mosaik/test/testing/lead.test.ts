@@ -1,0 +1,26 @@
+import { createGroupKey, defineMachine } from "mosaik";
+import { createTestNode } from "mosaik/testing";
+import { expect, it } from "vitest";
+
+const Ticks = defineMachine("ticks", {
+  initial: () => ({ count: 0 }),
+  apply: { add: (state, count: number) => (state.count += count) },
+  query: { count: (state) => state.count },
+});
+
+// Vitest fails the run if a rejection is unhandled.
+it("closes a test node without an unhandled rejection if the promise of lead is ignored", async () => {
+  await using node = await createTestNode();
+  const ticks = await node.groups.join(Ticks, { key: createGroupKey(), founders: [node.peer] });
+  await ticks.when.isLeader();
+  void ticks.lead(async ({ signal }) => {
+    while (!signal.aborted) {
+      await ticks.execute("add", 1, { signal });
+      await node.sleep(10_000, signal);
+    }
+  });
+
+  await node.advance(25_000);
+
+  expect((await ticks.query("count")).value).toBe(3);
+});
