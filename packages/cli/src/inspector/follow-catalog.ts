@@ -30,6 +30,7 @@ export async function followCatalog(
   const known = new Map<PeerId, boolean>();
   const missing = new Map<PeerId, { readonly reason: string; readonly since: number }>();
   let aloneAt = Number.NEGATIVE_INFINITY;
+  let ownEntry = node.discovery.catalog.value.me;
 
   const enter = (signed: PeerEntry): void => {
     const { peer, tags, addresses, at } = signed;
@@ -57,8 +58,12 @@ export async function followCatalog(
   };
   const check = (): void => {
     const now = systemClock.monotonic();
+    const { me, peers } = node.discovery.catalog.value;
+    // Discovery has no event for a change of the node's own entry.
+    if (me !== ownEntry) enter(me);
+    ownEntry = me;
     // A ticket is verified, expires or is revoked without any change of the catalog.
-    for (const entry of node.discovery.catalog.value.peers.values())
+    for (const entry of peers.values())
       if (known.get(entry.peer) === !isTrusted(node, entry)) enter(entry);
     const connections = [...node.connections.value.values()];
     // An application that is its own data node may be the whole network.
