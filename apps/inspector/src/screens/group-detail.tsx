@@ -41,7 +41,7 @@ const columns: readonly Column<ObservedMember>[] = [
   },
   countColumn("term", "Term", ({ own }) => own?.term, String),
   countColumn("last", "Last", ({ own }) => own?.lastIndex),
-  countColumn("commit", "Commit", ({ own }) => own?.commit),
+  countColumn("committed", "Committed", ({ own }) => own?.commit),
   countColumn("applied", "Applied", ({ own }) => own?.applied),
   countColumn("lag", "Behind leader", ({ lag }) => lag),
   {
