@@ -149,7 +149,7 @@ export interface GroupIdentity {
   readonly id: GroupId;
   /**
    * The id in the catalog. Without the key it cannot be linked to the group. A guessed key could be
-   * checked against it, so keys are random or stretched.
+   * checked against it, so keys are random.
    */
   readonly announced: Digest;
   /** The keys with which members authenticate each other: the first proves, all are accepted. */
