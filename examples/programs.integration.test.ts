@@ -38,6 +38,29 @@ test("hello-stream: processes hear each other, and one that replaces a killed pr
   await second.said(new RegExp(`process (?!${firstPid} |${secondPid} )\\d+ says`));
 });
 
+test("seats: bookings outlive the leader, which catches up when it is started again", async (context) => {
+  const start = starterOf(context, "seats", { MOSAIK_MDNS: "45383" });
+  const members = ["ann", "bob", "eve"].map((guest) => ({ guest, ...start(guest) }));
+  const leaderOf = (candidates: typeof members) =>
+    Promise.race(candidates.map((member) => member.said(/is the leader\n/).then(() => member)));
+  const first = await leaderOf(members);
+  for (const { type, said } of new Set([first, ...members])) {
+    type("1A");
+    await said(new RegExp(`1A belongs to ${first.guest}\n`));
+  }
+
+  first.kill();
+  await first.ended;
+  const second = await leaderOf(members.filter((member) => member !== first));
+  second.type("1B\n1A");
+  const bookings = new RegExp(`1B belongs to ${second.guest}\n1A belongs to ${first.guest}\n`);
+  await second.said(bookings);
+
+  const restarted = start(first.guest);
+  restarted.type("1B\n1A");
+  await restarted.said(bookings);
+});
+
 test("documents: notes that several people write are the same everywhere, also for latecomers", async (context) => {
   const start = starterOf(context, "documents");
   const ann = start();

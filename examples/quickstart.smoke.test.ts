@@ -7,6 +7,7 @@ const file = join(import.meta.dirname, "quickstart.ts");
 
 test.each([
   ["README.md", "hello-stream.ts"],
+  ["README.md", "seats.ts"],
   ["README.md", "quickstart.ts"],
   ["docs/README.md", "hello-stream.ts"],
   ["docs/README.md", "quickstart.ts"],

@@ -5,7 +5,7 @@ import { useShop } from "./shop-rig.ts";
 
 const minutes = 60;
 
-describe.runIf(isPictured)("the pictures for the README", () => {
+describe.runIf(isPictured)("the pictures for the inspector's guide", () => {
   const shop = useShop({ SHOP_MINUTES_BEHIND: minutes });
 
   it("show an hour of a shop, with an outage of its mail server", async () => {
