@@ -46,6 +46,9 @@ export function followProcess(child: ChildProcessWithoutNullStreams) {
     kill: () => void child.kill("SIGKILL"),
     /** Asks the process to shut down, with SIGTERM. */
     terminate: () => void child.kill("SIGTERM"),
+    /** Freezes the process until `resume`, with SIGSTOP. */
+    pause: () => void child.kill("SIGSTOP"),
+    resume: () => void child.kill("SIGCONT"),
     said: (pattern: RegExp): Promise<RegExpExecArray> =>
       new Promise((resolve, reject) => {
         const look = (): void => {

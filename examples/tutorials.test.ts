@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf8");
@@ -11,6 +11,16 @@ const programs = tutorials.filter((name) => existsSync(new URL(`${name}.ts`, imp
 
 test.each(programs)("the tutorial %s shows its program, letter for letter", (name) => {
   expect(read(`../docs/learn/${name}.md`)).toContain(`\`\`\`ts\n${read(`${name}.ts`)}\`\`\``);
+});
+
+test("each excerpt in the documentation stands in the example that it names", () => {
+  const unindented = (code: string) => code.replaceAll(/^ +/gm, "");
+  const excerpts = globSync("../docs/**/*.md", { cwd: import.meta.dirname }).flatMap((page) => [
+    ...read(page).matchAll(/^\/\/ From examples\/(\S+)\n(.*?)^```$/gms),
+  ]);
+  expect(excerpts).not.toEqual([]);
+  for (const [, file = "", code = ""] of excerpts)
+    expect(unindented(read(file))).toContain(unindented(code));
 });
 
 test("the list of tutorials has all of them", () => {

@@ -16,6 +16,7 @@ export interface Example {
  * The examples of a file. A block that begins with a comment holding `not run` is left out: it shows
  * a shape, or needs a second process. So is a program of `examples/`, which has a test there: it begins with a
  * comment that says what to install. So is a file that begins with `// Save as`: the test of its page runs it.
+ * So is an excerpt that begins with `// From examples/`, which a test there compares with its file.
  * One that begins with `// runs until` is only run if it stands on a page, in a process of its own.
  */
 export function examplesOf(root: string, file: string): Example[] {
@@ -33,7 +34,7 @@ export function examplesOf(root: string, file: string): Example[] {
     } else if (text.trim() === "```") {
       const code = block.join("\n");
       const first = block[0]?.trim() ?? "";
-      if (!first.startsWith("//") || !/not run|— npm install|Save as/.test(first)) {
+      if (!first.startsWith("//") || !/not run|— npm install|Save as|From examples\//.test(first)) {
         const ends = !first.startsWith("// runs until");
         examples.push({ file, line: start, code, ends });
       }

@@ -1,0 +1,22 @@
+import { defineMap, defineQueue } from "mosaik";
+import { z } from "zod";
+
+const hourMs = 3_600_000;
+
+export const AnswerId = z.uuid();
+
+export const Answers = defineQueue("answers", {
+  schema: z.object({ question: z.string().min(1).max(2_000) }),
+  retry: { attempts: 3 },
+  totalTimeoutMs: 600_000,
+  retain: { forMs: hourMs, jobs: 100_000 },
+  retainFailed: { forMs: hourMs },
+});
+
+export const Chunks = defineMap("chunks", {
+  key: z.tuple([z.string(), z.number(), z.number()]), // answer, run, index
+  schema: z.string(),
+});
+
+// Chunks outlive their job, so nobody reads an answer whose beginning has expired.
+export const chunkTtlMs = 2 * hourMs;

@@ -1,0 +1,63 @@
+import { addAbortListener, once } from "node:events";
+import express, { type NextFunction, type Request, type Response } from "express";
+import { createNode, isMosaikError, optionsFromEnv } from "mosaik";
+import { drainOnClose } from "mosaik/operations";
+import { ZodError } from "zod";
+import { AnswerId, Answers } from "./definitions.ts";
+import { Position, readAnswer } from "./read-answer.ts";
+
+const node = await createNode({ ...optionsFromEnv({ network: "answers" }), closeOnSignals: true });
+const answers = await node.open(Answers);
+
+const app = express();
+app.get("/", (_req, res) => res.sendFile("page.html", { root: import.meta.dirname }));
+
+app.put("/answers/:id", express.json(), async (req, res) => {
+  await answers.add(req.body, { id: AnswerId.parse(req.params.id) });
+  res.status(204).end();
+});
+
+app.post("/answers/:id/stop", async (req, res) => {
+  await answers.cancel(AnswerId.parse(req.params.id));
+  res.status(204).end();
+});
+
+app.get("/answers/:id/events", async (req, res) => {
+  const id = AnswerId.parse(req.params.id);
+  const after = Position.optional().parse(req.get("last-event-id"));
+  const signal = signalOf(res);
+  res.type("text/event-stream").set({ "cache-control": "no-store", "x-accel-buffering": "no" });
+  res.write("retry: 1000\n\n");
+
+  for await (const event of readAnswer(node, id, { after, signal })) {
+    if (event.kind !== "end") res.write(`id: ${event.position}\n`);
+    if (!res.write(`data: ${JSON.stringify(event)}\n\n`)) await once(res, "drain", { signal });
+  }
+  res.end();
+});
+
+/** Returns a signal that aborts when the response closes, and drops the response at a shutdown. */
+function signalOf(res: Response): AbortSignal {
+  const closed = new AbortController();
+  const dropping = addAbortListener(node.closing, () => res.destroy());
+  res.once("close", () => {
+    dropping[Symbol.dispose]();
+    closed.abort();
+  });
+  return closed.signal;
+}
+
+app.use((error: unknown, _req: Request, res: Response, next: NextFunction) => {
+  if (res.destroyed) return; // the visitor has left
+  if (error instanceof ZodError || isMosaikError(error, "INVALID_VALUE")) {
+    res.status(400).type("text").send(error.message);
+  } else {
+    next(error); // Express logs it, and answers 500 or drops a response that has begun
+  }
+});
+
+const { PORT = "3000" } = process.env;
+const server = app.listen(Number(PORT), "127.0.0.1");
+drainOnClose(node, server);
+await once(server, "listening");
+console.log(`ready at http://127.0.0.1:${PORT}`);
