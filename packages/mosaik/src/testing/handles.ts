@@ -6,6 +6,7 @@ const kinds: Readonly<Record<string, CallKind>> = {
   waitFor: "job",
   next: "item",
   receive: "item",
+  lead: "item",
   "node.elect": "item",
   "node.schedule": "item",
   "node.lock": "lock",
@@ -17,6 +18,8 @@ const followStep = Symbol.for("mosaik.follow");
 type FollowStep = (onAwait: () => void) => Promise<unknown>;
 /** The methods that end something. After a crash there is nothing left for them to end. */
 const closers: readonly PropertyKey[] = ["close", "release", Symbol.asyncDispose, Symbol.dispose];
+/** The methods whose callback runs for as long as a leadership lasts. */
+const elections: readonly PropertyKey[] = ["elect", "lead"];
 /** The properties that hold data of the application. */
 const dataKeys: readonly PropertyKey[] = ["value", "item", "key"];
 
@@ -108,7 +111,7 @@ export class Handles {
     const returned = (value: unknown): unknown => {
       if (kind === "lock") this.#driver.locked(this.#life, Reflect.get(Object(value), "signal"));
       if (typeof value === "function") return this.#method(undefined, "", value as Method, what);
-      if ((key === "open" || key === "group") && isInstance(value))
+      if ((key === "open" || key === "consumerGroup") && isInstance(value))
         return this.#proxy(value, `${path}(${Reflect.get(Object(args[0]), "name") ?? args[0]})`);
       // A zone has nothing to close, so it does not look like a handle.
       if (key === "join" && isInstance(value)) return this.#proxy(value, what);
@@ -118,7 +121,7 @@ export class Handles {
     if (steps.test(path)) return this.#step(what, result);
     const promise = this.awaitable(what, kind, result.then(returned));
     // As on a real node, an election that the node's close ends is no unhandled rejection.
-    if (key === "elect" || key === "lead") promise.catch(() => {});
+    if (elections.includes(key)) promise.catch(() => {});
     return promise;
   }
 
@@ -150,7 +153,7 @@ export class Handles {
 
   #callback(callback: Method, key: PropertyKey, call: string): Method {
     const what = `the callback of ${call}`;
-    const run = { what, life: this.#life, callback, lasts: key === "elect" };
+    const run = { what, life: this.#life, callback, lasts: elections.includes(key) };
     return new Proxy(callback, {
       apply: (_, self, args: unknown[]) => {
         const given = args.map((arg, at) => {

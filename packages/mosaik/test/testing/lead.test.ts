@@ -24,3 +24,15 @@ it("closes a test node without an unhandled rejection if the promise of lead is 
 
   expect((await ticks.query("count")).value).toBe(3);
 });
+
+it("advances time while the function of a leader is still running", async () => {
+  await using node = await createTestNode({ patienceMs: 3_600_000 });
+  const ticks = await node.groups.join(Ticks, { key: createGroupKey(), founders: [node.peer] });
+  await ticks.when.isLeader();
+  void ticks.lead(async ({ signal }) => {
+    await ticks.execute("add", 1);
+    await new Promise((ended) => signal.addEventListener("abort", ended));
+  });
+  await node.advance(25_000);
+  expect((await ticks.query("count")).value).toBe(1);
+});
