@@ -40,7 +40,7 @@ describe("the peer of a certificate", () => {
     const changed = Array.from(whole, (byte, at) => whole.with(at, byte ^ (1 << (at % 8))));
     const cut = Array.from(whole, (_, at) => whole.slice(0, at));
     for (const raw of [...changed, ...cut, new Uint8Array(0)]) {
-      await expect(agreedPeer(raw)).rejects.toThrow("not valid");
+      await expect(peerOfCertificate(raw)).rejects.toThrow("not valid");
     }
   });
 
