@@ -51,7 +51,9 @@ test("peers beyond the limit are queued when all are found at once", async () =>
 test("events continue after a pause where they had stopped", async () => {
   const { world, heard, watcher } = setUp(async () => ({
     read: async () => ({ startedAt: 5 }),
-    events: ({ after }: { after: number }) => [{ kind: "event", sequence: after + 1 }],
+    events: ({ after }: { after: number }) => [
+      { kind: "event", sequence: after + 1, at: new Date(0) },
+    ],
     close: () => {},
   }));
   for (let round = 0; round < 2; round++) {
