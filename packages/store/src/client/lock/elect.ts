@@ -9,6 +9,7 @@ const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true,
 
 /** The type of `node.elect`. */
 export interface Elections {
+  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Runs a function on one node at a time, elected among the nodes that use this name (leader
    * election).

@@ -73,6 +73,7 @@ const transactionOptions: OptionNames<TransactionOptions> = {
 
 /** The type of `node.transaction`. */
 export interface Transact {
+  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Runs a serializable transaction over any collections and queues. It resolves with the
    * callback's result once the writes are committed. All reads in the callback see one version of
