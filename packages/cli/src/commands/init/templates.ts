@@ -66,6 +66,7 @@ function minimalFiles(name: string): TemplateFiles["files"] {
     target: "es2024",
     lib: ["es2024", "dom", "esnext.disposable"],
     module: "nodenext",
+    types: ["node"],
     strict: true,
     noEmit: true,
     erasableSyntaxOnly: true,
