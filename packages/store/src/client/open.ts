@@ -1,3 +1,4 @@
+// biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
@@ -13,7 +14,6 @@ import { waitOutOutage } from "./patience.ts";
 
 /** The type of `node.open`. */
 export interface Open {
-  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Opens a collection, a job queue or an event log, and creates it if it does not exist. The handle holds no
    * data and needs no closing, so you can open it once at startup. The same calls work on a data

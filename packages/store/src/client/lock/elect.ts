@@ -1,3 +1,4 @@
+// biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
 import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { electionsCollection } from "../../engine/lock/operations.ts";
@@ -9,7 +10,6 @@ const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true,
 
 /** The type of `node.elect`. */
 export interface Elections {
-  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Runs a function on one node at a time, elected among the nodes that use this name (leader
    * election).

@@ -1,3 +1,4 @@
+// biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
   checkInteger,
@@ -89,7 +90,6 @@ const optionNames: OptionNames<LockOptions> = {
 
 /** The type of `node.lock`. */
 export interface Locks {
-  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Takes a distributed lock, and renews it until you release it. Waiters get the lock in the order
    * in which they asked. Taking a free lock costs one commit.

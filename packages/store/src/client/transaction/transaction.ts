@@ -1,3 +1,4 @@
+// biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
 import { fail, ok, type Result, type Span, type SpanDescription } from "@mosaik/primitives";
 import {
   abortable,
@@ -73,7 +74,6 @@ const transactionOptions: OptionNames<TransactionOptions> = {
 
 /** The type of `node.transaction`. */
 export interface Transact {
-  // biome-ignore lint/style/useShorthandFunctionType: editors show the docstring of a call signature
   /**
    * Runs a serializable transaction over any collections and queues. It resolves with the
    * callback's result once the writes are committed. All reads in the callback see one version of
