@@ -529,6 +529,21 @@ describe("a worker", () => {
     }),
   );
 
+  it.each(["worker", "node"] as const)(
+    "completes the item of a handler that closes its own %s",
+    (what) =>
+      inCluster(async (cluster) => {
+        const node = await cluster.node();
+        const worker = node.streams.work(Count, group, async (): Promise<void> => {
+          await cluster.sleep(10);
+          await (what === "worker" ? worker : node).close();
+        });
+        await node.streams.produce(Count).send(0);
+        await cluster.sleep(1_000);
+        expect(worker.totals).toMatchObject({ items: 1, completed: 1 });
+      }),
+  );
+
   it("refuses options that would lose items", () =>
     inCluster(async (cluster) => {
       const { streams } = await cluster.node();

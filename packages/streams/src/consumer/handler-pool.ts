@@ -7,6 +7,8 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import {
+  type AsyncVariable,
+  createAsyncVariable,
   detached,
   inSpan,
   isPromise,
@@ -45,6 +47,14 @@ interface Parcel {
 
 /** The outcome of an attempt. */
 type HandlerOutcome = "done" | "failed" | "unreadable";
+
+/** The attempt whose handler has led to the running code. It is created late, because in Node 22 it slows down every promise. */
+let callers: AsyncVariable<HandlerRun> | undefined;
+
+function callAs(run: HandlerRun, handle: () => unknown): unknown {
+  callers ??= createAsyncVariable();
+  return callers.run(run, handle);
+}
 
 /**
  * Runs the handler of a group member on the items that producers assign to it. To keep each key
@@ -93,6 +103,12 @@ export class HandlerPool<Item> implements MemberListener {
       destination: init.definition.name,
       group: init.settings.group,
     });
+  }
+
+  /** Whether the running code is a part of a handler that {@link leave} would wait for. */
+  get isCalledByHandler(): boolean {
+    const caller = callers?.getStore();
+    return caller !== undefined && [...this.#running].some(({ run }) => run === caller);
   }
 
   /**
@@ -239,7 +255,7 @@ export class HandlerPool<Item> implements MemberListener {
     parcel.run = run;
     const handler = this.#handler;
     const span = this.#startSpan(run, traces ? bytes : undefined);
-    const handle = () => handler(item, run);
+    const handle = () => callAs(run, () => handler(item, run));
     try {
       const result = detached(span === undefined ? handle : () => inSpan(span, handle));
       if (!isPromise(result)) return "done";

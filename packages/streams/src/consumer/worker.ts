@@ -44,10 +44,11 @@ export class StreamWorker {
     this.#pool = pool;
     this.#raw = raw;
     this.#onClosed = onClosed;
-    this.#work = lifecycle.addWork((withinMs) => {
+    const finish = (withinMs: number): Promise<void> => {
       this.#closing ??= this.#close(withinMs);
       return this.#closing;
-    }, name);
+    };
+    this.#work = lifecycle.addWork(finish, name, () => pool.isCalledByHandler);
   }
 
   /** The stream whose items this worker handles. */
@@ -83,7 +84,7 @@ export class StreamWorker {
    * the stream has `partitionBy`.
    *
    * `node.close()` does the same within its own deadline. It is safe to call more than once, and
-   * the time limit of the first call applies.
+   * the time limit of the first call applies. In one of the worker's own handlers, it resolves at once.
    *
    * @throws `TypeError` or `RangeError` if an option is invalid. The worker then keeps running.
    * @example
@@ -102,7 +103,8 @@ export class StreamWorker {
     const { timeoutMs = workCloseTimeoutMsDefault } = options ?? {};
     if (timeoutMs !== Number.POSITIVE_INFINITY) checkInteger("timeoutMs", timeoutMs, 0);
     this.#closing ??= this.#close(timeoutMs);
-    await this.#closing;
+    // Closing waits for the handlers, so a handler that waited for it would deadlock.
+    if (!this.#pool.isCalledByHandler) await this.#closing;
   }
 
   /** Calls {@link close} at the end of an `await using` block. */
