@@ -227,10 +227,11 @@ export class GroupNode<Command, Result, Query, Answer> {
     try {
       // Even if the member fails in its first step, operators need to see its instance, members and positions.
       if (this.#statusSource.isBlank) this.#showStatus();
-    } finally {
-      this.#stop(error, "internal");
-      this.#statusSource.halted(error, reason);
+    } catch (cause) {
+      this.#log.error("the status cannot be shown", { error: cause });
     }
+    this.#stop(error, "internal");
+    this.#statusSource.halted(error, reason);
   }
 
   // What handles and diagnostics ask for.
