@@ -89,4 +89,9 @@ test.concurrent("an import restores what was exported: all pages, long values, b
   const copy = await to.replica();
   for await (const [key, value] of from.entries()) expect(copy.get(key)).toEqual(value);
   expect(await to.ttl(7n)).toBeLessThanOrEqual(3_700_000);
+
+  const distant = await invoke(args, {
+    input: '{"key":"a","value":1,"expiresAt":"2999-01-01T00:00:00Z"}\n',
+  });
+  expect(distant.err).toContain("expiresAt in line 1 is more than 30 years away");
 });

@@ -339,8 +339,9 @@ export const durationMsMax: number = 10_958 * 86_400_000;
  */
 export function checkDuration(name: string, ms: number, advice: string): void {
   if (ms > durationMsMax) {
+    const suspicion = Number.isFinite(ms) ? ", not a point in time" : "";
     throw new RangeError(
-      `${name} must be a duration of at most 30 years, not a point in time, got ${ms}; ${advice}`,
+      `${name} must be a duration of at most 30 years${suspicion}, got ${ms}; ${advice}`,
     );
   }
 }

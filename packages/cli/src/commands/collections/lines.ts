@@ -1,4 +1,4 @@
-import { clampedDate, parseJson } from "@mosaik/primitives/internal";
+import { clampedDate, durationMsMax, parseJson } from "@mosaik/primitives/internal";
 import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
@@ -50,6 +50,10 @@ export function parseLine(line: string, number: number, now: number): EntryEdit 
   };
   const ttlMs = expiresAt === undefined ? undefined : parseExpiry(expiresAt, number) - now;
   if (ttlMs !== undefined && ttlMs <= 0) return undefined;
+  if (ttlMs !== undefined && ttlMs > durationMsMax) {
+    const message = `expiresAt in line ${number} is more than 30 years away; leave it out if the entry never expires`;
+    throw new CliError("USAGE", message);
+  }
   return {
     ...(key !== undefined && { key: JSON.stringify(key) }),
     ...(keyText !== undefined && { key: String(keyText) }),

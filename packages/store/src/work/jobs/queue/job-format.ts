@@ -274,7 +274,7 @@ export function checkPriority(priority: number): void {
 /** @throws `TypeError` if a value is neither a job nor a string. */
 export function idOfJob(job: JobOrId): string {
   const id = typeof job === "object" && job !== null ? job.id : job;
-  checkType("the id of a job", "a string", id, typeof id === "string");
+  checkType("the id of a job", "a string", id ?? job, typeof id === "string");
   return id;
 }
 
