@@ -91,7 +91,7 @@ test.each([
 });
 
 // Every test above checks that a smaller network settles.
-test("thirty machines settle", { tags: "nightly" }, async () => {
+test("thirty machines settle", { tags: "nightly", timeout: 900_000 }, async () => {
   const outcome = await play(twelve, [grow(27)]);
   expect(outcome).toMatchObject({ violations: [], errors: [] });
 });

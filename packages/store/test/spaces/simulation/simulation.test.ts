@@ -7,8 +7,8 @@ import { names } from "./names.ts";
 import { movePromises } from "./promises.ts";
 import { moves } from "./workload.ts";
 
-// More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults, and seed 21 has small pages.
-test.each([22, 4, 21, 25, 26, 27, 29].slice(0, inject("casesMax")))(
+// More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults, and seed 49 has small pages.
+test.each([22, 4, 49, 25, 26, 27, 29].slice(0, inject("casesMax")))(
   "moves keep their promises in seed %i",
   async (seed) => {
     const outcome = await simulate([movers({ hasRestores: true }), moves], seed);
