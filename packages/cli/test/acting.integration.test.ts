@@ -30,7 +30,7 @@ describe("continuous commands", () => {
     );
     const reported = await interrupted([...args, "-o", "json"], 1);
     expect(normalised(reported.out, cluster.nodes)).toMatch(
-      /^\{"v":1,"event":"group.leader-changed","peer":"<member-\d>","at":0,"facts":\{/,
+      /^\{"v":1,"event":"group.leader-changed","peer":"<member-\d>","at":"DATE","facts":\{/,
     );
   });
 

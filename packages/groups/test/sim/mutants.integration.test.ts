@@ -7,7 +7,7 @@ import { mutants } from "./mutants.ts";
 const bugs = [
   [1, "13", "but its result is"],
   [1, "14a", "is applied twice"],
-  [7, "11a", "not linearizable"],
+  [8, "11a", "not linearizable"],
 ] as const;
 
 it.each(bugs.slice(0, inject("casesMax")))(
