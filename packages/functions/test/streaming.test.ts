@@ -1,10 +1,11 @@
-import { AsyncLocalStorage } from "node:async_hooks";
 import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { abandonedMax } from "../src/config.ts";
 import { defineFunction, itemsOf } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
+
+const hasAsyncContext = !("document" in globalThis);
 
 const Count = defineFunction("count", {
   input: z.number(),
@@ -121,19 +122,23 @@ describe("streamed values", () => {
       expect(await collect(await caller.functions.call(Texts))).toEqual(["0", "1", "2", "3"]);
     }));
 
-  it("are read from an input in the asynchronous context of their own call", () =>
-    inCluster(async (cluster) => {
-      const { caller, server } = await start(cluster);
-      server.functions.serve(Sum, async (items) => (await collect(items))[0] ?? 0);
-      const tenant = new AsyncLocalStorage<number>();
-      async function* ownTenant(): AsyncGenerator<number> {
-        yield tenant.getStore() ?? 0;
-      }
-      const sums = [1, 2, 3].map((id) =>
-        tenant.run(id, () => caller.functions.call(Sum, ownTenant())),
-      );
-      expect(await Promise.all(sums)).toEqual([1, 2, 3]);
-    }));
+  it.runIf(hasAsyncContext)(
+    "are read from an input in the asynchronous context of their own call",
+    () =>
+      inCluster(async (cluster) => {
+        const { caller, server } = await start(cluster);
+        server.functions.serve(Sum, async (items) => (await collect(items))[0] ?? 0);
+        const { AsyncLocalStorage } = process.getBuiltinModule("node:async_hooks");
+        const tenant = new AsyncLocalStorage<number>();
+        async function* ownTenant(): AsyncGenerator<number> {
+          yield tenant.getStore() ?? 0;
+        }
+        const sums = [1, 2, 3].map((id) =>
+          tenant.run(id, () => caller.functions.call(Sum, ownTenant())),
+        );
+        expect(await Promise.all(sums)).toEqual([1, 2, 3]);
+      }),
+  );
 
   it("end with an error, not as if they were complete, when their handler closes before the last", () =>
     inCluster(async (cluster) => {

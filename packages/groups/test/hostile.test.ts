@@ -26,6 +26,8 @@ const identity = groupIdentity({
   name: Counter.name,
 });
 const insider = { identity, machine: Counter["~raw"] };
+/** A browser tab observes by default, and an observer never starts a group. */
+const asMember = { key: testKey(), participation: "normal" } as const;
 const hello: BondMessage = {
   kind: "hello",
   announced: encodeId(identity.announced),
@@ -232,7 +234,7 @@ describe("a peer that may only read", () => {
       ...counterRules,
       allow: { write: ({ peer }: PeerInfo) => peer === node.peer },
     });
-    const group = await node.groups.join(machine, { key: testKey() });
+    const group = await node.groups.join(machine, asMember);
     await group.execute("add", 3);
     const { context } = await cluster.manual();
     await node.discovery.when.discovered({ atLeast: 1 });
@@ -321,7 +323,7 @@ describe("a peer that announces a group without being a member", () => {
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
       const allow = async ({ peer }: PeerInfo) => peer !== stranger;
-      const group = await node.groups.join(Counter, { key: testKey(), allow });
+      const group = await node.groups.join(Counter, { ...asMember, allow });
       await cluster.until(() => group.status.value.online, 10_000);
     }));
 
@@ -331,7 +333,7 @@ describe("a peer that announces a group without being a member", () => {
       const offer = discovery.offer("group.member", identity.announced);
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
-      const group = await node.groups.join(Counter, { key: testKey() });
+      const group = await node.groups.join(Counter, asMember);
       await cluster.until(() => group.status.value.reason?.includes(stranger) === true, 10_000);
       offer[Symbol.dispose]();
       await cluster.until(() => group.status.value.online, 10_000);
@@ -343,7 +345,7 @@ describe("a peer that announces a group without being a member", () => {
       stranger.discovery.offer("group.member", identity.announced);
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
-      const group = await node.groups.join(Counter, { key: testKey() });
+      const group = await node.groups.join(Counter, asMember);
       await cluster.until(() => group.status.value.online, 10_000);
     }));
 });

@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from "node:async_hooks";
 import { rawCodec } from "@mosaik/primitives";
 import "@mosaik/primitives/system";
 import * as v from "valibot";
@@ -11,6 +10,8 @@ import {
   type StreamWorker,
 } from "../src/index.ts";
 import { Cluster, inCluster, type Node } from "./cluster.ts";
+
+const hasAsyncContext = !("document" in globalThis);
 
 const Count = defineStream<number>("count");
 
@@ -495,23 +496,27 @@ describe("a worker", () => {
       expect(hub.status.value.problems).toMatchObject([{ name: "stream.member-stuck" }]);
     }));
 
-  it("runs each handler outside of the asynchronous context of its caller", () =>
-    inCluster(async (cluster) => {
-      const tenant = new AsyncLocalStorage<string>();
-      const node = await cluster.node();
-      const producer = node.streams.produce(Count);
-      const seen: unknown[] = [];
-      const handle = () => {
-        seen.push(tenant.getStore());
-        tenant.enterWith("blue");
-      };
-      await tenant.run("red", async () => {
-        node.streams.work(Count, group, handle);
-        for (const number of numbers(20)) await producer.send(number);
-      });
-      await producer.flush();
-      expect(seen).toEqual(numbers(20).map(() => undefined));
-    }));
+  it.runIf(hasAsyncContext)(
+    "runs each handler outside of the asynchronous context of its caller",
+    () =>
+      inCluster(async (cluster) => {
+        const { AsyncLocalStorage } = process.getBuiltinModule("node:async_hooks");
+        const tenant = new AsyncLocalStorage<string>();
+        const node = await cluster.node();
+        const producer = node.streams.produce(Count);
+        const seen: unknown[] = [];
+        const handle = () => {
+          seen.push(tenant.getStore());
+          tenant.enterWith("blue");
+        };
+        await tenant.run("red", async () => {
+          node.streams.work(Count, group, handle);
+          for (const number of numbers(20)) await producer.send(number);
+        });
+        await producer.flush();
+        expect(seen).toEqual(numbers(20).map(() => undefined));
+      }),
+  );
 
   it.each([
     [0, 0],
@@ -529,7 +534,7 @@ describe("a worker", () => {
     }),
   );
 
-  it.each(["worker", "node"] as const)(
+  it.runIf(hasAsyncContext).each(["worker", "node"] as const)(
     "completes the item of a handler that closes its own %s",
     (what) =>
       inCluster(async (cluster) => {

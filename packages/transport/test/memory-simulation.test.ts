@@ -11,6 +11,12 @@ const chaosMs = 60_000;
 /** Running numbers, from any on. */
 const numbers = Uint8Array.from({ length: 256 + 2 ** 17 }, (_, index) => index & 0xff);
 
+function isRunningFrom(first: number, bytes: Uint8Array): boolean {
+  for (let index = 0; index < bytes.length; index++)
+    if (bytes[index] !== ((first + index) & 0xff)) return false;
+  return true;
+}
+
 /** One end of a channel: writes running numbers, and checks that running numbers arrive. */
 class Counter implements ChannelListener {
   readonly channel: Channel;
@@ -33,8 +39,7 @@ class Counter implements ChannelListener {
 
   received(bytes: Uint8Array): void {
     if (this.ends > 0) this.#wrong.push("bytes after the end");
-    const period = numbers.subarray(this.count & 0xff).subarray(0, 256);
-    if (!Buffer.alloc(bytes.length, period).equals(bytes))
+    if (!isRunningFrom(this.count, bytes))
       this.#wrong.push(`bytes out of order after byte ${this.count}`);
     this.count += bytes.length;
   }

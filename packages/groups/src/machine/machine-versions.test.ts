@@ -20,19 +20,22 @@ it("a member that skipped a version stops, and does not apply the rules of anoth
   expect(machine.query({ name: "version" })).toBe(3);
 });
 
-it("a migration keeps the state of a machine that reuses one Buffer for its chunks", () => {
-  const restored: Uint8Array[] = [];
-  const create = () => ({
-    *snapshot() {
-      const buffer = Buffer.alloc(1);
-      for (const byte of [1, 2, 3]) yield buffer.fill(byte);
-    },
-    restore: (chunk: Uint8Array) => void restored.push(chunk),
-  });
-  const previous = defineMachine("bytes", { create, apply: {} });
-  const { switchTo } = createMachine(
-    defineMachine("bytes", { version: 2, previous, create, apply: {} }),
-  );
-  expect(switchTo(2)).toThrow(Rejection);
-  expect(restored.map(([byte]) => byte)).toEqual([1, 2, 3]);
-});
+it.runIf("Buffer" in globalThis)(
+  "a migration keeps the state of a machine that reuses one Buffer for its chunks",
+  () => {
+    const restored: Uint8Array[] = [];
+    const create = () => ({
+      *snapshot() {
+        const buffer = Buffer.alloc(1);
+        for (const byte of [1, 2, 3]) yield buffer.fill(byte);
+      },
+      restore: (chunk: Uint8Array) => void restored.push(chunk),
+    });
+    const previous = defineMachine("bytes", { create, apply: {} });
+    const { switchTo } = createMachine(
+      defineMachine("bytes", { version: 2, previous, create, apply: {} }),
+    );
+    expect(switchTo(2)).toThrow(Rejection);
+    expect(restored.map(([byte]) => byte)).toEqual([1, 2, 3]);
+  },
+);

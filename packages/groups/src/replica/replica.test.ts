@@ -203,21 +203,24 @@ describe("a replica", () => {
     expect(chunksOf(early)).toEqual(before);
   });
 
-  it("takes a snapshot of a machine that reuses one Buffer for its chunks", () => {
-    const { "~raw": Thrifty } = defineRawMachine("thrifty", {
-      ...codecs,
-      create: () => ({
-        apply: () => {},
-        query: () => {},
-        *snapshot() {
-          const buffer = Buffer.alloc(1);
-          for (const byte of [1, 2, 3]) yield buffer.fill(byte);
-        },
-        restore: () => {},
-      }),
-    });
-    expect(chunksOf(new Replica(Thrifty, () => {}).snapshot())).toHaveLength(1);
-  });
+  it.runIf("Buffer" in globalThis)(
+    "takes a snapshot of a machine that reuses one Buffer for its chunks",
+    () => {
+      const { "~raw": Thrifty } = defineRawMachine("thrifty", {
+        ...codecs,
+        create: () => ({
+          apply: () => {},
+          query: () => {},
+          *snapshot() {
+            const buffer = Buffer.alloc(1);
+            for (const byte of [1, 2, 3]) yield buffer.fill(byte);
+          },
+          restore: () => {},
+        }),
+      });
+      expect(chunksOf(new Replica(Thrifty, () => {}).snapshot())).toHaveLength(1);
+    },
+  );
 
   it("keeps its state if a snapshot is invalid or the machine refuses it", () => {
     const [one, two] = [replica(), replica()];

@@ -1,6 +1,5 @@
-import { deepStrictEqual } from "node:assert";
 import { seededRandom } from "@mosaik/primitives";
-import { concatBytes, encodeUtf8, sha256 } from "@mosaik/primitives/internal";
+import { concatBytes, encodeUtf8, equalBytes, sha256 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import type { RaftEntry } from "../../src/raft/log.ts";
 import { configuration, memberId } from "../../src/raft/membership.ts";
@@ -244,7 +243,8 @@ function entryTests(declare: StorageTest): void {
     const { stored } = await fixture.reopen(log);
     if (!fixture.storage.durable) return;
     // `toEqual` takes seconds to compare this many bytes.
-    deepStrictEqual(stored?.entries, entries);
+    const compared = (entry: RaftEntry) => ({ ...entry, data: equalBytes(entry.data, data) });
+    expect(stored?.entries.map(compared)).toStrictEqual(entries.map(compared));
   });
 
   declare("each group has its own log", async (fixture) => {

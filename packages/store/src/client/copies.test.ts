@@ -9,7 +9,8 @@ test.for([
   { name: "Attempt", type: Attempt, file: "./transaction/attempt.ts" },
   { name: "DraftTable", type: DraftTable, file: "./transaction/draft-table.ts" },
 ])("a second copy of $name recognises the objects of the first", async ({ name, type, file }) => {
-  const { [name]: copy } = await import(new URL(`${file}?copy`, import.meta.url).href);
+  const path = `${file}?copy`; // Vite rewrites a template inside `new URL()` for browsers.
+  const { [name]: copy } = await import(new URL(path, import.meta.url).href);
   expect(copy).not.toBe(type);
   expect(Object.create(type.prototype) instanceof copy).toBe(true);
   expect({} instanceof copy).toBe(false);

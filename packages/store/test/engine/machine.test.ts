@@ -1,5 +1,11 @@
 import { MosaikError, seededRandom } from "@mosaik/primitives";
-import { ByteReader, layout, randomInteger } from "@mosaik/primitives/internal";
+import {
+  ByteReader,
+  concatBytes,
+  equalBytes,
+  layout,
+  randomInteger,
+} from "@mosaik/primitives/internal";
 import { describe, expect, test } from "vitest";
 import { sessionsMax } from "../../../groups/src/config.ts";
 import { expireEntry } from "../../src/collections/map/operations.ts";
@@ -479,7 +485,7 @@ describe("the state machine of the key space", () => {
       while (store.nextExpiry <= subject.now) subject.tick();
       expect(sizes()).toEqual(carts.map(() => 1));
     }
-    expect(Buffer.concat(cold.backup()).equals(Buffer.concat(warm.backup()))).toBe(true);
+    expect(equalBytes(concatBytes(...cold.backup()), concatBytes(...warm.backup()))).toBe(true);
   });
 
   test("leaves nothing behind of a dropped collection", () => {

@@ -19,7 +19,7 @@ function create() {
   return { scheduler, channel, pieces, written, end };
 }
 
-const nextTurn = () => new Promise(setImmediate);
+const nextTurn = () => new Promise((resolve) => setTimeout(resolve));
 
 test("a write is not reported as sent while any of its pieces is still being read", async () => {
   const { channel, pieces } = create();

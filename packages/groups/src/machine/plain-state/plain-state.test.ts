@@ -1,5 +1,3 @@
-import { inspect } from "node:util";
-import { runInNewContext } from "node:vm";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { copyPlain } from "./copy.ts";
@@ -28,7 +26,11 @@ const restore = <T extends object>(state: T) => decode(encodeState(state)) as T;
 const copy = <T extends object>(state: T) => copyPlain(state, "state");
 const range = (length: number) => Array.from({ length }, (_, at) => at);
 /** Node's view of a value, which shows orders, holes and prototypes. */
-const show = (value: unknown) => inspect(value, { depth: null, maxArrayLength: null });
+const show = (value: unknown) =>
+  process.getBuiltinModule("node:util").inspect(value, { depth: null, maxArrayLength: null });
+const runInNewContext = (code: string): object =>
+  process.getBuiltinModule("node:vm").runInNewContext(code);
+const isNode = !("document" in globalThis);
 
 const text = fc.oneof(
   fc.string({ unit: "binary" }),
@@ -73,7 +75,7 @@ test.each([restore, copy])("values, orders and hashes survive (%o)", (clone) => 
   fc.assert(
     fc.property(trees, (state) => {
       const cloned = clone(state);
-      expect(show(cloned)).toBe(show(state));
+      if (isNode) expect(show(cloned)).toBe(show(state));
       expect(hash(cloned)).toBe(hash(state));
       expect(findDifference(state, cloned)).toBeUndefined();
       expect([...encodeState(cloned)]).toEqual([...encodeState(state)]);
@@ -92,16 +94,19 @@ test.each([restore, copy])("shared objects and cycles survive (%o)", (clone) => 
   );
 });
 
-test.each([restore, copy])("buffers, frozen objects and vast arrays survive (%o)", (clone) => {
-  const state = Object.freeze({ bytes: Buffer.from("ab"), ids: Object.assign([], { 4e9: 1 }) });
-  const cloned = clone(state);
-  expect(show(cloned)).toBe(show(state));
-  expect(Object.isFrozen(cloned)).toBe(true);
-  expect(hash(cloned.bytes)).toBe(hash(Uint8Array.of(97, 98)));
-  expect(cloned.bytes.buffer).not.toBe(state.bytes.buffer);
-});
+test.runIf(isNode).each([restore, copy])(
+  "buffers, frozen objects and vast arrays survive (%o)",
+  (clone) => {
+    const state = Object.freeze({ bytes: Buffer.from("ab"), ids: Object.assign([], { 4e9: 1 }) });
+    const cloned = clone(state);
+    expect(show(cloned)).toBe(show(state));
+    expect(Object.isFrozen(cloned)).toBe(true);
+    expect(hash(cloned.bytes)).toBe(hash(Uint8Array.of(97, 98)));
+    expect(cloned.bytes.buffer).not.toBe(state.bytes.buffer);
+  },
+);
 
-test("objects of another realm are accepted", () => {
+test.runIf(isNode)("objects of another realm are accepted", () => {
   const foreign = runInNewContext(
     "[{}, new Map([[1, 2]]), new Set(), new Date(5), Uint8Array.of(1)]",
   );
@@ -110,7 +115,7 @@ test("objects of another realm are accepted", () => {
   expect(hash(foreign)).toBe(hash(local));
 });
 
-test("states compare as equal exactly if they look the same", () => {
+test.runIf(isNode)("states compare as equal exactly if they look the same", () => {
   const state = fc.oneof(trees, fc.tuple(leaf));
   fc.assert(
     fc.property(state, state, (a, b) => {
@@ -159,10 +164,15 @@ test.each([
   expect(hash(before)).not.toBe(hash(after));
 });
 
-test.each([
+const foreignClass = (): [string, unknown] => [
+  " is an instance of Map",
+  runInNewContext("new (class Map {})()"),
+];
+
+test.each<[string, unknown]>([
   [" is an instance of User", new (class User {})()],
   [" is an instance of Cache", new (class Cache extends Map {})()],
-  [" is an instance of Map", runInNewContext("new (class Map {})()")],
+  ...(isNode ? [foreignClass()] : []),
   [" is an instance of Float64Array", new Float64Array()],
   [" is an object with a custom prototype", Object.create(Object.create(null))],
   [" is a function", () => {}],
