@@ -9,6 +9,7 @@ import {
   isMemoryInstance,
   isSuccessor,
   type MemberId,
+  peerOf,
 } from "../raft/membership.ts";
 import type { RaftEvent } from "../raft/node.ts";
 
@@ -111,9 +112,9 @@ export class DepartedNodes {
     if (restartCandidates.hasLeader || restartCandidates.nodes < founders) return false;
     const isAbsent = ({ id }: GroupMember): boolean => id !== me && !isBonded(id);
     // A voter has ended if it said so, or if its node has left the network or is back as a new
-    // member.
+    // member. That may be this member, which has no bond with its own node.
     const hasEnded = ({ id, peer, bonded }: GroupMember): boolean =>
-      bonded || isLeaving(id) || this.#peers.has(peer);
+      bonded || peer === peerOf(me) || isLeaving(id) || this.#peers.has(peer);
     const absent = voters.filter(isAbsent);
     const ended = absent.filter(hasEnded);
     if ((voters.length - ended.length) * 2 <= voters.length) return true;
