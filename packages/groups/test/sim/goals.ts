@@ -18,6 +18,7 @@ export const goalsExpected: readonly string[] = [
   "deployed",
   "deployed with kills",
   "bootstrapped again",
+  "one voter in memory survived",
   ...[...laterFaultKinds, ...faultKinds]
     .filter((kind) => !isLasting(kind))
     .map((kind) => `injected ${kind}`),

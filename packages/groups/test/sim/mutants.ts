@@ -456,24 +456,15 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "orphaned-learners",
-    bug: "in-memory learners wait forever for voters that were all restarted",
+    bug: "in-memory members wait forever for a majority of voters that were restarted",
     patches: [
       {
         from: "if (this.#isOrphaned && this",
         to: "if (this.#isOrphaned && false && this",
       },
     ],
-    swarm: (drawn) => {
-      const swarm = inMemory(drawn);
-      const faults = new Set<FaultKind>(["restart-all", "scale"]);
-      return {
-        ...swarm,
-        nodes: swarm.nodes.slice(0, 3),
-        faults,
-        faultEveryMs: 3_000,
-        chaosMs: 20_000,
-      };
-    },
+    // A voter must survive. If only learners do, they join the group that the restarted nodes bootstrap.
+    swarm: (drawn) => ({ ...inMemory(drawn), faults: new Set(["kill-majority"]) }),
   },
   {
     name: "held-log-removed",

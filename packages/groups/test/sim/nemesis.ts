@@ -151,6 +151,8 @@ export class Nemesis {
         return this.#crash(node, this.#powerLoss());
       case "crash-all":
         return this.#crashAll();
+      case "kill-majority":
+        return this.#killMajority(node);
       case "restart-all":
         return void this.#restartAll();
       case "deploy":
@@ -246,6 +248,22 @@ export class Nemesis {
     const { nodes } = this.#sim;
     for (const node of nodes) node.crash(this.#powerLoss());
     for (const node of nodes) this.#later(this.#duration(), () => node.isTemporary || node.start());
+  }
+
+  /**
+   * Kills all nodes of a group in memory but one voter, and starts them again later. The survivor can
+   * never be elected, and keeps the others from bootstrapping, so it must start the group again (R22).
+   */
+  #killMajority(survivor: SimNode): void {
+    const { checker, goals, nodes } = this.#sim;
+    const { group } = survivor;
+    const votes = group?.status.value.members.some(({ id, voting }) => voting && id === group.me);
+    if (!votes || !checker.canLose(survivor)) return;
+    for (const node of nodes.filter((one) => one !== survivor && one.isUp)) {
+      node.crash("killed");
+      this.#later(this.#duration(), () => node.start());
+    }
+    goals.add("one voter in memory survived");
   }
 
   /** Restarts all permanent nodes at once; temporary ones may keep running. */

@@ -63,7 +63,9 @@ export const regressions: readonly SimPlan[] = [
   ...inMemory.map(
     (plan): SimPlan => ({
       ...plan,
-      without: [...(plan.without ?? []), "persistent", "wipe-while-away"],
+      without: [...(plan.without ?? []), "persistent", "wipe-while-away", "kill-majority"],
     }),
   ),
+  // The member with the longest log did not count the former voter on its own node as ended.
+  { seed: 3_053 },
 ];

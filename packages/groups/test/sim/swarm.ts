@@ -46,10 +46,14 @@ export const laterFaultKinds = [
   "busy-clients", // operations of one application overlap
   "persistent", // members with a disk keep their state in files
   "wipe-while-away", // one of three members loses its disk while another has been away for long
+  "kill-majority", // all nodes of a group in memory are killed, except for one voter
 ] as const;
 
 /** A kind of fault. */
 export type FaultKind = (typeof faultKinds)[number] | (typeof laterFaultKinds)[number];
+
+/** Kinds that are drawn only for the deployments that they apply to. */
+const conditional = new Set<FaultKind>(["wipe-while-away", "kill-majority"]);
 
 const lasting = new Set<FaultKind>([
   "disconnects",
@@ -151,7 +155,7 @@ export function drawSwarm(random: Random): Swarm {
     ballastBytes: pick(random, [0, 0, 1_000, 50_000]),
   } satisfies Swarm;
   const later = laterFaultKinds.filter(
-    (kind) => kind !== "wipe-while-away" && random.next() < (kind === "persistent" ? 0.5 : 0.2),
+    (kind) => !conditional.has(kind) && random.next() < (kind === "persistent" ? 0.5 : 0.2),
   );
   // Limits in bytes that the small commands of a run reach: the log is evicted from memory and served
   // from disk, snapshots are due by size, and the state machine pushes back.
@@ -164,5 +168,6 @@ export function drawSwarm(random: Random): Swarm {
   };
   const limits = { ...swarm.limits, ...(random.next() < 0.4 && byteLimits) };
   if (random.next() < 0.4 && durable && count === 3) later.push("wipe-while-away");
+  if (random.next() < 0.2 && !durable && count >= 3) later.push("kill-majority");
   return { ...swarm, limits, faults: new Set([...swarm.faults, ...later]) };
 }
