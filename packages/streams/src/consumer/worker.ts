@@ -85,6 +85,7 @@ export class StreamWorker {
    *
    * `node.close()` does the same within its own deadline. It is safe to call more than once, and
    * the time limit of the first call applies. In one of the worker's own handlers, it resolves at once.
+   * A browser cannot recognize a handler after its first `await`, so do not await this call there.
    *
    * @throws `TypeError` or `RangeError` if an option is invalid. The worker then keeps running.
    * @example
