@@ -29,14 +29,15 @@ const snapshots = { snapshots: 1, heartbeats: true, limits: { snapshotEntries: 2
 /**
  * A change of the voters is not committed because a voter that it needs is silent: it has crashed,
  * or has lost its disk. There are two silences, so that a voter that answers between them does not
- * count as silent.
+ * count as silent: both `minElectionMs` and twice `maxElectionMs` lie between one silence and two.
+ * The times are whole milliseconds, because the core rounds the timeout of its quorum check down.
  */
 export const reverting = {
   removals: 1,
   heartbeats: true,
   silences: 2,
-  silenceMs: 0.4,
-  limits: { minElectionMs: 0.75, maxElectionMs: 0.375 },
+  silenceMs: 4,
+  limits: { minElectionMs: 6, maxElectionMs: 3 },
   statesMax: 300_000,
   isUnreduced: true, // for so few states the reduction takes longer than it saves
   mustRevert: true,

@@ -2,6 +2,7 @@ import { describe, expect, inject, test } from "vitest";
 import { explore } from "./explore.ts";
 import { hunt } from "./hunt.ts";
 import { MemberSpace } from "./member-space.ts";
+import { mutants } from "./mutants.ts";
 import { quickPlans, small } from "./plans.ts";
 import type { WorldPlan } from "./world.ts";
 
@@ -45,6 +46,14 @@ describe("exploring small worlds", () => {
       const audit = space.audit(every);
       expect(audit.steps).toBeGreaterThan(300);
       expect(audit.differences).toEqual([]);
+    },
+  );
+
+  // Such a bug counts as found if nothing is reverted, which could also be the fault of its world.
+  test.each(mutants.filter(({ plan }) => plan.mustRevert))(
+    "the world of planted bug $name reverts a change without the bug",
+    ({ plan }) => {
+      expect(explore(plan).violation).toBeUndefined();
     },
   );
 
