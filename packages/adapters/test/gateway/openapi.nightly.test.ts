@@ -22,6 +22,6 @@ test("schemathesis finds no difference between the gateway and its OpenAPI docum
     `${url}/openapi.json`,
     `--header=Authorization: ${authorization}`,
   );
-  expect(output).toMatch(/Tested: 15\b/);
+  expect(output).toMatch(/Tested: 17\b/);
   expect(log).not.toContain("a request has failed");
 });
