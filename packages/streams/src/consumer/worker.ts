@@ -27,7 +27,7 @@ export interface WorkerTotals {
 
 /** A member of a consumer group, created by {@link Streams.work}. */
 export class StreamWorker {
-  readonly #pool: Pick<HandlerPool<never>, "counts" | "leave">;
+  readonly #pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler">;
   readonly #raw: RawConsumer;
   readonly #onClosed: () => void;
   /** Makes a closing node wait for this worker. */
@@ -36,7 +36,7 @@ export class StreamWorker {
 
   /** @internal */
   constructor(
-    pool: Pick<HandlerPool<never>, "counts" | "leave">,
+    pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler">,
     raw: RawConsumer,
     onClosed: () => void,
     { lifecycle, name }: { readonly lifecycle: Lifecycle; readonly name: string },
