@@ -7,7 +7,7 @@ import { applyFacts, emptySnapshot } from "./snapshot.ts";
 const [a, b, c] = ["a".repeat(64), "b".repeat(64), "c".repeat(64)];
 let sequence = 0;
 const happened = (at: number, peer: string, name: string, facts: NodeEvent["facts"]): NodeEvent => {
-  return { at, kind: "event", peer, sequence: sequence++, happenedAt: at, name, facts };
+  return { at, kind: "event", peer, sequence: sequence++, startedAt: 0, name, facts };
 };
 const led = (at: number, peer: string, leader: string, term: number): NodeEvent =>
   happened(at, peer, "group.leader-changed", { group: "g", leader: `${leader}#1`, term });

@@ -6,7 +6,7 @@ const told = (at: number, name: string, n: number): Fact => {
   return { at, kind: "section", peer: "a", name, delta: { to: { n } } };
 };
 const happened = (at: number, sequence: number): Fact => {
-  return { at, kind: "event", peer: "a", sequence, happenedAt: at, name: "e", facts: {} };
+  return { at, kind: "event", peer: "a", sequence, startedAt: 0, name: "e", facts: {} };
 };
 
 it("sorts events by time, in whatever order they arrive", () => {

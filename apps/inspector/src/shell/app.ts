@@ -38,7 +38,7 @@ export function connect(): void {
 
 function known(): FeedRequest {
   const lastEvents = new Map(
-    history.events.map(({ peer, happenedAt, sequence }) => [peer, { peer, happenedAt, sequence }]),
+    history.events.map(({ peer, startedAt, sequence }) => [peer, { peer, startedAt, sequence }]),
   );
   return { peers: [...history.now.peers.keys()], lastEvents: [...lastEvents.values()] };
 }

@@ -14,7 +14,7 @@ export const FeedRequestSchema: v.GenericSchema<FeedRequest> = v.config(
   v.object({
     peers: v.array(v.pipe(v.string(), v.check(isId, "expected a peer id"))),
     lastEvents: v.array(
-      v.object({ peer: v.string(), happenedAt: v.number(), sequence: v.number() }),
+      v.object({ peer: v.string(), startedAt: v.number(), sequence: v.number() }),
     ),
   }),
   { abortEarly: true },
@@ -134,11 +134,11 @@ class Updates {
     }
   }
 
-  #isNew({ peer, happenedAt, sequence }: NodeEvent): boolean {
+  #isNew({ peer, startedAt, sequence }: NodeEvent): boolean {
     const last = this.#lastEvents.get(peer);
     if (last === undefined) return true;
     // The sequence alone would not do, because a node that restarts counts anew.
-    return happenedAt === last.happenedAt ? sequence > last.sequence : happenedAt > last.happenedAt;
+    return startedAt === last.startedAt ? sequence > last.sequence : startedAt > last.startedAt;
   }
 
   /** Returns false if the message cannot be encoded. */

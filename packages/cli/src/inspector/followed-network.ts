@@ -50,10 +50,9 @@ export class FollowedNetwork {
       read: (client, signal) => this.#followSections(client, signal),
       queued: (peer) => this.#setAccess(peer, { state: "failed", code: "INTERNAL", why }),
       failed: (peer, error) => this.#setAccess(peer, { state: "failed", ...describeError(error) }),
-      event: (peer, { kind, sequence, at: date, name, facts }) => {
-        const happenedAt = date.getTime();
-        const at = Math.min(systemClock.now(), happenedAt);
-        this.#keep({ at, kind, peer, sequence, happenedAt, name, facts });
+      event: (peer, { kind, sequence, at: date, name, facts }, startedAt) => {
+        const at = Math.min(systemClock.now(), date.getTime());
+        this.#keep({ at, kind, peer, sequence, startedAt, name, facts });
       },
     });
     const { signal } = this.#closed;

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { getRequestListener } from "@hono/node-server";
 import { superjsonText } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import { LogNamespacesAction } from "@mosaik/transport/internal";
 import compression from "compression";
 import express from "express";
@@ -329,20 +330,32 @@ describe("a user can do no more than the application's node", () => {
 });
 
 describe("the feed", () => {
-  test("another instance continues it: no event comes twice, and a departure is not missed", async () => {
-    await using other = await createNode({ ...shop, listen: [], seeds });
-    const [first, second] = await Promise.all([serveFetch(byCookie), serveFetch(byCookie, other)]);
-    const isEvent = (message: FeedMessage) =>
-      message.kind === "event" && message.peer === station.peer;
-    using before = await pageAt(first.url, as("bob")).feed();
-    const last = await before.until(isEvent);
-    if (last?.kind !== "event") throw new Error("expected an event");
-    const gone = "0".repeat(64);
-    const known = { peers: [station.peer, gone], lastEvents: [last] };
-    using after = await pageAt(second.url, as("bob")).feed(known);
-    expect(await after.until(isEvent)).toMatchObject({ sequence: last.sequence + 1 });
-    expect(await after.until(({ kind }) => kind === "left")).toMatchObject({ peer: gone });
-  });
+  test.each([0, 5_000, -5_000])(
+    "another instance, whose clock is %i ms ahead, continues it: no event comes twice, and none is missed",
+    async (aheadMs) => {
+      const clock = { ...systemClock, now: () => systemClock.now() + aheadMs };
+      await using other = await createNode({
+        ...shop,
+        listen: [],
+        seeds,
+        tuning: { system: { clock } },
+      });
+      const [first, second] = await Promise.all([
+        serveFetch(byCookie),
+        serveFetch(byCookie, other),
+      ]);
+      const isEvent = (message: FeedMessage) =>
+        message.kind === "event" && message.peer === station.peer;
+      using before = await pageAt(first.url, as("bob")).feed();
+      const last = await before.until(isEvent);
+      if (last?.kind !== "event") throw new Error("expected an event");
+      const gone = "0".repeat(64);
+      const known = { peers: [station.peer, gone], lastEvents: [last] };
+      using after = await pageAt(second.url, as("bob")).feed(known);
+      expect(await after.until(isEvent)).toMatchObject({ sequence: last.sequence + 1 });
+      expect(await after.until(({ kind }) => kind === "left")).toMatchObject({ peer: gone });
+    },
+  );
 
   test("pages share the connections to the nodes, and a page that is gone frees its place", async () => {
     const page = pageAt((await serveFetch(byCookie)).url, as("bob"));

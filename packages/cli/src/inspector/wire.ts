@@ -28,13 +28,14 @@ export type CatalogNews =
   | { readonly kind: "entry"; readonly peer: string; readonly entry: ShownEntry }
   | { readonly kind: "left"; readonly peer: string; readonly reason: string };
 
-/** An event that a node reported. `happenedAt` is on the server's wall clock, in milliseconds. */
+/** An event that a node reported. `peer`, `startedAt` and `sequence` identify it on every server. */
 export interface NodeEvent {
   readonly at: number;
   readonly kind: "event";
   readonly peer: string;
   readonly sequence: number;
-  readonly happenedAt: number;
+  /** When the process that numbered the event started, in milliseconds on its own wall clock. */
+  readonly startedAt: number;
   readonly name: string;
   readonly facts: Readonly<Record<string, string | number | boolean>>;
 }
@@ -67,5 +68,5 @@ export interface FeedRequest {
   /** The peers that the page shows. It is told which of them have left. */
   readonly peers: readonly string[];
   /** The last event that the page has of each peer. */
-  readonly lastEvents: readonly Pick<NodeEvent, "peer" | "happenedAt" | "sequence">[];
+  readonly lastEvents: readonly Pick<NodeEvent, "peer" | "startedAt" | "sequence">[];
 }

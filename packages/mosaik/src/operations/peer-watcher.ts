@@ -35,8 +35,11 @@ export interface PeerReader {
   /** Called if a new peer has to wait for its first turn. */
   queued(peer: PeerId): void;
   failed(peer: PeerId, error: unknown): void;
-  /** Called once for each event of a peer, even across connections. */
-  event(peer: PeerId, event: DiagnosticEvent): void;
+  /**
+   * Called once for each event of a peer, even across connections. The event's `at` is an estimate on this node's clock.
+   * `startedAt` is the start of the process that numbered the event, on the peer's clock, so all readers agree on it.
+   */
+  event(peer: PeerId, event: DiagnosticEvent, startedAt: number): void;
 }
 
 interface WatchedPeer {
@@ -230,7 +233,8 @@ export class PeerWatcher {
         for await (const event of client.events({ after: cursor.lastEvent, signal })) {
           if (event.kind === "missed" || signal.aborted) continue;
           cursor.lastEvent = event.sequence;
-          this.#reader.event(peer, { ...event, at: clampedDate(event.at.getTime() - aheadMs) });
+          const at = clampedDate(event.at.getTime() - aheadMs);
+          this.#reader.event(peer, { ...event, at }, startedAt);
         }
         return;
       } catch {
