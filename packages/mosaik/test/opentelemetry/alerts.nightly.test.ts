@@ -83,6 +83,8 @@ test("promtool accepts the alert rules, and they fire on what the Prometheus exp
   promtool("check", "rules", ...rules);
 
   const pages = await scrapeStory();
+  // Dead letters are exported, but as a notice, which fires no alert.
+  expect(pages[19]).toMatchObject({ 'mosaik_problems{severity="notice"}': 1 });
   const names = [...new Set(pages.flatMap((page) => Object.keys(page)))];
   const valuesOf = (series: string) =>
     pages
@@ -104,7 +106,7 @@ test("promtool accepts the alert rules, and they fire on what the Prometheus exp
     input_series: input,
     promql_expr_test: [
       firing(2),
-      firing(19, "MosaikWarning", "JobsKeepFailing"),
+      firing(19, "JobsKeepFailing"),
       firing(39, "MosaikWarning", "QueueIsBehind"),
       firing(45, "MosaikNotWatched"),
     ],
