@@ -104,3 +104,16 @@ describe("the tour by keyboard", () => {
     await page.context().close();
   });
 });
+
+it("paints a chart again when the system or the user changes the theme", async () => {
+  const { page } = await network.join();
+  await page.getByRole("link", { name: "Metrics" }).click();
+  const marker = page.locator(".chart .u-marker").first();
+  const color = () => marker.evaluate(({ style }) => style.borderColor);
+  const light = await color();
+  await page.emulateMedia({ colorScheme: "dark" });
+  await expect.poll(color, { timeout: 10_000 }).not.toBe(light);
+  await page.getByLabel("Theme").selectOption("light");
+  await expect.poll(color, { timeout: 10_000 }).toBe(light);
+  await page.context().close();
+});

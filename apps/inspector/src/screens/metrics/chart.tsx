@@ -1,6 +1,7 @@
 import { useEffect, useRef } from "preact/hooks";
 import uPlot from "uplot";
 import { formatTick } from "../../parts/format.ts";
+import { isDark } from "../../shell/preferences.ts";
 import "uplot/dist/uPlot.min.css";
 
 const height = 260;
@@ -72,7 +73,7 @@ export function Chart({
       resized.disconnect();
       plot.current?.destroy();
     };
-  }, [names]);
+  }, [names, isDark.value]);
   useEffect(() => plot.current?.setData(data));
   return (
     <div
