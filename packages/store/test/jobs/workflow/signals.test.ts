@@ -647,3 +647,15 @@ describe("the next round of a workflow", () => {
     }),
   );
 });
+
+it.each<[string, (run: JobRun, ms: number) => Promise<unknown>]>([
+  ["a sleep", (run, ms) => run.sleep("pause", ms)],
+  ["a wait", (run, timeoutMs) => run.waitForSignal(Stop, { timeoutMs })],
+  ["a race", (run, timeoutMs) => run.race("first", { stop: Stop }, { timeoutMs })],
+])("%s refuses a point in time in place of a duration", (_, begin) =>
+  withQueue({ retry: { attempts: 1 } }, async (queue) => {
+    queue.work((ms, run) => begin(run, ms));
+    const job = await queue.add(Date.UTC(2030, 0, 31));
+    await expect(queue.waitFor(job)).rejects.toThrow("at most 30 years, not a point in time");
+  }),
+);

@@ -211,7 +211,8 @@ export interface JobSteps {
    * Pauses the workflow. The time counts from when the job first reaches this sleep. Meanwhile the
    * job is `sleeping`, and occupies no slot of a worker.
    *
-   * @param ms - The duration in milliseconds, up to 100 years. A negative number counts as 0.
+   * @param ms - The duration in milliseconds, up to 30 years. A negative number counts as 0.
+   * @throws `RangeError` if `ms` is longer, as a point in time such as `Date.now() + 60_000` is.
    * @throws The reason of `run.signal` if the run has lost its job.
    * @example
    * ```ts

@@ -1,5 +1,6 @@
 import type { Schema } from "@mosaik/primitives";
 import {
+  checkDuration,
   checkInteger,
   checkOptions,
   checkType,
@@ -194,8 +195,8 @@ export class Waits {
 
 /** Rounds a duration up. A duration that was computed from a point in time may be negative. */
 function readDuration(what: string, ms: number): number {
-  if (Number.isFinite(ms) && ms <= queueLimits.durationMs) return Math.max(0, Math.ceil(ms));
-  throw new RangeError(
-    `${what} must be a number of milliseconds of at most 100 years, got ${String(ms)}`,
-  );
+  if (!Number.isFinite(ms))
+    throw new RangeError(`${what} must be a number of milliseconds, got ${String(ms)}`);
+  checkDuration(what, ms, "to wait until a time, subtract Date.now() from it");
+  return Math.max(0, Math.ceil(ms));
 }
