@@ -1,5 +1,12 @@
 import { jsonCodec, type Schema } from "@mosaik/primitives";
-import { copyValue, decodeUtf8, isBinary, validate, viewBytes } from "@mosaik/primitives/internal";
+import {
+  copyValue,
+  decodeUtf8,
+  isBinary,
+  parseIsoTime,
+  validate,
+  viewBytes,
+} from "@mosaik/primitives/internal";
 import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import { fieldErrorsMax } from "./config.ts";
 import { bigintPattern, type Components, type JsonSchema, type NativeType } from "./json-schema.ts";
@@ -231,14 +238,13 @@ function typeOf(value: unknown): string {
 
 const unparsable = Symbol("unparsable");
 const bigintText = new RegExp(bigintPattern);
-const dateText = /^(\d{4}-\d\d-\d\d)T([01]\d|2[0-3]):\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/i;
 
 const nativeParsers: Readonly<
   Record<NativeType, { expected: string; parse(json: unknown): unknown }>
 > = {
   date: {
     expected: 'a date and time with an offset, such as "2030-01-31T12:00:00Z"',
-    parse: parseDate,
+    parse: (json) => parseIsoTime(json) ?? unparsable,
   },
   bigint: {
     expected: 'an integer as a string, such as "9007199254740993"',
@@ -265,12 +271,3 @@ const nativeParsers: Readonly<
   },
   undefined: { expected: "null", parse: (json) => (json === null ? undefined : unparsable) },
 };
-
-function parseDate(json: unknown): Date | typeof unparsable {
-  const [text, day] = (typeof json === "string" && dateText.exec(json)) || [];
-  if (text === undefined || day === undefined) return unparsable;
-  const date = new Date(text.toUpperCase());
-  if (Number.isNaN(date.getTime())) return unparsable;
-  // JavaScript would take the 30th of February for a day in March.
-  return new Date(day).toISOString().startsWith(day) ? date : unparsable;
-}

@@ -1,4 +1,4 @@
-import { clampedDate, durationMsMax, parseJson } from "@mosaik/primitives/internal";
+import { clampedDate, durationMsMax, parseIsoTime, parseJson } from "@mosaik/primitives/internal";
 import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
@@ -63,11 +63,9 @@ export function parseLine(line: string, number: number, now: number): EntryEdit 
   };
 }
 
-/** Demands a time zone, because the entry's lifetime would otherwise depend on where it is imported. */
 function parseExpiry(given: unknown, line: number): number {
-  const isIso = typeof given === "string" && /^\d{4}-\d\d-\d\dT.+(Z|[+-]\d\d:\d\d)$/.test(given);
-  const timeMs = isIso ? Date.parse(given) : Number.NaN;
-  if (!Number.isNaN(timeMs)) return timeMs;
+  const date = parseIsoTime(given);
+  if (date !== undefined) return date.getTime();
   throw new CliError(
     "USAGE",
     `expiresAt in line ${line} is not a time such as "2030-01-31T12:00:00Z"`,
