@@ -158,7 +158,7 @@ export const plans: readonly WorldPlan[] = [
     limits: { demoteAfterMs: 1, minVoters: 2 },
   },
   { ...small, ...reverting, name: "three voters: a reverted removal" },
-  { ...small, ...reverting, name: "three voters: a reverted removal, a disk lost", crashes: 1 },
+  { ...small, ...reverting, name: "three voters: a reverted removal, a crash", crashes: 1 },
   { ...learner, name: "two voters and a learner: promotion, a crash", crashes: 1 },
   { ...learner, name: "two voters and a learner: promotion, a write", writes: 1 },
   { ...small, name: "three voters: a snapshot, a crash", crashes: 1, ...snapshots },
