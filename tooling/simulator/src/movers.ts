@@ -39,7 +39,7 @@ const strikes: readonly FaultName[] = [
   "transfer",
 ];
 
-/** How long the moves go on, in milliseconds. It is enough for several of them, even if a mover is killed. */
+/** How long the moves go on, in milliseconds. On a slow network, it is enough for only two of them, even without faults. */
 const stormMs = 15_000;
 
 /** The time in which the data nodes must end a move whose mover has gone, in milliseconds. */
@@ -101,6 +101,8 @@ class Moves implements WorkloadRun {
       this.#movers.set(sim.addMachine({ name: `mover ${at}`, program }), undefined);
     }
     this.#lastMover = sim.addMachine({ name: "last mover", isSpared: true });
+    // Faults and interruptions can foil every move, and then no model would see its data arrive in another space.
+    sim.nemesis.goals.push(() => sim.counts["moves"] !== undefined);
   }
 
   async start(): Promise<void> {
@@ -215,7 +217,7 @@ class Moves implements WorkloadRun {
       sim.trace(`${process.machine.name} moves ${set.collections[0]} to ${to}: ${step}`);
       for (const listener of sim.moveListeners) listener({ set, from, to, force, step });
       this.#strike(process, attempt);
-      if (process.dice.chance(impatience))
+      if (!sim.nemesis.isInOvertime && process.dice.chance(impatience))
         process.clock.after(this.#soonMs(), () => interruption.abort(new Interrupted()));
     };
     reach("beginning");
@@ -232,7 +234,7 @@ class Moves implements WorkloadRun {
     const sim = this.#sim;
     const dice = this.#dice;
     const [name] = dice.sample(this.#plan.strikes, 1);
-    if (name === undefined || !dice.chance(0.2)) return;
+    if (name === undefined || sim.nemesis.isInOvertime || !dice.chance(0.2)) return;
     const victim = strikesAtMover.includes(name) ? machine : undefined;
     const options = { victim, space: dice.pick([from, to]), ms: dice.between(50, 4_000) };
     void sim

@@ -23,14 +23,19 @@ export interface InflictOptions {
   readonly ms?: number | undefined;
 }
 
+/** The longest overtime, in milliseconds. It lets the last faults end, the cluster recover, and a workload try again. */
+const overtimeMsMax = 45_000;
+
 /** Decides when faults begin and whom they hit, and keeps them from destroying what mosaik does not promise to keep. */
 export class Nemesis {
   readonly faults: FaultRecord[] = [];
   readonly listeners: ((fault: FaultRecord) => void)[] = [];
+  /** What workloads want to see under load. Until all of it is true, the storm goes into overtime. */
+  readonly goals: (() => boolean)[] = [];
   readonly #sim: Simulation;
   readonly #dice: Dice;
   readonly #running = new Map<FaultRecord, Promise<void>>();
-  #isStormy = false;
+  #phase: "calm" | "storm" | "overtime" = "calm";
   /** Set while the data is one loss away from being gone, or an operator is at work. No other fault begins meanwhile. */
   #isDelicate = false;
 
@@ -40,7 +45,12 @@ export class Nemesis {
   }
 
   get isStormy(): boolean {
-    return this.#isStormy;
+    return this.#phase !== "calm";
+  }
+
+  /** Whether the storm lasts only for the sake of a goal. The workloads go on, but no random fault begins. */
+  get isInOvertime(): boolean {
+    return this.#phase === "overtime";
   }
 
   /** The faults that have not ended yet. A fault is listed only after its first `await`, so it does not see itself before that. */
@@ -57,19 +67,25 @@ export class Nemesis {
     return this.targets.filter(({ isDataNode }) => !isDataNode);
   }
 
-  /** Begins random faults for the length of the storm. */
+  /** Begins random faults for the length of the storm, and then waits for the goals. */
   async storm(): Promise<void> {
     const sim = this.#sim;
     const { faults: names, faultEveryMs, stormMs } = sim.conditions;
     const endMs = sim.now + stormMs;
     const sleep = (ms: number): Promise<void> => sim.sleep(Math.min(ms, endMs - sim.now));
-    this.#isStormy = true;
+    this.#phase = "storm";
     await sleep(faultEveryMs * this.#dice.next());
     while (sim.now < endMs) {
       if (names.length > 0 && !this.#isDelicate) void this.inflict(this.#dice.pick(names));
       await sleep(faultEveryMs * (0.5 + this.#dice.next()));
     }
-    this.#isStormy = false;
+    const areGoalsMet = (): boolean => this.goals.every((isMet) => isMet());
+    if (!areGoalsMet()) {
+      this.#phase = "overtime";
+      sim.trace("the storm goes into overtime");
+      if (!(await sim.until(areGoalsMet, overtimeMsMax))) sim.count("missedGoals");
+    }
+    this.#phase = "calm";
     sim.trace("no further faults begin");
   }
 
@@ -149,7 +165,7 @@ export class Nemesis {
     this.#isDelicate = true;
     try {
       await act();
-      await sim.until(() => sim.isSettled || !this.#isStormy, 60_000);
+      await sim.until(() => sim.isSettled || !this.isStormy, 60_000);
       return true;
     } finally {
       this.#isDelicate = false;

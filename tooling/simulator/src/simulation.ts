@@ -107,7 +107,7 @@ export class Simulation {
     return this.restores.length === 0;
   }
 
-  /** Whether the nemesis still begins faults. */
+  /** Whether the storm still lasts, including its overtime. */
   get isStormy(): boolean {
     return this.nemesis.isStormy;
   }
