@@ -65,7 +65,8 @@ export function movers({ spaceCount = 3, hasRestores = false } = {}): Workload<P
             impatience: dice.pick([0, 0.1, 0.3]),
           }),
     }),
-    conditions: () => ({ spaces, stormMs }),
+    // Moves need no disk, so the other workloads decide whether there is one.
+    conditions: () => ({ spaces, stormMs, isDurable: false }),
     // Restoring one space alone takes back its half of a move.
     excludedFaults: hasRestores ? [] : ["restore", "recover"],
     plantedBugs: [],

@@ -8,8 +8,8 @@ import { movePromises } from "./promises.ts";
 import { moves } from "./workload.ts";
 
 // More seeds: pnpm sim moves --seeds 200. Seed 4 has no faults, and seed 49 has small pages.
-// In seed 5, every move is interrupted until the storm goes into overtime.
-test.each([22, 4, 49, 25, 26, 27, 29, 5].slice(0, inject("casesMax")))(
+// In seed 5, every move is interrupted until the storm goes into overtime. Seed 11 runs in memory.
+test.each([22, 4, 49, 25, 26, 27, 29, 5, 11].slice(0, inject("casesMax")))(
   "moves keep their promises in seed %i",
   async (seed) => {
     const outcome = await simulate([movers({ hasRestores: true }), moves], seed);
