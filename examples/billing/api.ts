@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from "node:crypto";
 import { addAbortListener } from "node:events";
 import { readFile } from "node:fs/promises";
-import { Readable } from "node:stream";
+import { finished, Readable } from "node:stream";
 import { createInspector } from "@mosaik/cli/inspector";
 import Fastify from "fastify";
 import { isMosaikError } from "mosaik";
@@ -66,7 +66,7 @@ app.get("/invoices/:id/progress", async (request, reply) => {
   const left = new AbortController();
   // A deploy drops the connection, and the browser then connects to the next release.
   const dropping = addAbortListener(node.closing, () => reply.raw.destroy());
-  reply.raw.once("close", () => {
+  finished(reply.raw, () => {
     dropping[Symbol.dispose]();
     left.abort();
   });

@@ -1,4 +1,4 @@
-import { once } from "node:events";
+import { getEventListeners, once } from "node:events";
 import { createServer, type RequestListener, request, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream";
@@ -8,6 +8,7 @@ import { chromium } from "playwright";
 import { expect, onTestFinished, test } from "vitest";
 import { chromiumFlags, findChromium } from "../../tooling/scripts/browser/chromium.ts";
 import { killExamples, startExample } from "../start-example.ts";
+import { signalOf } from "./signal-of.ts";
 
 const executablePath = findChromium();
 const eventually = <Value>(read: () => Value) =>
@@ -48,6 +49,19 @@ async function startBalancer(port: number) {
   });
   return Object.assign(state, { url });
 }
+
+test("a visitor who leaves before the route runs, as during a login check, leaves nothing behind", async () => {
+  const { url, nextCall } = await startModel();
+  const visitor = request(url).on("error", () => {});
+  visitor.end();
+  const response = await nextCall();
+  visitor.destroy();
+  await once(response, "close");
+
+  const closing = new AbortController().signal;
+  await once(signalOf(response, closing), "abort");
+  expect(getEventListeners(closing, "abort")).toEqual([]);
+});
 
 test.skipIf(executablePath === undefined)(
   "a page follows its answer through a reload, a killed and a paused worker and a deploy, and can stop it",

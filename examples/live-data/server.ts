@@ -1,10 +1,11 @@
-import { addAbortListener, once } from "node:events";
+import { once } from "node:events";
 import express, { type NextFunction, type Request, type Response } from "express";
 import { createNode, isMosaikError, optionsFromEnv } from "mosaik";
 import { drainOnClose } from "mosaik/operations";
 import { ZodError } from "zod";
 import { AnswerId, Answers } from "./definitions.ts";
 import { Position, readAnswer } from "./read-answer.ts";
+import { signalOf } from "./signal-of.ts";
 
 const node = await createNode({ ...optionsFromEnv({ network: "answers" }), closeOnSignals: true });
 const answers = await node.open(Answers);
@@ -25,7 +26,7 @@ app.post("/answers/:id/stop", async (req, res) => {
 app.get("/answers/:id/events", async (req, res) => {
   const id = AnswerId.parse(req.params.id);
   const after = Position.optional().parse(req.get("last-event-id"));
-  const signal = signalOf(res);
+  const signal = signalOf(res, node.closing);
   res.type("text/event-stream").set({ "cache-control": "no-store", "x-accel-buffering": "no" });
   res.write("retry: 1000\n\n");
 
@@ -35,17 +36,6 @@ app.get("/answers/:id/events", async (req, res) => {
   }
   res.end();
 });
-
-/** Returns a signal that aborts when the response closes, and drops the response at a shutdown. */
-function signalOf(res: Response): AbortSignal {
-  const closed = new AbortController();
-  const dropping = addAbortListener(node.closing, () => res.destroy());
-  res.once("close", () => {
-    dropping[Symbol.dispose]();
-    closed.abort();
-  });
-  return closed.signal;
-}
 
 app.use((error: unknown, _req: Request, res: Response, next: NextFunction) => {
   if (res.destroyed) return; // the visitor has left
