@@ -139,6 +139,31 @@ test("an answer ends if it is stopped without a worker, fails, or is removed", a
   expect(await failed.end()).toEqual({ outcome: "failed", words: [] });
 });
 
+test("a question that reuses an id shows nothing of the earlier answer", async () => {
+  const { answers, addWorker, ask } = await start();
+  await addWorker();
+  await (await ask("a", 3)).end();
+  await answers.remove("a");
+  await answers.pause();
+  const page = await ask("a", 1);
+  await answers.cancel("a");
+  expect(await page.end()).toEqual({ outcome: "stopped", words: [] });
+});
+
+test("a text that is too large for one value arrives whole", async () => {
+  const { api, answers } = await start();
+  const text = "€😀".repeat(100_000);
+  await writeAnswers(api, async function* () {
+    yield text;
+  });
+  await answers.add({ question: "all at once" }, { id: "a" });
+  let shown = "";
+  for await (const event of readAnswer(api, "a", { signal: undefined })) {
+    if (event.kind === "text") shown += event.text;
+  }
+  expect(shown === text).toBe(true);
+});
+
 test.each([
   ["finishes a short answer", 15, 1],
   ["starts a long answer again", 25, 2],

@@ -18,5 +18,9 @@ export const Chunks = defineMap("chunks", {
   schema: z.string(),
 });
 
+// An id is free again once its job is gone, and the next job must not inherit the chunks.
+export const answerKey = (job: { id: string; addedAt: Date }) =>
+  `${job.id}@${job.addedAt.getTime()}`;
+
 // Chunks outlive their job, so nobody reads an answer whose beginning has expired.
 export const chunkTtlMs = 2 * hourMs;

@@ -1,6 +1,6 @@
 import { isMosaikError, type Node } from "mosaik";
 import { z } from "zod";
-import { Answers, Chunks } from "./definitions.ts";
+import { Answers, answerKey, Chunks } from "./definitions.ts";
 
 /** The run and the index of a chunk, such as `812-3`. */
 export const Position = z.string().regex(/^\d+-\d+$/);
@@ -19,7 +19,8 @@ export async function* readAnswer(
   { after = "0-0", signal }: { after?: string | undefined; signal: AbortSignal | undefined },
 ): AsyncGenerator<AnswerEvent, void> {
   const [answers, chunks] = await Promise.all([node.open(Answers), node.open(Chunks)]);
-  if ((await answers.get(id)) === undefined) {
+  const job = await answers.get(id);
+  if (job === undefined) {
     yield { kind: "end", outcome: "gone" };
     return;
   }
@@ -32,7 +33,7 @@ export async function* readAnswer(
     yield index === 0 ? { kind: "start", position } : { kind: "text", position, text };
   }
 
-  const watch = chunks.watch({ prefix: [id], after: 0, signal });
+  const watch = chunks.watch({ prefix: [answerKey(job)], after: 0, signal });
   const ended = outcomeOf(answers.waitFor(id, { signal }));
   const stopWatching = () => watch.return();
   ended.then(stopWatching, stopWatching);
@@ -50,7 +51,8 @@ export async function* readAnswer(
 
   // The end of the job may have overtaken its last chunks.
   const outcome = await ended;
-  for await (const [key, text] of chunks.entries({ prefix: [id] })) yield* ifNew(key, text);
+  for await (const [key, text] of chunks.entries({ prefix: [answerKey(job)] }))
+    yield* ifNew(key, text);
   yield { kind: "end", outcome };
 }
 
