@@ -2,8 +2,8 @@
 import type { Server } from "node:http";
 import { buildSchema } from "graphql";
 import { useServer } from "graphql-ws/use/ws";
-import type { Node } from "mosaik";
-import { WebSocketServer } from "ws";
+import { isMosaikError, type Node } from "mosaik";
+import { type WebSocket, WebSocketServer } from "ws";
 import { AnswerId } from "./definitions.ts";
 import { readAnswer } from "./read-answer.ts";
 
@@ -14,12 +14,21 @@ const schema = buildSchema(`
 `);
 
 export function serveGraphql(node: Node, server: Server) {
-  function answer({ id }: { id: string }) {
+  function answer({ id }: { id: string }, { socket }: { socket: WebSocket }) {
     const left = new AbortController();
     const events = readAnswer(node, AnswerId.parse(id), { signal: left.signal });
     return {
       [Symbol.asyncIterator]: () => ({
-        next: () => events.next().then(({ done, value }) => ({ done, value: { answer: value } })),
+        async next() {
+          try {
+            const { done, value } = await events.next();
+            return { done, value: { answer: value } };
+          } catch (error) {
+            // The client gives up after an error, but comes back after a lost connection.
+            if (isMosaikError(error) && error.retryable) socket.terminate();
+            throw error;
+          }
+        },
         return() {
           left.abort();
           return events.return();
@@ -27,5 +36,6 @@ export function serveGraphql(node: Node, server: Server) {
       }),
     };
   }
-  useServer({ schema, roots: { subscription: { answer } } }, new WebSocketServer({ server }));
+  const roots = { subscription: { answer } };
+  useServer({ schema, roots, context: ({ extra }) => extra }, new WebSocketServer({ server }));
 }

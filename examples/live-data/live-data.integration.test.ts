@@ -3,11 +3,13 @@ import { createServer, type RequestListener, request, type ServerResponse } from
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream";
 import { freePort } from "@mosaik/testing/internal/processes";
+import { createClient } from "graphql-ws";
 import { createNode, silentLogger } from "mosaik";
 import { chromium } from "playwright";
 import { expect, onTestFinished, test } from "vitest";
 import { chromiumFlags, findChromium } from "../../tooling/scripts/browser/chromium.ts";
 import { killExamples, startExample } from "../start-example.ts";
+import { serveGraphql } from "./graphql.ts";
 import { signalOf } from "./signal-of.ts";
 
 const executablePath = findChromium();
@@ -61,6 +63,30 @@ test("a visitor who leaves before the route runs, as during a login check, leave
   const closing = new AbortController().signal;
   await once(signalOf(response, closing), "abort");
   expect(getEventListeners(closing, "abort")).toEqual([]);
+});
+
+test("a GraphQL subscription that starts during an outage goes on after it", {
+  timeout: 180_000,
+}, async () => {
+  const seeds = [`127.0.0.1:${await freePort()}`];
+  const options = { network: "answers", mdns: false, log: silentLogger };
+  const node = await createNode({ ...options, seeds });
+  onTestFinished(() => node.close());
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  serveGraphql(node, server);
+  await once(server, "listening");
+
+  const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const client = createClient({ url, shouldRetry: () => true, retryAttempts: Infinity });
+  onTestFinished(() => client.dispose());
+  const query = `subscription { answer(id: "${crypto.randomUUID()}") { outcome } }`;
+  const first = client.iterate({ query }).next();
+  await Promise.race([first, new Promise((dropped) => client.on("closed", dropped))]);
+
+  const dataNode = await createNode({ ...options, listen: seeds, data: "memory" });
+  onTestFinished(() => dataNode.close());
+  expect((await first).value).toEqual({ data: { answer: { outcome: "gone" } } });
 });
 
 test.skipIf(executablePath === undefined)(
@@ -167,5 +193,9 @@ test.skipIf(executablePath === undefined)(
     expect((await fetch(unknown, { method: "PUT" })).status).toBe(400);
     expect((await fetch(`${unknown}/events`, { headers })).status).toBe(400);
     expect(await (await fetch(`${unknown}/events`)).text()).toContain('"gone"');
+    const withoutPosition = { headers: { "last-event-id": "" } };
+    expect((await fetch(`${unknown}/events`, withoutPosition)).status).toBe(200);
+    await page.goto(`${balancer.url}/?answer=${"a".repeat(36)}`);
+    await shows("gone", "");
   },
 );

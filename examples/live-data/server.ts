@@ -24,11 +24,15 @@ app.post("/answers/:id/stop", async (req, res) => {
 });
 
 app.get("/answers/:id/events", async (req, res) => {
-  const id = AnswerId.parse(req.params.id);
-  const after = Position.optional().parse(req.get("last-event-id"));
+  const { id } = req.params;
+  const after = Position.parse(req.get("last-event-id") || "0-0");
   const signal = signalOf(res, node.closing);
   res.type("text/event-stream").set({ "cache-control": "no-store", "x-accel-buffering": "no" });
   res.write("retry: 1000\n\n");
+  if (!AnswerId.safeParse(id).success) {
+    res.end('data: {"kind":"end","outcome":"gone"}\n\n');
+    return;
+  }
 
   for await (const event of readAnswer(node, id, { after, signal })) {
     if (event.kind !== "end") res.write(`id: ${event.position}\n`);

@@ -1,8 +1,10 @@
 import { useEffect, useState } from "react";
 import type { AnswerEvent, Outcome } from "./read-answer.ts";
 
-export function useAnswer(id: string) {
-  const [answer, setAnswer] = useState<{ text: string; outcome?: Outcome }>({ text: "" });
+type Answer = { id: string; text: string; outcome?: Outcome };
+
+export function useAnswer(id: string): Answer {
+  const [answer, setAnswer] = useState<Answer>({ id, text: "" });
 
   useEffect(() => {
     const left = new AbortController();
@@ -12,21 +14,21 @@ export function useAnswer(id: string) {
       left.signal.onabort = () => source.close();
       source.onmessage = ({ data }) => {
         const event: AnswerEvent = JSON.parse(data);
-        if (event.kind === "start") setAnswer({ text: "" });
-        if (event.kind === "text") setAnswer(({ text }) => ({ text: text + event.text }));
+        if (event.kind === "start") setAnswer({ id, text: "" });
+        if (event.kind === "text") setAnswer(({ text }) => ({ id, text: text + event.text }));
         if (event.kind === "end") {
           source.close();
-          setAnswer(({ text }) => ({ text, outcome: event.outcome }));
+          setAnswer(({ text }) => ({ id, text, outcome: event.outcome }));
         }
       };
       source.onerror = () => {
         if (source.readyState === EventSource.CLOSED) setTimeout(follow, 1_000);
       };
     }
-    setAnswer({ text: "" });
+    setAnswer({ id, text: "" });
     follow();
     return () => left.abort();
   }, [id]);
 
-  return answer;
+  return answer.id === id ? answer : { id, text: "" };
 }
