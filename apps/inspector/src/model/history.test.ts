@@ -16,6 +16,13 @@ it("sorts events by time, in whatever order they arrive", () => {
   expect(history.events.map(({ at }) => at)).toEqual([10, 30, 35, 40]);
 });
 
+it("knows the last event of a peer, even if it came from a server whose clock is behind", () => {
+  const history = new History();
+  history.add([happened(100, 1)]);
+  history.add([happened(96, 2)]);
+  expect(history.lastEvents).toMatchObject([{ sequence: 2 }]);
+});
+
 it("stays within its limits for half an hour of a busy network, and samples only metrics", () => {
   const history = new History();
   let sequence = 0;

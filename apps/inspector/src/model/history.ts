@@ -16,6 +16,7 @@ export const historyLimits = {
 export class History {
   #now: Snapshot = emptySnapshot;
   #events: readonly NodeEvent[] = [];
+  readonly #lastEvents = new Map<string, NodeEvent>();
   #samples: readonly Snapshot[] = [];
 
   /** The current state of the network. */
@@ -26,6 +27,11 @@ export class History {
   /** The events, oldest first. */
   get events(): readonly NodeEvent[] {
     return this.#events;
+  }
+
+  /** The event of each peer that has arrived last. Its time need not be the latest, because servers' clocks differ. */
+  get lastEvents(): readonly NodeEvent[] {
+    return [...this.#lastEvents.values()];
   }
 
   /** Earlier states, oldest first. Their peers have no other section than their metrics. */
@@ -47,6 +53,9 @@ export class History {
       .filter(({ at }) => at > this.#now.at - eventAgeMaxMs)
       .sort((a, b) => a.at - b.at)
       .slice(-eventsMax);
+    for (const event of happened) this.#lastEvents.set(event.peer, event);
+    const peers = new Set(this.#events.map(({ peer }) => peer));
+    for (const peer of this.#lastEvents.keys()) if (!peers.has(peer)) this.#lastEvents.delete(peer);
   }
 
   #sample(): void {

@@ -37,10 +37,12 @@ export function connect(): void {
 }
 
 function known(): FeedRequest {
-  const lastEvents = new Map(
-    history.events.map(({ peer, startedAt, sequence }) => [peer, { peer, startedAt, sequence }]),
-  );
-  return { peers: [...history.now.peers.keys()], lastEvents: [...lastEvents.values()] };
+  const lastEvents = history.lastEvents.map(({ peer, startedAt, sequence }) => ({
+    peer,
+    startedAt,
+    sequence,
+  }));
+  return { peers: [...history.now.peers.keys()], lastEvents };
 }
 
 function hear(update: readonly FeedMessage[]): void {

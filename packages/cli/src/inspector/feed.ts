@@ -74,10 +74,25 @@ export function createFeed(
   );
 }
 
+type LastEvents = ReadonlyMap<string, FeedRequest["lastEvents"][number]>;
+
+/**
+ * Leaves out each peer's events up to the last that the page has. It goes by their order of arrival, because a node
+ * that restarts counts anew, and its clock may have been set back.
+ */
+export function unseenEvents(events: readonly NodeEvent[], lastEvents: LastEvents): NodeEvent[] {
+  const seenUpTo = new Map<string, number>();
+  for (const [index, { peer, startedAt, sequence }] of events.entries()) {
+    const last = lastEvents.get(peer);
+    if (startedAt === last?.startedAt && sequence <= last.sequence) seenUpTo.set(peer, index);
+  }
+  return events.filter(({ peer }, index) => index > (seenUpTo.get(peer) ?? -1));
+}
+
 class Updates {
   readonly #init: FeedInit;
   readonly #told = new Map<string, Told>();
-  readonly #lastEvents: ReadonlyMap<string, FeedRequest["lastEvents"][number]>;
+  readonly #lastEvents: LastEvents;
   #eventCount = 0;
   #hasBegun = false;
   #text = "";
@@ -106,8 +121,8 @@ class Updates {
       this.#told.delete(peer);
       this.#add({ at, kind: "left", peer, reason: reason ?? "unnoticed" });
     }
-    for (const event of state.eventsSince(this.#eventCount))
-      if (this.#isNew(event)) this.#add(event);
+    const events = state.eventsSince(this.#eventCount);
+    for (const event of unseenEvents(events, this.#lastEvents)) this.#add(event);
     this.#eventCount = state.eventCount;
     this.#add({ at, kind: "reach", reach: state.reach });
     const text = this.#text;
@@ -132,13 +147,6 @@ class Updates {
       if (delta === undefined || this.#add({ at, kind: "section", peer, name, delta }))
         told.sections.set(name, value);
     }
-  }
-
-  #isNew({ peer, startedAt, sequence }: NodeEvent): boolean {
-    const last = this.#lastEvents.get(peer);
-    if (last === undefined) return true;
-    // The sequence alone would not do, because a node that restarts counts anew.
-    return startedAt === last.startedAt ? sequence > last.sequence : startedAt > last.startedAt;
   }
 
   /** Returns false if the message cannot be encoded. */

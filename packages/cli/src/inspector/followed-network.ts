@@ -77,7 +77,7 @@ export class FollowedNetwork {
     return this.#watcher.clientOf(peer);
   }
 
-  /** The events that have arrived since `eventCount` had this value, as far as they are kept. */
+  /** The events that have arrived since `eventCount` had this value, in that order, as far as they are kept. */
   eventsSince(count: number): NodeEvent[] {
     if (count === this.eventCount) return [];
     return this.#events.filter(({ index }) => index >= count).map(({ event }) => event);
@@ -156,7 +156,10 @@ export class FollowedNetwork {
     this.#events.push({ index: this.eventCount++, event: { ...event, facts } });
     if (this.#events.length < eventsMax) return;
     // The past of a newly inspected node arrives after newer events of other nodes, so the order of arrival will not do.
-    this.#events = this.#events.sort((a, b) => a.event.at - b.event.at).slice(eventsMax / 10);
+    this.#events = this.#events
+      .sort((a, b) => a.event.at - b.event.at)
+      .slice(eventsMax / 10)
+      .sort((a, b) => a.index - b.index);
   }
 }
 
