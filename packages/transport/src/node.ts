@@ -424,8 +424,9 @@ export interface NodeHandle {
    * The promise resolves as soon as that is done, and at the latest after `timeoutMs`, or one
    * second later if a disk is still busy. Calling `close()` again waits for the first call.
    *
-   * Inside the handler of a job, the promise resolves at once, and the node closes when that handler
-   * has returned. Do not await it inside any other handler, because it waits for that handler.
+   * Inside the handler of a job or of a stream's worker, the promise resolves at once, and the node
+   * closes when that handler has returned. Do not await it inside any other handler, or in any handler
+   * in a browser, because it waits for that handler.
    *
    * @throws `TypeError` or `RangeError` if an option is not valid.
    * @throws The storage's error if a storage fails to close.
