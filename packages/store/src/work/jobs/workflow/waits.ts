@@ -197,6 +197,10 @@ export class Waits {
 function readDuration(what: string, ms: number): number {
   if (!Number.isFinite(ms))
     throw new RangeError(`${what} must be a number of milliseconds, got ${String(ms)}`);
-  checkDuration(what, ms, "to wait until a time, subtract Date.now() from it");
+  checkDuration(
+    what,
+    ms,
+    "to wait until a time, subtract Date.now() from it, and to wait forever, wait for a signal without timeoutMs",
+  );
   return Math.max(0, Math.ceil(ms));
 }
