@@ -1039,6 +1039,9 @@ importers:
       '@types/pg':
         specifier: 8.23.1
         version: 8.23.1
+      '@types/ws':
+        specifier: 8.18.2
+        version: 8.18.2
       cache-manager:
         specifier: 7.2.9
         version: 7.2.9
