@@ -1,4 +1,5 @@
 import type { Discovery } from "@mosaik/discovery";
+import type { CircuitOptions } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 
 /** Options of the functions service. */
@@ -21,18 +22,6 @@ export interface FunctionsTuning {
    * @internal
    */
   readonly circuitFailures?: number;
-}
-
-/** Options of the circuit breakers that keep calls away from failing handlers. */
-export interface CircuitOptions {
-  /** The number of consecutive failures after which a handler is avoided. */
-  readonly failures: number;
-  /**
-   * The time until the first trial call, in milliseconds. It doubles with each trial that fails.
-   */
-  readonly firstMs: number;
-  /** The longest time between two trial calls, in milliseconds. */
-  readonly longestMs: number;
 }
 
 /** Ports and settings that the parts of the service share. */

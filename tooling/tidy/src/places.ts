@@ -16,7 +16,6 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/discovery/src/partial/selectors.ts": ["@mosaik/primitives"],
   "packages/discovery/src/preferred-peers.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/choice.ts": ["@mosaik/primitives"],
-  "packages/functions/src/caller/circuit-breaker.ts": ["@mosaik/primitives"],
   "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],

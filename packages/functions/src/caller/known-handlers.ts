@@ -1,7 +1,7 @@
 import type { Catalog, PeerEntry, PeerInfo, PeerPreference } from "@mosaik/discovery";
 import { PreferredPeers } from "@mosaik/discovery/internal";
 import type { PeerId } from "@mosaik/primitives";
-import { sample } from "@mosaik/primitives/internal";
+import { CircuitBreaker, sample } from "@mosaik/primitives/internal";
 import type { Right } from "@mosaik/transport";
 import {
   dialsAtOnce,
@@ -12,7 +12,6 @@ import {
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
 import type { CallRefusal } from "../frames.ts";
 import { chooseByKey, chooseByLoad, type HandlerLoad } from "./choice.ts";
-import { CircuitBreaker } from "./circuit-breaker.ts";
 import type { HandlerLink } from "./handler-link.ts";
 
 /** The kind of offer under which the catalog lists the functions that a node serves. */

@@ -97,11 +97,12 @@ export function describeProblems(
     .map(({ definition, shown, sinceMs }) => {
       const turn = counts.get(shown.name) ?? 0;
       counts.set(shown.name, turn + 1);
-      return { definition, shown, sinceMs, turn, rank: severities.indexOf(shown.severity) };
+      const queue = definition.queue?.(shown.facts);
+      return { definition, shown, sinceMs, queue, turn, rank: severities.indexOf(shown.severity) };
     })
     .sort((a, b) => a.rank - b.rank || a.turn - b.turn);
   const rest = ranked.splice(diagnosticsLimits.problemsSentMax);
-  const listed = ranked.map(({ definition, shown, sinceMs }) => ({
+  const listed = ranked.map(({ definition, shown, sinceMs, queue }) => ({
     ...shown,
     since: sinceMs,
     title: cut(definition.title(shown.facts, peer)),
@@ -113,7 +114,7 @@ export function describeProblems(
         Number.isFinite(fact) ? fact : cut(String(fact)),
       ]),
     ),
-    ...(definition.queue && { queue: cut(definition.queue(shown.facts)) }),
+    ...(queue !== undefined && { queue: cut(queue) }),
   }));
   const [worst] = rest;
   return {

@@ -23,8 +23,8 @@ export interface ProblemDefinition<Facts extends ProblemFacts = ProblemFacts> {
   title(facts: Facts, node: string): string;
   /** What an operator should do about it. */
   readonly remedy: string;
-  /** The name of the affected queue, to which the inspector links. Default: it links to the node. */
-  queue?(facts: Facts): string;
+  /** The name of the affected queue, to which the inspector links. Without one, it links to the node. */
+  queue?(facts: Facts): string | undefined;
   /** The level at which the problem is logged. Default: `"error"` for an error, and otherwise `"warn"`. */
   readonly logLevel?: LogLevel;
 }
