@@ -47,7 +47,6 @@ import { type JobAssignment, postNotice } from "../../jobs/queue/operations/reco
 import { newRecord } from "../../jobs/queue/operations/records/new-record.ts";
 import type { QueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
 import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/records/queue-keys.ts";
-import { jobsInTurn } from "../../jobs/queue/operations/records/workers.ts";
 import { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
 import {
@@ -419,8 +418,7 @@ export class GroupFeed {
   /** Removes as many events from a cursor as the limits of a batch, the slots of a worker and the room allow. */
   #shiftBatch(cursor: KeyCursor, worker: number): FoundEvent[] {
     const { context, workers } = this.#queue;
-    const taker = workers.get(worker);
-    const limit = Math.min(jobsInTurn(taker), taker.keyBatchSize ?? 1);
+    const limit = Math.min(workers.jobsInTurn(worker), workers.get(worker).keyBatchSize ?? 1);
     const events: FoundEvent[] = [];
     let { heldBytes } = this.#record;
     for (let valueBytes = 0; events.length < limit && valueBytes < logLimits.keyBatchBytes; ) {

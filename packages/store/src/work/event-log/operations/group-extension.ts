@@ -13,7 +13,6 @@ import {
   type JobRecord,
   withoutRun,
 } from "../../jobs/queue/operations/records/job-record.ts";
-import { jobsInTurn } from "../../jobs/queue/operations/records/workers.ts";
 import type { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import { attachGroup, GroupFeed } from "./feed.ts";
 import { logLimits } from "./limits.ts";
@@ -165,7 +164,7 @@ function dispatchEvents(
   /** Returns false if this write can take nothing more from the log. */
   function dispatchFromLog(worker: number): boolean {
     if (record.cursors.turns > 0) record.logTurn = context.nextToken();
-    for (let left = jobsInTurn(workers.get(worker)); left > 0 && workers.isFree(worker); ) {
+    for (let left = workers.jobsInTurn(worker); left > 0 && workers.isFree(worker); ) {
       if (!feed.hasNext) return true;
       if (!feed.admitsMore(worker) || !slots.mayStartAnother()) return false;
       const assignment = feed.takeNext(worker);

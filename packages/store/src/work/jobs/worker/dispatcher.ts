@@ -24,6 +24,7 @@ import { StallWatch } from "./stall-watch.ts";
 import type { StartDeadline } from "./start-deadline.ts";
 import type { StuckHandlers } from "./stuck-handlers.ts";
 import type { WorkerEvent } from "./worker-api.ts";
+import { WorkerCircuit } from "./worker-circuit.ts";
 import type { RunInit, WorkerInit } from "./worker-init.ts";
 
 /** What a {@link Dispatcher} needs of its worker. */
@@ -58,6 +59,7 @@ interface Arrival<Value> {
  * 3. A parked run has no slot. When its job wakes, it gets the next free slot before any new job does. If none comes
  *    soon, the handlers in the slots may be waiting for something that it holds, so it is handed over. If it holds a
  *    lock, it resumes without a slot instead.
+ * 4. While the queue avoids this worker, a parked run is handed over when its job wakes, unless it must stay.
  */
 export class Dispatcher<Value> {
   readonly #init: WorkerInit<Value> & RunInit<Value>;
@@ -74,6 +76,7 @@ export class Dispatcher<Value> {
   readonly #keyBatches: KeyBatches;
   readonly #pace = new Pace();
   readonly #stallWatch: StallWatch;
+  readonly #circuit: WorkerCircuit;
   /** Whether the start of the latest event had to be confirmed. Another worker can change that rule at any time. */
   #wasAskedToConfirm = false;
   /** The token of the latest assignment that has asked for a receipt. */
@@ -94,7 +97,13 @@ export class Dispatcher<Value> {
       holds: (token) => this.#held.has(token),
       giveBack: (token) => this.#giveBack(token),
     });
-    this.#stallWatch = new StallWatch(client, queue, this.#held, findBlocking);
+    this.#stallWatch = new StallWatch(client, queue, this.#held, findBlocking, () =>
+      host.changed(),
+    );
+    this.#circuit = new WorkerCircuit(client.context, queue.name, {
+      opened: () => this.#prefetch?.flush(),
+      changed: () => host.changed(),
+    });
   }
 
   start(): void {
@@ -103,6 +112,7 @@ export class Dispatcher<Value> {
 
   close(): void {
     this.#stallWatch.close();
+    this.#circuit.close();
   }
 
   get holdsJobs(): boolean {
@@ -150,6 +160,8 @@ export class Dispatcher<Value> {
     });
     return {
       slots,
+      trialSlots: this.#circuit.trialSlots(this.#held.size),
+      isHanging: this.#stallWatch.isHanging,
       stuck,
       longStuck: this.#host.stuck.longStuck,
       startWithinMs: this.#host.startDeadline.withinMs,
@@ -175,6 +187,7 @@ export class Dispatcher<Value> {
         this.#suspended(registrationId, dismissalReceipt(token));
       },
       touched: (token) => this.#held.get(token)?.run?.refresh(),
+      recovered: () => this.#circuit.reset(),
     };
   }
 
@@ -202,6 +215,7 @@ export class Dispatcher<Value> {
   abortAll(reason: unknown): number {
     const held = [...this.#held.values()];
     const parked = this.#parked.takeAll();
+    for (const token of this.#held.keys()) this.#circuit.released(token);
     this.#held.clear();
     this.#retained.dropAll();
     this.#slotQueue.clear();
@@ -224,6 +238,7 @@ export class Dispatcher<Value> {
       const parked = continues === 0 ? undefined : this.#unpark(continues);
       parked?.markWoken();
       this.#held.set(token, new HeldJob(registration, assignment, startBy, parked));
+      this.#circuit.assigned(token);
       if (token === awaitedToken) {
         this.#receivedToken = token;
         this.#host.changed();
@@ -269,6 +284,8 @@ export class Dispatcher<Value> {
     if (held === undefined) return;
     const isInTime = this.#host.startDeadline.allows(arrival.delivery);
     if (!isInTime || !this.#host.isWorking()) return this.#giveBack(token);
+    if (arrival.delivery.isAvoided && held.waitingRun?.mustStay === false)
+      return this.#giveBack(token);
     if (this.#hasFreeSlot) return this.#run(held, arrival);
     if (held.waitingRun === undefined) return this.#giveBack(token);
     // The queue assigns the job of a parked run even if there is no free slot.
@@ -340,6 +357,7 @@ export class Dispatcher<Value> {
     const mayKeepRuns = (): boolean => host.isWorking() && host.isCurrent(registrationId);
     return {
       worker: host.worker,
+      circuit: this.#circuit,
       mayPark: (reason) => mayKeepRuns() && (reason !== "wait" || this.#parked.hasRoomForWait),
       retain: (token, run, dueInMs, graceMs) => {
         if (mayKeepRuns()) this.#retained.add(token, run, dueInMs, graceMs);
@@ -416,6 +434,7 @@ export class Dispatcher<Value> {
 
   #release(token: number, held: HeldJob<Value>): void {
     this.#held.delete(token);
+    this.#circuit.released(token);
     held.release();
     held.registration.lease.forget(token);
   }

@@ -42,6 +42,11 @@ export class Prefetch {
     this.#timer = this.#clock.after(prefetchStallMs, () => this.#review());
   }
 
+  /** Decides all assignments now, so that those without a slot are given back. */
+  flush(): void {
+    for (const start of this.#waiting.splice(0)) start();
+  }
+
   /** Forgets all assignments. */
   clear(): void {
     this.#waiting.length = 0;
@@ -54,6 +59,6 @@ export class Prefetch {
     this.#timer = undefined;
     if (this.#hasMoved || this.#waiting.length === 0) return this.advance();
     this.#host.stalled();
-    for (const start of this.#waiting.splice(0)) start();
+    this.flush();
   }
 }

@@ -26,6 +26,8 @@ export interface RegistrationListener {
   dismissed(token: number): void;
   /** The step log of the job of an earlier assignment has a new outcome. */
   touched(token: number): void;
+  /** All workers were failing, and another one has just succeeded. */
+  recovered(): void;
   /** Changes were missed, and they may include the end of the registration. */
   missed(): void;
 }
@@ -43,6 +45,8 @@ export class Registration {
   #subscription: Disposable | undefined;
   /** Tokens rise, so an assignment up to this token has been seen before. */
   #lastToken = 0;
+  /** The version of the latest recovery, whose mail stays in the mailbox and may be read again. */
+  #lastRecovery = 0;
   /** The mail that the worker has not been told of. The first batch is still being read; its reads end with the lease. */
   readonly #batches: { complete: readonly Mail[] | undefined }[] = [];
 
@@ -190,6 +194,10 @@ export class Registration {
       case "registered":
       case "moving":
         return;
+      case "recovered":
+        if (mail.version <= this.#lastRecovery) return;
+        this.#lastRecovery = mail.version;
+        return this.#listener.recovered();
       case "revoked": {
         const message =
           "the job was cancelled, replaced or removed, or its consumer group was moved";

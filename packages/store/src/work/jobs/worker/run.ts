@@ -42,6 +42,7 @@ import { RunProgress } from "./run-progress.ts";
 import { RunWorkflow } from "./run-workflow.ts";
 import { lateWrite, RunWrites, unlessAborted } from "./run-writes.ts";
 import type { JobRun, WorkerEvent } from "./worker-api.ts";
+import type { WorkerCircuit } from "./worker-circuit.ts";
 import type { RunInit } from "./worker-init.ts";
 
 /** It is shared, because capturing a stack is slow. */
@@ -77,6 +78,7 @@ export interface Parking<Value> {
 export interface JobRunListener<Value> {
   /** Identifies the worker in the {@link RunScope}. */
   readonly worker: object;
+  readonly circuit: Pick<WorkerCircuit, "succeeded" | "failed">;
   mayPark(reason: ParkReason): boolean;
   /** Retains a run until `graceMs` after the end of its short sleep, if the worker can. */
   retain(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void;
@@ -126,6 +128,9 @@ export class Run<Value> {
   #slotTakenMs: number | undefined;
   /** The span of the latest `running` phase. */
   #span: Span | undefined;
+  /** Whether the latest step of this `running` phase has succeeded. */
+  #hasStepSucceeded = false;
+  #parkReason: ParkReason | undefined;
   // Both can become true in any phase, and a workflow that is opened later has to learn of them.
   #isLeaving = false;
   #hasHandlerReturned = false;
@@ -154,6 +159,11 @@ export class Run<Value> {
   /** Whether its handler holds a lock outside its steps. */
   get holdsLock(): boolean {
     return this.#scope.lock !== undefined;
+  }
+
+  /** Whether this parked run has to resume on its worker, because its lock would end, or a replay would get no further. */
+  get mustStay(): boolean {
+    return this.holdsLock || this.#parkReason === "wake";
   }
 
   /** Whether a `timeoutMs` says how long the handler may take for what it is doing. */
@@ -344,6 +354,9 @@ export class Run<Value> {
     this.#span?.end();
     this.#span = undefined;
     this.#listener.emit({ kind: "suspended", ...this.#eventFields });
+    if (this.#hasStepSucceeded && (reason === "sleep" || reason === "wait"))
+      this.#listener.circuit.succeeded();
+    this.#hasStepSucceeded = false;
     switch (reason) {
       case "sleep":
         this.#retainOrDrop();
@@ -421,6 +434,7 @@ export class Run<Value> {
       holdsLock: this.holdsLock,
       wakeInMs,
     };
+    this.#parkReason = parking?.reason;
     this.#listener.suspended(report, parking);
   }
 
@@ -500,6 +514,8 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
+      attemptSucceeded: (isRetry) => this.#stepSucceeded(isRetry),
+      attemptFailed: (thrown, isRetry) => this.#stepFailed(thrown, isRetry),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
     });
@@ -579,6 +595,21 @@ export class Run<Value> {
 
   // Outcomes
 
+  /**
+   * A broken worker may get through the first steps of every job. So a step counts as a success only once its job has
+   * completed or begun to wait, or if it is the very step that has failed before.
+   */
+  #stepSucceeded(isRetry: boolean): void {
+    if (this.#hasEnded) return;
+    this.#hasStepSucceeded = true;
+    if (isRetry) this.#listener.circuit.succeeded();
+  }
+
+  #stepFailed(thrown: unknown, isRetry: boolean): void {
+    this.#hasStepSucceeded = false;
+    this.#listener.circuit.failed(thrown, isRetry);
+  }
+
   #complete(result: unknown): void {
     if (this.#hasEnded) return;
     let output: Uint8Array | null;
@@ -591,6 +622,7 @@ export class Run<Value> {
     }
     this.#workflow?.warnOfStepsLeftBehind();
     this.#end();
+    if (!this.#isCompensating) this.#listener.circuit.succeeded();
     this.#progress?.settle(this.#workflow?.stepLog);
     // The worker emits the event, once it knows whether the outcome was stored.
     this.#listener.report({
@@ -648,6 +680,8 @@ export class Run<Value> {
       skipsCompensation: severity === "final-without-compensation",
       isInterrupted: this.#isFinalCrash(thrown) || undefined,
     };
+    if (severity === "transient")
+      this.#listener.circuit.failed(thrown, this.#assignment.failures > 0);
     this.#listener.report(report, thrown);
     this.#init.meter.counter(queueMetrics.failures, this.#init.queue.name).add();
     this.#logFailure(thrown, severity, retryInMs);

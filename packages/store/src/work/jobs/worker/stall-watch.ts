@@ -24,6 +24,8 @@ export class StallWatch {
   readonly #queue: CollectionRef;
   readonly #held: HeldJobs;
   readonly #findBlocking: BlockingRead;
+  readonly #changed: () => void;
+  #isHanging = false;
   #stop: (() => void) | undefined;
   /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
   #quietSince = new Map<number, number>();
@@ -39,13 +41,20 @@ export class StallWatch {
     queue: CollectionRef,
     held: HeldJobs,
     findBlocking: BlockingRead,
+    changed: () => void,
   ) {
+    this.#changed = changed;
     this.#client = client;
     this.#problems = client.context.diagnostics.problems();
     this.#queue = queue;
     this.#held = held;
     this.#findBlocking = findBlocking;
     this.#idleCheckAt = client.context.clock.now() + stallMs;
+  }
+
+  /** It stays true while a handler shows no progress, even if other workers have taken over the backlog meanwhile. */
+  get isHanging(): boolean {
+    return this.#isHanging;
   }
 
   start(): void {
@@ -77,7 +86,10 @@ export class StallWatch {
       this.#idleCheckAt = now + stallMs;
       this.#idleAnswers = 0;
     }
-    if (quiet.length === 0) this.#show(undefined);
+    if (quiet.length === 0) {
+      this.#show(undefined);
+      this.#setHanging(false);
+    }
     const isIdleCheckDue = now >= this.#idleCheckAt;
     if (this.#state !== "waiting" || (quiet.length === 0 && !isIdleCheckDue)) return;
     if (isIdleCheckDue) this.#idleCheckAt = now + idleCheckMs;
@@ -119,5 +131,12 @@ export class StallWatch {
       `a handler of "${queue}" has shown no progress for ${stallMs / 60_000} minutes, and a backlog waits for it; ` +
       "set timeoutMs to the time that it may take";
     this.#problems.set(WorkerStalled, { queue }, message, { id: decodeJobId(blocking) });
+    this.#setHanging(true);
+  }
+
+  #setHanging(isHanging: boolean): void {
+    if (isHanging === this.#isHanging) return;
+    this.#isHanging = isHanging;
+    this.#changed();
   }
 }

@@ -333,9 +333,11 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     if (this.#membership.state !== "registered") return false;
     if (this.#reports.hasStarts || this.#dispatcher.retained.mustAnnounce) return true;
     const { storedState } = this.#membership;
-    const { slots, stuck, longStuck, receivedToken } = this.#currentState();
+    const { slots, trialSlots, isHanging, stuck, longStuck, receivedToken } = this.#currentState();
     return (
       storedState?.slots !== slots ||
+      storedState.trialSlots !== trialSlots ||
+      storedState.isHanging !== isHanging ||
       storedState.stuck !== stuck ||
       storedState.longStuck !== longStuck ||
       storedState.receivedToken !== receivedToken

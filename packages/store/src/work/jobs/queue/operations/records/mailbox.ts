@@ -61,6 +61,8 @@ export interface JobDelivery {
   readonly startBy: number;
   /** The token of an assignment whose arrival the worker has to confirm before it gets more jobs; 0 if there is none. */
   readonly awaitedToken: number;
+  /** Whether the worker's circuit is open while another worker is healthy, so that it should hand its parked runs over. */
+  readonly isAvoided: boolean;
   readonly assignments: readonly JobAssignment[];
 }
 
@@ -74,16 +76,20 @@ type RunNotice = "revoked" | "overdue" | "dismissed" | "touched";
 export type Mail =
   /** `moving` takes the place of `registered` just before a move of the queue ends the registration. */
   | { readonly kind: "registered" | "moving" }
+  /** It takes the place of `registered` when the write with this version has ended an outage of all workers. */
+  | { readonly kind: "recovered"; readonly version: number }
   | ({ readonly kind: "delivery" } & JobDelivery)
   | { readonly kind: RunNotice; readonly token: number };
 
 const mailLayout: Layout<Mail> = layout.variant("kind", {
   registered: {},
   moving: {},
+  recovered: { version: counterLayout },
   delivery: {
     assignedAt: counterLayout,
     startBy: counterLayout,
     awaitedToken: counterLayout,
+    isAvoided: layout.flag,
     assignments: layout.list(
       layout.struct({
         ...runFields,
@@ -198,6 +204,11 @@ function noticeKey(worker: number, token: number): Key {
 /** Tells a worker that its registration is about to end only because its queue is being moved. */
 export function postMoving(table: Table, worker: number): void {
   table.put(mailboxPrefix(worker), layout.encode(mailLayout, { kind: "moving" }));
+}
+
+/** Tells a worker to close its circuit. */
+export function postRecovery(table: Table, worker: number, version: number): void {
+  table.put(mailboxPrefix(worker), layout.encode(mailLayout, { kind: "recovered", version }));
 }
 
 /**

@@ -94,6 +94,8 @@ export interface QueueHead {
   /** The number of groups of dead letters, without `other`. */
   failureGroups: number;
   workers: number;
+  /** The number of workers whose circuits are open. */
+  openCircuits: number;
   /** The worker that was given a job last. Workers take turns. */
   lastWorker: number;
   /** The stuck handlers of all workers, and those among them that have been stuck for a lease period. */
@@ -109,7 +111,7 @@ export interface QueueHead {
   wakeAt: number;
   /** No job starts before this time, because a handler was told to wait. */
   pausedUntil: number;
-  /** When a job was last given to a worker. */
+  /** When a job was last given to a worker that was not being avoided. */
   assignedAt: number;
   /** The latest series of failed attempts, or `null` if something has succeeded since. */
   failing: FailureSeries | null;
@@ -181,6 +183,7 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   minute: counterLayout,
   failureGroups: counterLayout,
   workers: counterLayout,
+  openCircuits: counterLayout,
   lastWorker: counterLayout,
   stuck: counterLayout,
   longStuck: counterLayout,
@@ -235,6 +238,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     minute: 0,
     failureGroups: 0,
     workers: 0,
+    openCircuits: 0,
     lastWorker: 0,
     stuck: 0,
     longStuck: 0,

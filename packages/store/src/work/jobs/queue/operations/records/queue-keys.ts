@@ -41,7 +41,9 @@
  * | `k` worker | the `WorkerRecord` |
  * | `m` worker | the `WorkerProfile` |
  * | `M` | the workers that have left, and whose profiles are kept |
- * | `o` worker | nothing: the index of workers with a free slot |
+ * | `oa` worker | nothing: the index of workers with a free slot whose circuits allow a job |
+ * | `ob` worker | nothing: the index of the other workers with a free slot |
+ * | `z` worker | nothing: the index of healthy workers |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
  * | `B` offset | marks an event that a consumer group will take again after a seek; see event-log/operations/group-seek.ts |
@@ -79,6 +81,9 @@ export const queueKeys = {
   mailbox: "a",
   worker: "k",
   freeWorker: "o",
+  allowedWorker: "oa",
+  barredWorker: "ob",
+  healthyWorker: "z",
   offeredWorker: "V",
   declinedByPlace: "X",
   declinedByVersion: "Y",

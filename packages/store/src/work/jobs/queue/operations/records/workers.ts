@@ -21,6 +21,7 @@ import {
   deleteMailbox,
   type JobAssignment,
   openMailbox,
+  postRecovery,
   valueBytesOf,
 } from "./mailbox.ts";
 import type { QueueHead } from "./queue-head.ts";
@@ -31,6 +32,13 @@ import { readProfile, retireProfile, type WorkerProfile } from "./worker-profile
 export interface WorkerState {
   /** The number of assignments that it wants at a time. */
   readonly slots: number;
+  /**
+   * It is set while its circuit is open, and limits `slots` if another worker is healthy. It is 0 until a trial is due,
+   * and then one more than the jobs that the worker holds, so that repeating the request asks for no second trial.
+   */
+  readonly trialSlots?: number | undefined;
+  /** Whether it was reported for a handler that makes no progress. */
+  readonly isHanging?: boolean | undefined;
   /** The number of its handlers that have not returned since their signal aborted. */
   readonly stuck: number;
   /** The number of those that have been stuck for a lease period. */
@@ -83,6 +91,8 @@ export interface WorkerRecord {
   /** Until this time, the jobs that fell asleep on it prefer it, because it has said that it keeps such handlers. */
   expectsUntil?: number | undefined;
   /** As the worker has reported them. */
+  trialSlots?: number | undefined;
+  isHanging?: boolean | undefined;
   stuck: number;
   longStuck: number;
   startWithinMs: number;
@@ -108,6 +118,8 @@ export interface RawWorkerInfo extends Omit<WorkerInfo, "since"> {
 /** The layout of a {@link WorkerState}. */
 export const workerStateLayout: Layout<WorkerState> = layout.struct({
   slots: layout.uint(0, queueLimits.concurrency),
+  trialSlots: layout.optional(counterLayout),
+  isHanging: layout.optional(layout.flag),
   stuck: layout.uint(0, queueLimits.concurrency),
   longStuck: layout.uint(0, queueLimits.concurrency),
   startWithinMs: durationLayout,
@@ -122,6 +134,8 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   hasLeft: layout.flag,
   payer: layout.optional(layout.struct({ peer: layout.text(), quotaBytes: layout.uint() })),
   slots: counterLayout,
+  trialSlots: layout.optional(counterLayout),
+  isHanging: layout.optional(layout.flag),
   assigned: counterLayout,
   suspectToken: counterLayout,
   isReserved: layout.flag,
@@ -138,13 +152,21 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   interrupted: layout.optional(layout.oneOf(["retry", "fail"])),
 });
 
-/** The changes of one write to the workers of a queue. Each record is changed in place, and stored once. */
+/**
+ * The changes of one write to the workers of a queue. Each record is changed in place, and stored once.
+ *
+ * 1. A worker is healthy if it takes jobs, does not hang, and has a closed circuit.
+ * 2. While a worker is healthy, those with open circuits are avoided: they are free only for their trials.
+ * 3. While none is healthy, circuits do not count, and the first that closes also closes the others.
+ */
 export class QueueWorkers {
   readonly #table: Table;
   readonly #head: QueueHead;
+  readonly #context: WriteContext;
   readonly #changed = new Map<number, WorkerRecord>();
 
-  constructor(table: Table, head: QueueHead) {
+  constructor(table: Table, head: QueueHead, context: WriteContext) {
+    this.#context = context;
     this.#table = table;
     this.#head = head;
   }
@@ -213,13 +235,16 @@ export class QueueWorkers {
   }
 
   remove(number: number, lease: string): void {
-    const { stuck, longStuck, offers } = this.get(number);
+    const worker = this.get(number);
+    const { stuck, longStuck, offers } = worker;
+    if (hasOpenCircuit(worker)) this.#head.openCircuits--;
     this.#head.stuck -= stuck;
     this.#head.longStuck -= longStuck;
     this.#head.workers--;
     this.#table.delete(queueKeys.lease + lease);
     this.#table.delete(queueKeys.worker + counterKey(number));
-    this.#table.delete(queueKeys.freeWorker + counterKey(number));
+    this.#reindex(number, freeIndexOf(worker), undefined);
+    this.#reindex(number, healthIndexOf(worker), undefined);
     this.#table.delete(offeredKey(offers.version, number));
     deleteMailbox(this.#table, number);
     retireProfile(this.#table, number);
@@ -229,14 +254,22 @@ export class QueueWorkers {
   /** Stores what a worker says about itself, and returns false if it is not registered. */
   update(
     number: number,
-    { receivedToken, ...state }: WorkerState,
+    { receivedToken, trialSlots, isHanging, ...state }: WorkerState,
     payer: Payer | undefined,
   ): boolean {
-    if (this.find(number) === undefined) return false;
+    const before = this.find(number);
+    if (before === undefined) return false;
+    const isOpen = trialSlots !== undefined;
+    if (isOpen !== hasOpenCircuit(before)) {
+      this.#head.openCircuits += isOpen ? 1 : -1;
+      if (!isOpen && !this.#hasHealthyWorker()) this.#closeCircuitsBeside(number);
+    }
     this.#change(number, (worker) => {
       this.#head.stuck += state.stuck - worker.stuck;
       this.#head.longStuck += state.longStuck - worker.longStuck;
       Object.assign(worker, state);
+      worker.trialSlots = trialSlots;
+      worker.isHanging = isHanging;
       worker.payer = payer;
       if (receivedToken > 0 && receivedToken === worker.awaitedToken) confirmAll(worker);
     });
@@ -306,23 +339,55 @@ export class QueueWorkers {
     const range = { start: queueKeys.offeredWorker, end: offeredKey(version, 0) };
     return take(this.#table, range, queueLimits.batchJobs)
       .map(([key]) => readCounter(key, 1 + counterKeyBytes))
-      .filter((number) => this.isFree(number));
+      .filter((number) => this.hasFreeSlot(number));
   }
 
+  /** Whether a worker has room for a job, whatever its circuit says. */
+  hasFreeSlot(number: number): boolean {
+    return freeIndexOf(this.get(number)) !== undefined;
+  }
+
+  /** Whether a worker may be given a job that any worker could take. */
   isFree(number: number): boolean {
-    return hasFreeSlot(this.get(number));
+    const index = freeIndexOf(this.get(number));
+    return index === queueKeys.barredWorker ? !this.#hasHealthyWorker() : index !== undefined;
   }
 
-  /** The worker with a free slot whose turn it is. */
+  isAvoided(number: number): boolean {
+    return (
+      this.#head.openCircuits > 0 && hasOpenCircuit(this.get(number)) && this.#hasHealthyWorker()
+    );
+  }
+
+  /** How many jobs a free worker is given in a row when it is its turn. */
+  jobsInTurn(number: number): number {
+    const { slots, assigned, turnJobs } = this.get(number);
+    return Math.min(this.isAvoided(number) ? 1 : turnJobs, slots - assigned);
+  }
+
+  /** The first healthy workers. One that has used up the quota in its ticket takes no jobs, and is left out. */
+  *healthy(): Generator<number> {
+    let from = 0;
+    for (let left = queueLimits.batchJobs; left > 0; left--) {
+      const [number] = this.#readIndex(queueKeys.healthyWorker, 1, from);
+      if (number === undefined) return;
+      const { payer } = this.get(number);
+      if (payer === undefined || !this.#context.isOverdrawn(payer)) yield number;
+      from = number + 1;
+    }
+  }
+
+  /** The free worker whose turn it is. */
   nextFree(): number | undefined {
     return this.listFree(1, this.#head.lastWorker + 1)[0] ?? this.listFree(1)[0];
   }
 
-  /** The first workers with a free slot, from a number on. */
+  /** The first free workers, from a number on. */
   listFree(limit: number, from = 0): number[] {
-    const { end } = prefixRange(queueKeys.freeWorker);
-    const start = queueKeys.freeWorker + counterKey(from);
-    return take(this.#table, { start, end }, limit).map(([key]) => readCounter(key, 1));
+    const allowed = this.#readIndex(queueKeys.allowedWorker, limit, from);
+    if (this.#head.openCircuits === 0 || this.#hasHealthyWorker()) return allowed;
+    const barred = this.#readIndex(queueKeys.barredWorker, limit, from);
+    return [...allowed, ...barred].sort((a, b) => a - b).slice(0, limit);
   }
 
   store(): void {
@@ -331,16 +396,37 @@ export class QueueWorkers {
     }
   }
 
-  /** Changes a record, and keeps the index of free workers in step. */
+  #hasHealthyWorker(): boolean {
+    return this.healthy().next().done !== true;
+  }
+
+  /** One write tells a batch of workers. Any others come back with their next trials. */
+  #closeCircuitsBeside(recovered: number): void {
+    for (const number of this.#readIndex(queueKeys.worker, queueLimits.batchJobs, 0)) {
+      if (number !== recovered) postRecovery(this.#table, number, this.#context.version);
+    }
+  }
+
+  #readIndex(index: Key, limit: number, from: number): number[] {
+    const range = { start: index + counterKey(from), end: prefixRange(index).end };
+    return take(this.#table, range, limit).map(([key]) => readCounter(key, index.length));
+  }
+
+  /** Changes a record, and keeps the indexes in step. */
   #change(number: number, edit: (worker: WorkerRecord) => void): void {
     const worker = this.get(number);
-    const wasFree = hasFreeSlot(worker);
+    const freeIndex = freeIndexOf(worker);
+    const healthIndex = healthIndexOf(worker);
     edit(worker);
     this.#changed.set(number, worker);
-    if (hasFreeSlot(worker) === wasFree) return;
-    const key = queueKeys.freeWorker + counterKey(number);
-    if (wasFree) this.#table.delete(key);
-    else this.#table.put(key, noValue);
+    this.#reindex(number, freeIndex, freeIndexOf(worker));
+    this.#reindex(number, healthIndex, healthIndexOf(worker));
+  }
+
+  #reindex(number: number, from: Key | undefined, to: Key | undefined): void {
+    if (from === to) return;
+    if (from !== undefined) this.#table.delete(from + counterKey(number));
+    if (to !== undefined) this.#table.put(to + counterKey(number), noValue);
   }
 }
 
@@ -401,17 +487,24 @@ function offeredKey(version: number, worker: number): Key {
   return queueKeys.offeredWorker + counterKey(version) + counterKey(worker);
 }
 
-function hasFreeSlot({ assigned, slots, isReserved, awaitedToken }: WorkerRecord): boolean {
-  return assigned < slots && !isReserved && awaitedToken === 0;
+function hasOpenCircuit({ trialSlots }: WorkerRecord): boolean {
+  return trialSlots !== undefined;
+}
+
+/** The index that lists a worker if it has a free slot. There are two, so that a write need not skip avoided workers. */
+function freeIndexOf(worker: WorkerRecord): Key | undefined {
+  const { assigned, slots, trialSlots = slots, isReserved, awaitedToken } = worker;
+  if (assigned >= slots || isReserved || awaitedToken !== 0) return undefined;
+  return assigned < trialSlots ? queueKeys.allowedWorker : queueKeys.barredWorker;
+}
+
+function healthIndexOf(worker: WorkerRecord): Key | undefined {
+  const isHealthy = worker.slots > 0 && worker.isHanging !== true && !hasOpenCircuit(worker);
+  return isHealthy ? queueKeys.healthyWorker : undefined;
 }
 
 /** Notes that a worker has received all its assignments. */
 function confirmAll(worker: WorkerRecord): void {
   worker.unconfirmedBytes = 0;
   worker.awaitedToken = 0;
-}
-
-/** How many jobs a worker is given in a row when it is its turn. */
-export function jobsInTurn({ slots, assigned, turnJobs }: WorkerRecord): number {
-  return Math.min(turnJobs, slots - assigned);
 }

@@ -18,7 +18,6 @@ import {
 } from "../records/mailbox.ts";
 import { noValue } from "../records/queue-keys.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "../records/rate-limit.ts";
-import { jobsInTurn } from "../records/workers.ts";
 import { mayGetJobs, workerForSuspect, workerWithRetainedRun } from "./choosing-workers.ts";
 import { DeclinedJobOffers } from "./declining.ts";
 import type { QueueWrite } from "./queue-write.ts";
@@ -57,11 +56,13 @@ export function assignJobs(queue: QueueWrite): void {
   for (const supply of supplies) supply.afterWaitingJobs();
   offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
-  if (handedOut.byWorker.size > 0) head.assignedAt = assignedAt;
   for (const [number, assignments] of handedOut.byWorker) {
     const { startWithinMs, awaitedToken } = workers.get(number);
     const startBy = assignedAt + startWithinMs;
-    postDelivery(table, number, { assignedAt, startBy, awaitedToken, assignments });
+    const isAvoided = workers.isAvoided(number);
+    // Trials must not hide that the handlers of all other workers hang.
+    if (!isAvoided) head.assignedAt = assignedAt;
+    postDelivery(table, number, { assignedAt, startBy, awaitedToken, isAvoided, assignments });
   }
 }
 
@@ -83,7 +84,7 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   while (head.counts.waiting > 0) {
     const free = nextWorker(queue);
     if (free === undefined && head.woken === 0) return;
-    const limit = free === undefined ? 1 : jobsInTurn(workers.get(free));
+    const limit = free === undefined ? 1 : workers.jobsInTurn(free);
     if (plainStart < start) plainStart = start;
     const plain = readBacklog(plainStart, limit);
     let hasFound = false;

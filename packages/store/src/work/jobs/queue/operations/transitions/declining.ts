@@ -143,7 +143,7 @@ export class DeclinedJobOffers {
   #advance(number: number, rankMax: number): void {
     const queue = this.#queue;
     const { head, workers } = queue;
-    while (workers.isFree(number) && workers.get(number).offers.version < head.declinedIn) {
+    while (workers.hasFreeSlot(number) && workers.get(number).offers.version < head.declinedIn) {
       const { offers } = workers.get(number);
       const keys = queue.index.read(rangeOf(offers), queueLimits.offersRead);
       if (keys.length === 0) {
@@ -168,10 +168,17 @@ export class DeclinedJobOffers {
     return this.#skipsLeft <= 0 || this.#queue.context.isBudgetLow();
   }
 
+  #awaitsHealthyWorker(job: JobRecord): boolean {
+    for (const number of this.#queue.workers.healthy()) if (!hasDeclined(number, job)) return true;
+    return false;
+  }
+
   /** An offer is a start like any other, and obeys the same rules. */
   #mayStart(id: Key, job: JobRecord, number: number): boolean {
     const queue = this.#queue;
-    if (!queue.workers.isFree(number) || !this.#dealer.mayStartAnother()) return false;
+    if (!queue.workers.hasFreeSlot(number) || !this.#dealer.mayStartAnother()) return false;
+    // An open circuit holds back only the jobs that a healthy worker may be able to run.
+    if (!queue.workers.isFree(number) && this.#awaitsHealthyWorker(job)) return false;
     if (queue.isAboutToBeCancelled(job)) {
       queue.wakeBy(queue.context.now);
       return false;

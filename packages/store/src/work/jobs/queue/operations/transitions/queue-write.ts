@@ -128,7 +128,7 @@ export class QueueWrite {
     this.ages = new WaitingAges(table);
     this.backlog = new Backlog(table, this.index, this.ages);
     this.keys = new KeyLines(this);
-    this.workers = new QueueWorkers(table, this.head);
+    this.workers = new QueueWorkers(table, this.head, context);
     this.relay = relay;
     const { extensions } = context.kindNamed("queue") as QueueKind; // `work/queue-kind.ts` declares it as one
     this.extensions = extensions.map((Extension) => new Extension(this));

@@ -1,0 +1,96 @@
+import type { Timer } from "@mosaik/primitives";
+import { CircuitBreaker, workerCircuit } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { FailureWatch } from "@mosaik/transport/internal";
+import { describeQueue } from "../problems.ts";
+
+/** What a {@link WorkerCircuit} tells its worker. */
+interface CircuitHost {
+  opened(): void;
+  /** There may be something new to tell the queue. */
+  changed(): void;
+}
+
+/**
+ * Runs the circuit breaker of a worker, and reports the worker if it keeps failing. It refuses no job, because only the
+ * queue knows whether another worker could take it.
+ */
+export class WorkerCircuit {
+  readonly #context: ServiceContext;
+  readonly #queue: string;
+  readonly #host: CircuitHost;
+  readonly #breaker = new CircuitBreaker(workerCircuit);
+  readonly #watch: FailureWatch;
+  /** The token of the latest assignment that was a trial. */
+  #trialToken: number | undefined;
+  #trialTimer: Timer | undefined;
+
+  constructor(context: ServiceContext, queue: string, host: CircuitHost) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#host = host;
+    this.#watch = new FailureWatch({
+      clock: context.clock,
+      problems: context.diagnostics.problems(),
+      facts: { subject: `the ${describeQueue(queue)}`, queue },
+      threshold: workerCircuit.failures,
+    });
+  }
+
+  /** The `trialSlots` of a worker that holds this many jobs. */
+  trialSlots(heldJobs: number): number | undefined {
+    if (!this.#breaker.isOpen) return undefined;
+    return this.#breaker.allows(this.#context.clock.monotonic()) ? heldJobs + 1 : 0;
+  }
+
+  /** An assignment has arrived. */
+  assigned(token: number): void {
+    if (this.#breaker.isOpen && this.#breaker.start(this.#context.clock.monotonic()))
+      this.#trialToken = token;
+  }
+
+  /** The worker no longer holds an assignment. If that was a trial without a verdict, the next trial may follow at once. */
+  released(token: number): void {
+    if (token === this.#trialToken) this.#breaker.release();
+  }
+
+  succeeded(): void {
+    this.#watch.succeed();
+    this.reset();
+  }
+
+  /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
+  failed(error: unknown, isRetry: boolean): void {
+    if (isRetry) return this.#watch.failAgain(error);
+    const { clock, log } = this.#context;
+    this.#watch.fail(error);
+    if (this.#breaker.fail(clock.monotonic())) {
+      const facts = { queue: this.#queue };
+      log.info("a worker keeps failing, so other workers are preferred for a while", facts);
+      this.#host.opened();
+    }
+    this.#awaitTrial();
+  }
+
+  /** Closes the circuit. Only a success of its own ends the worker's problem. */
+  reset(): void {
+    if (this.#breaker.isOpen) this.#host.changed();
+    this.#breaker.succeed();
+  }
+
+  close(): void {
+    this.#trialTimer?.cancel();
+    this.#watch[Symbol.dispose]();
+  }
+
+  /** Lets the worker ask for its next trial in time. It looks at the clock again, because a timer may expire early. */
+  #awaitTrial(): void {
+    const { clock } = this.#context;
+    const { openUntil } = this.#breaker;
+    this.#trialTimer?.cancel();
+    if (openUntil === undefined) return;
+    const waitMs = Math.ceil(openUntil - clock.monotonic());
+    if (waitMs > 0) this.#trialTimer = clock.after(waitMs, () => this.#awaitTrial());
+    else this.#host.changed();
+  }
+}

@@ -1,0 +1,210 @@
+import { workerCircuit } from "@mosaik/primitives/internal";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import {
+  type JobRun,
+  PermanentError,
+  type Queue,
+  RetryLaterError,
+} from "../../../src/work/jobs/index.ts";
+import type { Client, Cluster } from "../../cluster.ts";
+import { hang, type NumberOptions, numbers, untilWorkers, withQueue } from "../setup.ts";
+
+const threshold = workerCircuit.failures;
+const once = { retry: { attempts: 1 } };
+
+function refuse(): never {
+  throw Object.assign(new Error("no route to 10.0.0.7"), { code: "ECONNREFUSED" });
+}
+
+/** Starts a worker with one slot in a process of its own, and waits until it has registered. */
+async function startWorker(
+  cluster: Cluster,
+  handler: (value: number, run: JobRun, node: Client) => unknown,
+  options: NumberOptions = {},
+) {
+  const node = await cluster.client();
+  const queue = await node.open(numbers(options));
+  const { workers } = await queue.status();
+  const runs: number[] = [];
+  const worker = queue.work((value, run) => {
+    runs.push(value);
+    return handler(value, run, node);
+  });
+  await untilWorkers(queue, cluster, workers + 1);
+  return { worker, runs, problems: () => node.status.value.problems };
+}
+
+function addJobs(queue: Queue<number>, count: number, first = 0) {
+  return Promise.all(Array.from({ length: count }, (_, at) => queue.add(first + at)));
+}
+
+describe("a worker that keeps failing beside a full worker", () => {
+  it("gets only trials, whose waits double, and all its slots back with a success", () =>
+    withQueue(once, async (queue, cluster) => {
+      let isBroken = true;
+      await startWorker(cluster, hang);
+      const { runs } = await startWorker(cluster, () => isBroken && refuse(), once);
+      await addJobs(queue, 40);
+      const trials: number[] = [];
+      for (const waitMs of [700, 1_000, 2_000, 4_000]) {
+        await cluster.sleep(waitMs);
+        trials.push(runs.length - threshold);
+      }
+      expect(trials).toEqual([0, 1, 2, 3]);
+      isBroken = false;
+      await cluster.sleep(9_000);
+      expect(await queue.counts()).toMatchObject({ waiting: 0, failed: threshold + 3 });
+    }));
+
+  it.each<[string, (run: JobRun) => unknown]>([
+    ["times out", ({ signal }) => new Promise((end) => signal.addEventListener("abort", end))],
+    [
+      "fails only in its second step",
+      async (run) => {
+        await run.step("check", () => {});
+        await run.step("charge", refuse);
+      },
+    ],
+  ])("is avoided if it %s", (_, handler) => {
+    const options = { ...once, timeoutMs: 50 };
+    return withQueue(once, async (queue, cluster) => {
+      await startWorker(cluster, hang);
+      const { runs } = await startWorker(cluster, (_, run) => handler(run), options);
+      await addJobs(queue, 40);
+      await cluster.sleep(3_000);
+      expect(runs).toHaveLength(threshold + 1);
+    });
+  });
+
+  it.each([
+    ["permanent errors", new PermanentError("no such user")],
+    ["postponements", new RetryLaterError("busy", { delayMs: 60_000 })],
+  ])("is not avoided for %s of jobs or steps", (_, error) =>
+    withQueue({}, async (queue, cluster) => {
+      const answer = () => Promise.reject(error);
+      await startWorker(cluster, hang);
+      const { runs } = await startWorker(cluster, (n, run) =>
+        n % 2 === 0 ? answer() : run.step("call", answer),
+      );
+      await addJobs(queue, 50);
+      await cluster.sleep(3_000);
+      expect(runs).toHaveLength(49);
+    }),
+  );
+
+  it("is not avoided for the retries of one job", () => {
+    const options = { retry: { attempts: 40, backoffMs: 1, maxBackoffMs: 1 } };
+    return withQueue(options, async (queue, cluster) => {
+      await startWorker(cluster, hang);
+      const { runs } = await startWorker(cluster, refuse, options);
+      await addJobs(queue, 2);
+      await cluster.sleep(5_000);
+      expect(runs).toHaveLength(40);
+    });
+  });
+
+  it("gets the backlog once the other worker begins to close", () =>
+    withQueue(once, async (queue, cluster) => {
+      const other = await startWorker(cluster, hang);
+      await startWorker(cluster, refuse, once);
+      await addJobs(queue, 40);
+      await cluster.sleep(700);
+      void other.worker.close();
+      await cluster.sleep(1_000);
+      expect(await queue.counts()).toMatchObject({ waiting: 0, failed: 39 });
+    }));
+
+  it("gets the backlog once the other worker is reported as hanging", { tags: "slow" }, () =>
+    withQueue(once, async (queue, cluster) => {
+      await startWorker(cluster, hang);
+      await startWorker(cluster, (n) => n < 60 && refuse(), once);
+      await addJobs(queue, 61);
+      await cluster.sleep(290_000);
+      expect(await queue.counts()).toMatchObject({ completed: 0 });
+      await cluster.sleep(30_000);
+      expect(await queue.counts()).toMatchObject({ completed: 1, waiting: 0 });
+    }),
+  );
+});
+
+describe("a job that a healthy worker cannot read", () => {
+  const oldRelease = { schema: z.number().max(-1) };
+
+  it("goes to a worker with an open circuit", () =>
+    withQueue(once, async (queue, cluster) => {
+      await startWorker(cluster, () => {}, oldRelease);
+      const { runs } = await startWorker(cluster, refuse, once);
+      await addJobs(queue, 40);
+      await cluster.sleep(1_000);
+      expect(runs).toHaveLength(40);
+    }));
+
+  it("waits for another healthy worker that has not declined it", () =>
+    withQueue(once, async (queue, cluster) => {
+      await startWorker(cluster, () => {}, oldRelease);
+      await startWorker(cluster, () => cluster.sleep(100));
+      await startWorker(cluster, refuse, once);
+      await addJobs(queue, 40);
+      await cluster.sleep(3_000);
+      expect(await queue.counts()).toMatchObject({ failed: threshold + 1, completed: 23 });
+    }));
+});
+
+it("a lone worker is never paused, and keeps its steps that are in a backoff", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { runs } = await startWorker(cluster, (_, run) => run.step("charge", refuse));
+    await addJobs(queue, 30);
+    await cluster.sleep(5_000);
+    expect(runs).toHaveLength(30);
+    expect((await queue.status()).totals.failedAttempts).toBe(3 * 30);
+  }));
+
+it("an avoided worker hands over its steps that are in a backoff, unless they hold a lock", () =>
+  withQueue({}, async (queue, cluster) => {
+    await startWorker(cluster, async (n, run, node) => {
+      await using _lock = n === 0 ? await node.lock("account") : undefined;
+      await run.step("charge", refuse);
+    });
+    await addJobs(queue, 20);
+    await cluster.sleep(600);
+    const { runs } = await startWorker(cluster, (_, run) => run.step("charge", () => {}));
+    await cluster.sleep(40_000);
+    expect(await queue.counts()).toMatchObject({ completed: 19, sleeping: 1 });
+    expect(runs).not.toContain(0);
+  }));
+
+it("the first success after a shared outage closes the circuits of idle workers too", () =>
+  withQueue(once, async (queue, cluster) => {
+    const handler = (n: number) => (n < 100 ? refuse() : cluster.sleep(50));
+    const workers = [
+      await startWorker(cluster, handler, once),
+      await startWorker(cluster, handler, once),
+    ];
+    await addJobs(queue, 2 * threshold + 4);
+    for (const waitMs of [1_500, 2_500, 4_500]) {
+      await cluster.sleep(waitMs);
+      await addJobs(queue, 2);
+    }
+    await cluster.sleep(100);
+    await queue.waitFor(await queue.add(100));
+    await cluster.sleep(100);
+    await addJobs(queue, 2, 200);
+    await cluster.sleep(500);
+    expect(workers.map(({ runs }) => runs.filter((n) => n >= 200).length)).toEqual([1, 1]);
+  }));
+
+it("a worker that has failed for 30 seconds names its queue and the kind of error, until it succeeds", () =>
+  withQueue(once, async (queue, cluster) => {
+    const { problems } = await startWorker(cluster, (n) => n < 100 && refuse(), once);
+    await addJobs(queue, threshold);
+    await cluster.sleep(31_000);
+    expect(problems()).toEqual([]);
+    await queue.add(0);
+    await cluster.sleep(100);
+    const message =
+      "the handler of the queue jobs keeps failing, most recently with Error (ECONNREFUSED)";
+    expect(problems()).toMatchObject([{ name: "handler.failing", message }]);
+    await queue.waitFor(await queue.add(100));
+    expect(problems()).toEqual([]);
+  }));
