@@ -353,8 +353,8 @@ it("dead letters and cancelled jobs are kept up to a number and a time, and leav
       await cluster.sleep(6_000);
       expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
       await cluster.sleep(4_000);
-      // The head of the queue, and the five entries of its worker.
-      expect(await entriesOf(node, "jobs")).toBe(6);
+      // The head of the queue, and the six entries of its worker.
+      expect(await entriesOf(node, "jobs")).toBe(7);
     },
   ));
 

@@ -1,6 +1,7 @@
 import { workerCircuit } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import { defineEventLog } from "../../../src/work/event-log/index.ts";
 import {
   type JobRun,
   PermanentError,
@@ -17,20 +18,24 @@ function refuse(): never {
   throw Object.assign(new Error("no route to 10.0.0.7"), { code: "ECONNREFUSED" });
 }
 
-/** Starts a worker with one slot in a process of its own, and waits until it has registered. */
+/** Starts a worker in a process of its own, and waits until it has registered. */
 async function startWorker(
   cluster: Cluster,
   handler: (value: number, run: JobRun, node: Client) => unknown,
   options: NumberOptions = {},
+  concurrency = 1,
 ) {
   const node = await cluster.client();
   const queue = await node.open(numbers(options));
   const { workers } = await queue.status();
   const runs: number[] = [];
-  const worker = queue.work((value, run) => {
-    runs.push(value);
-    return handler(value, run, node);
-  });
+  const worker = queue.work(
+    (value, run) => {
+      runs.push(value);
+      return handler(value, run, node);
+    },
+    { concurrency },
+  );
   await untilWorkers(queue, cluster, workers + 1);
   return { worker, runs, problems: () => node.status.value.problems };
 }
@@ -92,6 +97,32 @@ describe("a worker that keeps failing beside a full worker", () => {
       expect(runs).toHaveLength(49);
     }),
   );
+
+  it("is reported although its workflows get through a step and a sleep before they fail", () =>
+    withQueue(once, async (queue, cluster) => {
+      const handler = async (_: number, run: JobRun) => {
+        await run.step("check", () => {});
+        await run.sleep("pause", 100);
+        await run.step("charge", refuse);
+      };
+      const { problems } = await startWorker(cluster, handler, once);
+      for (let n = 0; n < 18; n++) await Promise.all([queue.add(n), cluster.sleep(2_000)]);
+      expect(problems()).toMatchObject([{ name: "handler.failing" }]);
+    }));
+
+  it("gets another trial if one hangs", () =>
+    withQueue(once, async (queue, cluster) => {
+      let handler: () => unknown = refuse;
+      await startWorker(cluster, hang);
+      await startWorker(cluster, () => handler(), once, 2);
+      await addJobs(queue, 40);
+      await cluster.sleep(700);
+      handler = hang;
+      await cluster.sleep(1_000);
+      handler = () => {};
+      await cluster.sleep(31_000);
+      expect(await queue.counts()).toMatchObject({ waiting: 0, running: 2 });
+    }));
 
   it("is not avoided for the retries of one job", () => {
     const options = { retry: { attempts: 40, backoffMs: 1, maxBackoffMs: 1 } };
@@ -172,6 +203,22 @@ it("an avoided worker hands over its steps that are in a backoff, unless they ho
     await cluster.sleep(40_000);
     expect(await queue.counts()).toMatchObject({ completed: 19, sleeping: 1 });
     expect(runs).not.toContain(0);
+  }));
+
+it("a worker of a log gives back the events that it has fetched ahead when its circuit opens", () =>
+  withQueue({}, async (_, cluster) => {
+    const Events = defineEventLog("events", { schema: z.number() });
+    const log = await (await cluster.client()).open(Events);
+    const append = (value: number) =>
+      Promise.all(Array.from({ length: 200 }, () => log.append(value)));
+    let failures = 0;
+    log.work("audit", hang);
+    log.work("audit", (value) => void (value < 0 && ++failures && refuse()), once);
+    await append(1);
+    await cluster.sleep(1_000);
+    await append(-1);
+    await cluster.sleep(700);
+    expect(failures).toBe(threshold);
   }));
 
 it("the first success after a shared outage closes the circuits of idle workers too", () =>

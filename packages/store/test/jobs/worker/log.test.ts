@@ -81,7 +81,7 @@ it.each([
         expect(dropped + lines.length).toBe(5_000);
       }
       await queue.removeMany({ state: "completed" });
-      expect(await entriesOf(node, "jobs")).toBe(7); // the head, the timer, and five of the worker
+      expect(await entriesOf(node, "jobs")).toBe(8); // the head, the timer, and six of the worker
     }),
 );
 

@@ -512,8 +512,8 @@ describe("a step log", () => {
       expect(await queue.steps(job.id)).toHaveLength(2_500);
       await queue.remove(job.id);
       await cluster.sleep(2_000);
-      // The head, the timer, and the four entries of the worker.
-      expect(await entriesOf(node, "jobs")).toBeLessThanOrEqual(6);
+      // The head, the timer, and the five entries of the worker.
+      expect(await entriesOf(node, "jobs")).toBeLessThanOrEqual(7);
     }));
 });
 

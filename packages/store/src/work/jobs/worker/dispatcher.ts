@@ -149,6 +149,7 @@ export class Dispatcher<Value> {
   /** What the worker asks of its queue, given the queue's rule for interrupted jobs. */
   workerState(interrupted: StatedRules["interrupted"]): WorkerState {
     const { stuck } = this;
+    const { hanging } = this.#stallWatch;
     const takesJobs =
       this.#host.isWorking() && this.#parked.lockHolders < queueLimits.cachedHandlers;
     // Such a worker takes no events in advance, because their starts would be confirmed without a slot.
@@ -156,12 +157,12 @@ export class Dispatcher<Value> {
     const { slots, turnJobs } = this.#pace.demand({
       concurrency: this.#init.concurrency,
       usableSlots: takesJobs ? Math.max(0, this.#slots - stuck) : 0,
-      prefetches: this.#prefetch !== undefined && !confirmsStarts,
+      prefetches: this.#prefetch !== undefined && !confirmsStarts && !this.#circuit.isOpen,
     });
     return {
       slots,
       trialSlots: this.#circuit.trialSlots(this.#held.size),
-      isHanging: this.#stallWatch.isHanging,
+      isHanging: hanging > 0 && hanging + stuck >= this.#slots,
       stuck,
       longStuck: this.#host.stuck.longStuck,
       startWithinMs: this.#host.startDeadline.withinMs,
@@ -255,7 +256,8 @@ export class Dispatcher<Value> {
     const { token, leaseMs, settings } = arrival.assignment;
     this.#wasAskedToConfirm = this.#prefetch !== undefined && mustConfirmStart(settings);
     const proceed = (): void => this.#confirmStart(arrival);
-    const enqueue = (): void => (this.#prefetch ? this.#prefetch.add(proceed) : proceed());
+    const enqueue = (): void =>
+      this.#prefetch && !this.#circuit.isOpen ? this.#prefetch.add(proceed) : proceed();
     const followsInBatch = (settings?.event?.batch ?? token) < token;
     if (followsInBatch) this.#keyBatches.add(token, enqueue);
     else if (leaseMs <= this.#init.leaseMs) enqueue();

@@ -78,7 +78,7 @@ export interface Parking<Value> {
 export interface JobRunListener<Value> {
   /** Identifies the worker in the {@link RunScope}. */
   readonly worker: object;
-  readonly circuit: Pick<WorkerCircuit, "succeeded" | "failed">;
+  readonly circuit: Pick<WorkerCircuit, "succeeded" | "passed" | "failed">;
   mayPark(reason: ParkReason): boolean;
   /** Retains a run until `graceMs` after the end of its short sleep, if the worker can. */
   retain(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void;
@@ -128,8 +128,6 @@ export class Run<Value> {
   #slotTakenMs: number | undefined;
   /** The span of the latest `running` phase. */
   #span: Span | undefined;
-  /** Whether the latest step of this `running` phase has succeeded. */
-  #hasStepSucceeded = false;
   #parkReason: ParkReason | undefined;
   // Both can become true in any phase, and a workflow that is opened later has to learn of them.
   #isLeaving = false;
@@ -354,9 +352,7 @@ export class Run<Value> {
     this.#span?.end();
     this.#span = undefined;
     this.#listener.emit({ kind: "suspended", ...this.#eventFields });
-    if (this.#hasStepSucceeded && (reason === "sleep" || reason === "wait"))
-      this.#listener.circuit.succeeded();
-    this.#hasStepSucceeded = false;
+    if (reason === "sleep" || reason === "wait") this.#listener.circuit.passed(undefined);
     switch (reason) {
       case "sleep":
         this.#retainOrDrop();
@@ -495,6 +491,7 @@ export class Run<Value> {
   #openWorkflow(): RunWorkflow {
     if (this.#workflow !== undefined) return this.#workflow;
     const { client, queue, meter, replaysEveryStep } = this.#init;
+    const { circuit } = this.#listener;
     const workflow = new RunWorkflow({
       client,
       queue,
@@ -514,8 +511,8 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
-      attemptSucceeded: (isRetry) => this.#stepSucceeded(isRetry),
-      attemptFailed: (thrown, isRetry) => this.#stepFailed(thrown, isRetry),
+      attemptSucceeded: (step, isRetry) => (isRetry ? circuit.succeeded() : circuit.passed(step)),
+      attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
     });
@@ -594,21 +591,6 @@ export class Run<Value> {
   }
 
   // Outcomes
-
-  /**
-   * A broken worker may get through the first steps of every job. So a step counts as a success only once its job has
-   * completed or begun to wait, or if it is the very step that has failed before.
-   */
-  #stepSucceeded(isRetry: boolean): void {
-    if (this.#hasEnded) return;
-    this.#hasStepSucceeded = true;
-    if (isRetry) this.#listener.circuit.succeeded();
-  }
-
-  #stepFailed(thrown: unknown, isRetry: boolean): void {
-    this.#hasStepSucceeded = false;
-    this.#listener.circuit.failed(thrown, isRetry);
-  }
 
   #complete(result: unknown): void {
     if (this.#hasEnded) return;

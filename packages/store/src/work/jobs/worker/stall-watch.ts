@@ -25,7 +25,7 @@ export class StallWatch {
   readonly #held: HeldJobs;
   readonly #findBlocking: BlockingRead;
   readonly #changed: () => void;
-  #isHanging = false;
+  #hanging = 0;
   #stop: (() => void) | undefined;
   /** When a check first saw each run since its last progress. A run that ends between two checks costs nothing. */
   #quietSince = new Map<number, number>();
@@ -52,9 +52,12 @@ export class StallWatch {
     this.#idleCheckAt = client.context.clock.now() + stallMs;
   }
 
-  /** It stays true while a handler shows no progress, even if other workers have taken over the backlog meanwhile. */
-  get isHanging(): boolean {
-    return this.#isHanging;
+  /**
+   * The number of handlers that show no progress, once one of them was reported. They keep counting if other workers
+   * take over the backlog, although that ends the problem.
+   */
+  get hanging(): number {
+    return this.#hanging;
   }
 
   start(): void {
@@ -86,10 +89,11 @@ export class StallWatch {
       this.#idleCheckAt = now + stallMs;
       this.#idleAnswers = 0;
     }
-    if (quiet.length === 0) {
-      this.#show(undefined);
-      this.#setHanging(false);
+    if (this.#hanging > 0 || this.#problems.has(WorkerStalled)) {
+      this.#hanging = quiet.length;
+      this.#changed();
     }
+    if (quiet.length === 0) this.#show(undefined);
     const isIdleCheckDue = now >= this.#idleCheckAt;
     if (this.#state !== "waiting" || (quiet.length === 0 && !isIdleCheckDue)) return;
     if (isIdleCheckDue) this.#idleCheckAt = now + idleCheckMs;
@@ -131,12 +135,5 @@ export class StallWatch {
       `a handler of "${queue}" has shown no progress for ${stallMs / 60_000} minutes, and a backlog waits for it; ` +
       "set timeoutMs to the time that it may take";
     this.#problems.set(WorkerStalled, { queue }, message, { id: decodeJobId(blocking) });
-    this.#setHanging(true);
-  }
-
-  #setHanging(isHanging: boolean): void {
-    if (isHanging === this.#isHanging) return;
-    this.#isHanging = isHanging;
-    this.#changed();
   }
 }

@@ -24,6 +24,8 @@ export class WorkerCircuit {
   /** The token of the latest assignment that was a trial. */
   #trialToken: number | undefined;
   #trialTimer: Timer | undefined;
+  /** The step of the latest failure, or `undefined` if that was outside of steps. */
+  #failedStep: string | undefined;
 
   constructor(context: ServiceContext, queue: string, host: CircuitHost) {
     this.#context = context;
@@ -37,6 +39,10 @@ export class WorkerCircuit {
     });
   }
 
+  get isOpen(): boolean {
+    return this.#breaker.isOpen;
+  }
+
   /** The `trialSlots` of a worker that holds this many jobs. */
   trialSlots(heldJobs: number): number | undefined {
     if (!this.#breaker.isOpen) return undefined;
@@ -45,8 +51,15 @@ export class WorkerCircuit {
 
   /** An assignment has arrived. */
   assigned(token: number): void {
-    if (this.#breaker.isOpen && this.#breaker.start(this.#context.clock.monotonic()))
-      this.#trialToken = token;
+    const { clock } = this.#context;
+    if (!this.#breaker.isOpen || !this.#breaker.start(clock.monotonic())) return;
+    this.#trialToken = token;
+    this.#trialTimer?.cancel();
+    // A trial that hangs must not keep the other slots empty for ever.
+    this.#trialTimer = clock.after(workerCircuit.longestMs, () => {
+      this.released(token);
+      this.#host.changed();
+    });
   }
 
   /** The worker no longer holds an assignment. If that was a trial without a verdict, the next trial may follow at once. */
@@ -59,10 +72,19 @@ export class WorkerCircuit {
     this.reset();
   }
 
+  /**
+   * A workflow has got through a step, or with `undefined` up to a wait. That is a success only where the latest failure
+   * was, because a broken worker may get through the first steps of every job.
+   */
+  passed(step: string | undefined): void {
+    if (step === this.#failedStep) this.succeeded();
+  }
+
   /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
-  failed(error: unknown, isRetry: boolean): void {
+  failed(error: unknown, isRetry: boolean, step?: string): void {
     if (isRetry) return this.#watch.failAgain(error);
     const { clock, log } = this.#context;
+    this.#failedStep = step;
     this.#watch.fail(error);
     if (this.#breaker.fail(clock.monotonic())) {
       const facts = { queue: this.#queue };

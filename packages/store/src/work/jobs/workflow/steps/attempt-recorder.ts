@@ -60,7 +60,7 @@ export class AttemptRecorder {
 
   async storeResult(attempt: StepAttempt, result: unknown): Promise<void> {
     attempt.step.beginStoring("succeeded");
-    this.#init.attemptSucceeded(attempt.number > 1);
+    if (!attempt.isAborted) this.#init.attemptSucceeded(attempt.step.name, attempt.number > 1);
     let output: Uint8Array;
     try {
       output = this.#results.encode(result, this.#init.id);
@@ -131,7 +131,7 @@ export class AttemptRecorder {
     }
 
     meter.counter(queueMetrics.failures, queue.name).add();
-    if (!isPermanent(thrown)) this.#init.attemptFailed(thrown, number > 1);
+    if (!isPermanent(thrown)) this.#init.attemptFailed(step.name, number > 1, thrown);
     if (backoffMs === undefined) {
       log.warn("a step has failed for good", facts);
       return { ...failure, state: "failed", output: encodeStepError(thrown, log, facts) };

@@ -24,9 +24,9 @@ export interface StepsInit {
   /** The token and the span of the run. They change whenever a suspended run is resumed. */
   token(): number;
   span(): Span | undefined;
-  attemptSucceeded(isRetry: boolean): void;
+  attemptSucceeded(step: string, isRetry: boolean): void;
   /** An attempt has thrown or timed out. A postponement or a permanent error is an answer, and is not reported here. */
-  attemptFailed(thrown: unknown, isRetry: boolean): void;
+  attemptFailed(step: string, isRetry: boolean, thrown: unknown): void;
   /** An attempt of a step has timed out. `returned` resolves when its function has returned or thrown. */
   timedOut(step: string, returned: Promise<void>): void;
 }

@@ -37,7 +37,7 @@ export interface WorkerState {
    * and then one more than the jobs that the worker holds, so that repeating the request asks for no second trial.
    */
   readonly trialSlots?: number | undefined;
-  /** Whether it was reported for a handler that makes no progress. */
+  /** Whether it was reported for handlers that make no progress, and they fill all its slots. */
   readonly isHanging?: boolean | undefined;
   /** The number of its handlers that have not returned since their signal aborted. */
   readonly stuck: number;
