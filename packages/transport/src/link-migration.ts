@@ -179,6 +179,8 @@ function nameOf(peer: PeerId, token: Uint8Array): string {
 export interface LinkOwner {
   /** Its round-trip time, in milliseconds. */
   readonly rttMs: number;
+  /** The shortest of its last few round trips, in milliseconds. */
+  readonly minRttMs: number;
   /**
    * Until when bytes that were sent at `sentAt` count as moving: while they lack their receipt and the peer is heard, or
    * while pings wait behind a backlog in either direction. Times are on the monotonic clock, in milliseconds.

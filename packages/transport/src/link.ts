@@ -89,6 +89,10 @@ export class FramedLink<Value, Reasons extends ReasonTable>
     return this.#home.rttMs;
   }
 
+  get minRttMs(): number {
+    return this.#home.minRttMs;
+  }
+
   get full(): boolean {
     return this.#writer.full;
   }

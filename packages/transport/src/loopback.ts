@@ -62,6 +62,7 @@ class LoopbackEnd<Value, Reasons extends ReasonTable> implements Link<Value, Rea
   readonly peer: PeerId;
   readonly version: number;
   readonly rttMs = 0;
+  readonly minRttMs = 0;
   readonly direction: "inbound" | "outbound";
   /**
    * A loopback link is never full, because bytes are not copied. Protocols use credit to limit what

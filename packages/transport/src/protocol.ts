@@ -162,6 +162,11 @@ export interface Link<Value, Reasons extends ReasonTable = ReasonTable> {
   readonly version: number;
   /** The smoothed round-trip time of the underlying connection, in milliseconds. */
   readonly rttMs: number;
+  /**
+   * The shortest of the last few round trips, in milliseconds. It shows how distant the peer is, even after a stall.
+   * @internal
+   */
+  readonly minRttMs: number;
   /** `outbound` if this node opened the link, and `inbound` if the peer did. */
   readonly direction: "inbound" | "outbound";
   /**

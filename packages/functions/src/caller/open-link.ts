@@ -107,9 +107,9 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#calls.size;
   }
 
-  /** Round-trip time in milliseconds. */
+  /** The shortest recent round trip, in milliseconds. An average would remember one late ping for half a minute. */
   get rttMs(): number {
-    return this.#link.rttMs;
+    return this.#link.minRttMs;
   }
 
   /** Starts listening, and introduces this node. */
@@ -217,7 +217,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     if (this.#state !== "greeting") return;
     // A first reading that may have waited in the socket, while this process was blocked, would take that time
     // from every call. One more round trip usually gives a better reading.
-    const isDelayed = now - this.#askedAt > this.rttMs + clockDelayMaxMs;
+    const isDelayed = now - this.#askedAt > this.#link.rttMs + clockDelayMaxMs;
     if (isDelayed && askedAt === undefined) return this.#askForClock(now);
     this.#state = "ready";
     this.#owner.changed();

@@ -166,6 +166,10 @@ export class ManagedConnection implements LinkOwner {
     return this.#roundTrip.ms;
   }
 
+  get minRttMs(): number {
+    return this.#roundTrip.shortestMs;
+  }
+
   /**
    * How long no link or relayed connection has used this connection, in milliseconds. It is 0 while
    * in use.

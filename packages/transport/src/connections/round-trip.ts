@@ -1,14 +1,24 @@
 import type { Clock } from "@mosaik/primitives";
 import { clocksAgreeMs } from "../config.ts";
 
+/** How many round trips count as recent. With more, a path that has become longer would be noticed later. */
+const recentSamples = 4;
+
 /** A smoothed round-trip time with its variation (RFC 6298, section 2). */
 export class RoundTrip {
   #smoothedMs: number | undefined;
   #variationMs = 0;
+  readonly #recentMs: number[] = [];
+  #shortestMs = 0;
 
   /** The estimate, 0 before the first sample. */
   get ms(): number {
     return this.#smoothedMs ?? 0;
+  }
+
+  /** The shortest recent round trip, 0 before the first sample. A late answer does not raise it. */
+  get shortestMs(): number {
+    return this.#shortestMs;
   }
 
   /** The longest time that an answer is likely to take. */
@@ -22,6 +32,8 @@ export class RoundTrip {
     this.#variationMs =
       before === undefined ? ms / 2 : (3 * this.#variationMs + Math.abs(before - ms)) / 4;
     this.#smoothedMs = before === undefined ? ms : (7 * before + ms) / 8;
+    if (this.#recentMs.push(ms) > recentSamples) this.#recentMs.shift();
+    this.#shortestMs = Math.min(...this.#recentMs);
   }
 }
 
