@@ -4,7 +4,7 @@ import { hashText, rendezvousScore } from "@mosaik/primitives/internal";
 /** What load balancing needs to know about a handler. */
 export interface HandlerLoad {
   readonly peer: PeerId;
-  /** The number of calls from this node that the handler has not answered. */
+  /** The number of calls from this node that the handler has not answered, without the streaming calls of other functions. */
   readonly pending: number;
   /** The round-trip time, in milliseconds. */
   readonly rttMs: number;

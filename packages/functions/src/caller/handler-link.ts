@@ -2,6 +2,7 @@ import { LinkSupervisor } from "@mosaik/discovery/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { type FunctionsEnvironment, linkBackoff } from "../config.ts";
+import type { FunctionId } from "../define-function.ts";
 import { type FunctionLink, type FunctionMessage, FunctionProtocol } from "../wire.ts";
 import { OpenLink } from "./open-link.ts";
 
@@ -71,6 +72,11 @@ export class HandlerLink {
   /** Calls on the current link that the handler has not answered. */
   get pending(): number {
     return this.#link?.pending ?? 0;
+  }
+
+  /** See {@link OpenLink.loadFor}. */
+  loadFor(id: FunctionId): number {
+    return this.#link?.loadFor(id) ?? 0;
   }
 
   /** The round-trip time, in milliseconds. */

@@ -56,8 +56,10 @@ export class KnownHandler implements HandlerLoad {
   readonly entry: PeerEntry;
   readonly link: HandlerLink;
   readonly circuit: CircuitBreaker;
+  readonly #function: FunctionId;
 
-  constructor(entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
+  constructor(id: FunctionId, entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
+    this.#function = id;
     this.entry = entry;
     this.link = link;
     this.circuit = circuit;
@@ -68,7 +70,7 @@ export class KnownHandler implements HandlerLoad {
   }
 
   get pending(): number {
-    return this.link.pending;
+    return this.link.loadFor(this.#function);
   }
 
   get rttMs(): number {
@@ -274,7 +276,7 @@ export class KnownHandlers {
       const isSameRun = before?.entry.version.epoch === entry.version.epoch;
       if (!isSameRun) before?.link.retryNow();
       const circuit = isSameRun ? before.circuit : new CircuitBreaker(this.#environment.circuit);
-      return new KnownHandler(entry, this.#linkTo(entry.peer), circuit);
+      return new KnownHandler(id, entry, this.#linkTo(entry.peer), circuit);
     });
   }
 }

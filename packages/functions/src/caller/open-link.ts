@@ -43,6 +43,9 @@ export interface OutgoingCall {
 interface StartedCall {
   call: OutgoingCall;
   readonly frame: number;
+  readonly function: FunctionId;
+  /** True once the handler has begun to send items, or has asked for them. */
+  isStreaming: boolean;
 }
 
 /** The owner of an {@link OpenLink}. */
@@ -65,6 +68,9 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   readonly #writer: FrameWriter;
   readonly #handlerClock = new HandlerClock();
   readonly #calls = new Map<number, StartedCall>();
+  /** The number of streaming calls, for each function that has any, and in total. */
+  readonly #streaming = new Map<FunctionId, number>();
+  #streamingTotal = 0;
   readonly #slots = new Map<FunctionId, number>();
   /**
    * In `greeting`, the link waits for the handler's clock. In `leaving`, it takes no more calls,
@@ -107,6 +113,14 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     return this.#calls.size;
   }
 
+  /**
+   * The pending calls that count as load for a new call of a function. A streaming call may be an idle subscription, so
+   * it counts only for its own function, whose subscriptions would otherwise all go to the nearest handler.
+   */
+  loadFor(id: FunctionId): number {
+    return this.#calls.size - this.#streamingTotal + (this.#streaming.get(id) ?? 0);
+  }
+
   /** The shortest recent round trip, in milliseconds. An average would remember one late ping for half a minute. */
   get rttMs(): number {
     return this.#link.minRttMs;
@@ -130,7 +144,12 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     const timeoutMs = call.deadline - now;
     const deadline = this.#handlerClock.translate(call.deadline, now);
     const frame = { kind: "call", call: number, slot, timeoutMs, deadline, trace, value } as const;
-    this.#calls.set(number, { call, frame: this.#writer.push(frame, this.#calls.size) });
+    this.#calls.set(number, {
+      call,
+      frame: this.#writer.push(frame, this.#calls.size),
+      function: definition.id,
+      isStreaming: false,
+    });
     this.#usedAt = now;
     this.#refreshClock(now);
     return number;
@@ -153,7 +172,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   cancel(number: number): boolean {
     const started = this.#calls.get(number);
     if (started === undefined) return false;
-    this.#calls.delete(number);
+    this.#remove(number, started);
     const isUnsent = this.#writer.retract(started.frame);
     if (!isUnsent) this.#writer.push({ kind: "cancel", call: number }, this.#calls.size);
     this.#closeIfLeft();
@@ -204,7 +223,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
 
   closed(reason: CloseReason): void {
     const calls = [...this.#calls.values()];
-    this.#calls.clear();
+    for (const [number, started] of this.#calls) this.#remove(number, started);
     this.#state = "leaving";
     this.#owner.ended(this, reason);
     const isRefused = reason.name === "no-capacity";
@@ -237,8 +256,24 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     const started = this.#calls.get(frame.call);
     if (started === undefined) return true; // cancelled a moment ago
     if (frame.kind === "call" || frame.kind === "cancel") return false;
-    if (isLastFrame(frame)) this.#calls.delete(frame.call);
+    if (isLastFrame(frame)) this.#remove(frame.call, started);
+    else if (!started.isStreaming) {
+      started.isStreaming = true;
+      this.#countStreaming(started.function, 1);
+    }
     return started.call.onFrame(frame);
+  }
+
+  #remove(number: number, started: StartedCall): void {
+    this.#calls.delete(number);
+    if (started.isStreaming) this.#countStreaming(started.function, -1);
+  }
+
+  #countStreaming(id: FunctionId, change: 1 | -1): void {
+    const count = (this.#streaming.get(id) ?? 0) + change;
+    if (count === 0) this.#streaming.delete(id);
+    else this.#streaming.set(id, count);
+    this.#streamingTotal += change;
   }
 
   #closeIfLeft(): void {
