@@ -149,12 +149,7 @@ export class KnownHandlers {
    * call.
    */
   #chooseAmong(able: readonly KnownHandler[], filter: HandlerFilter): KnownHandler | undefined {
-    if (filter.key !== undefined) {
-      const owner = chooseByKey(filter.key, able.filter(isReachable));
-      if (owner?.link.isOpen) return owner;
-      owner?.link.connect();
-      return undefined;
-    }
+    if (filter.key !== undefined) return chooseOwner(filter.key, able);
     const { random } = this.#environment.context;
     const preferred = this.#preferredOf(able, filter.prefer);
     const handler = chooseByLoad(random, preferred.filter(isOpen));
@@ -291,6 +286,17 @@ export function handlerEntries(catalog: Catalog, id: FunctionId): readonly PeerE
 interface Preferred {
   readonly peers: PreferredPeers;
   atMs: number;
+}
+
+/** Returns the handler of a key, or `undefined` if the call has to wait for a link. */
+function chooseOwner(key: string, able: readonly KnownHandler[]): KnownHandler | undefined {
+  const owner = chooseByKey(key, able);
+  if (owner === undefined || owner.link.isOpen) return owner;
+  owner.link.connect();
+  if (owner.link.isAboutToOpen) return undefined;
+  // After a failure, the next dial may well hang too. It goes on in the background, and another handler stands in.
+  const others = able.filter((handler) => handler !== owner);
+  return chooseOwner(key, others);
 }
 
 function isAny({ from, prefer, key, only }: HandlerFilter): boolean {
