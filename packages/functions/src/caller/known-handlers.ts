@@ -56,6 +56,8 @@ export class KnownHandler implements HandlerLoad {
   readonly entry: PeerEntry;
   readonly link: HandlerLink;
   readonly circuit: CircuitBreaker;
+  /** The `shardBy` key of its last call, if that call has failed. */
+  failedKey: string | undefined;
   readonly #function: FunctionId;
 
   constructor(id: FunctionId, entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
@@ -156,6 +158,40 @@ export class KnownHandlers {
     if (handler !== undefined) return handler;
     for (const { link } of sample(random, preferred, dialsAtOnce)) link.connect();
     return preferred === able ? undefined : chooseByLoad(random, able.filter(isOpen));
+  }
+
+  /** Records that a handler has answered a call. */
+  succeed(handler: KnownHandler, filter: HandlerFilter, refused?: Refusals): void {
+    if (handler.circuit.isOpen) {
+      const candidates = this.#candidates(filter, refused);
+      // If all handlers have failed, they probably shared the cause. The first to recover must not get all calls.
+      if (candidates.every(({ circuit }) => circuit.isOpen)) {
+        for (const { circuit } of candidates) circuit.succeed();
+      }
+    }
+    handler.failedKey = undefined;
+    handler.circuit.succeed();
+  }
+
+  /** Records that a handler has failed a call. Returns true if that opened its circuit. */
+  fail(handler: KnownHandler, { key }: HandlerFilter): boolean {
+    const isRepeated = key !== undefined && key === handler.failedKey;
+    handler.failedKey = key;
+    // A bad key would open this circuit, move to the next handler, and open that circuit too. A failed trial always
+    // counts, or every call with that key would be the next trial.
+    if (isRepeated && !handler.circuit.isOpen) return false;
+    return handler.circuit.fail(this.#environment.context.clock.monotonic());
+  }
+
+  /** The handlers that could get a call now, if there were no circuits. */
+  #candidates(filter: HandlerFilter, refused: Refusals | undefined): readonly KnownHandler[] {
+    try {
+      const reasons = this.refusals(filter, refused);
+      return this.#all.filter(({ peer, link }) => link.isOpen && !reasons.has(peer));
+    } catch {
+      // The `peers` rule has thrown, which must not cost a call its answer.
+      return [];
+    }
   }
 
   /** The handlers that do not get a call, and the reasons. */
@@ -271,7 +307,9 @@ export class KnownHandlers {
       const isSameRun = before?.entry.version.epoch === entry.version.epoch;
       if (!isSameRun) before?.link.retryNow();
       const circuit = isSameRun ? before.circuit : new CircuitBreaker(this.#environment.circuit);
-      return new KnownHandler(id, entry, this.#linkTo(entry.peer), circuit);
+      const handler = new KnownHandler(id, entry, this.#linkTo(entry.peer), circuit);
+      if (isSameRun) handler.failedKey = before.failedKey;
+      return handler;
     });
   }
 }

@@ -189,11 +189,11 @@ export class PendingCall implements OutgoingCall {
     const { handler } = current;
     switch (frame.kind) {
       case "answer":
-        handler.circuit.succeed();
+        this.#countSuccess(handler);
         this.#answer(frame.value);
         return true;
       case "error":
-        handler.circuit.succeed();
+        this.#countSuccess(handler);
         this.#fail(this.#declared(frame.code, frame.value));
         return true;
       case "failed":
@@ -206,7 +206,7 @@ export class PendingCall implements OutgoingCall {
         this.#onRefused(handler, frame.reason);
         return true;
       case "begin":
-        handler.circuit.succeed();
+        this.#countSuccess(handler);
         this.#beginOutput(current);
         return true;
       case "item":
@@ -360,8 +360,12 @@ export class PendingCall implements OutgoingCall {
     this.#fail(new MosaikError("UNREADABLE_VALUE", message, { data: { peer } }));
   }
 
-  #countFailure({ peer, circuit }: KnownHandler): void {
-    if (circuit.fail(this.#context.monotonic())) this.#context.circuitOpened(this, peer);
+  #countSuccess(handler: KnownHandler): void {
+    this.handlers.succeed(handler, this.request, this.#refused);
+  }
+
+  #countFailure(handler: KnownHandler): void {
+    if (this.handlers.fail(handler, this.request)) this.#context.circuitOpened(this, handler.peer);
   }
 
   /** Ends the call because its deadline has passed. */
