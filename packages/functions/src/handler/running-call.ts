@@ -16,6 +16,7 @@ import {
 } from "../caller/caller.ts";
 import type { AnyFunction } from "../define-function.ts";
 import type { ItemReceiver, ItemSender } from "../items.ts";
+import type { HandlerHealth } from "./handler-health.ts";
 
 /** Information about a call. It is the second argument of the handler. */
 export interface CallContext {
@@ -62,6 +63,10 @@ export class RunningCall implements CallContext {
   output: ItemSender | undefined;
   /** Called when the call is aborted, if its output is streamed. */
   onAbort: (() => void) | undefined;
+  /** Its `shardBy` key, once it runs. */
+  key: string | undefined;
+  /** Learns of its timeout while it runs. A handler that hangs never ends its call, so the abort has to tell. */
+  health: HandlerHealth | undefined;
   readonly #link: { readonly peer: PeerId; readonly caller: PeerInfo };
   readonly #clock: Clock;
   readonly #nested: Caller;
@@ -110,6 +115,11 @@ export class RunningCall implements CallContext {
     return Math.max(0, this.#earliestEnd - this.#clock.monotonic());
   }
 
+  /** True if the deadline has come. Timers may fire up to a millisecond early. */
+  get isOutOfTime(): boolean {
+    return this.remainingMs <= 1;
+  }
+
   get signal(): AbortSignal {
     if (this.#abort === undefined) {
       this.#abort = new AbortController();
@@ -150,6 +160,7 @@ export class RunningCall implements CallContext {
     if (this.#endReason !== undefined) return;
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
+    if (this.isOutOfTime) this.health?.timeOut(this.key);
     const error = this.#endReason;
     detached(() => this.#abort?.abort(error)); // runs the handler's listeners
     this.input?.end({ error });
@@ -158,6 +169,7 @@ export class RunningCall implements CallContext {
 
   /** Records that the handler has returned. */
   end(): void {
+    this.health = undefined;
     this.#timer?.cancel();
   }
 }

@@ -46,6 +46,7 @@ import { isDeclaredError } from "../errors.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
+import { HandlerHealth } from "./handler-health.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
@@ -127,6 +128,7 @@ export class FunctionServer implements ServedFunction {
   readonly #right: Right<PeerInfo>;
   readonly #reviews: Disposable;
   readonly #occupancy: Occupancy;
+  readonly #health: HandlerHealth;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -189,6 +191,7 @@ export class FunctionServer implements ServedFunction {
     this.#offer = environment.discovery.offer(handlerOffer, definition.id);
     // These come last, so that nothing is left behind if there is no room for the offer.
     this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
+    this.#health = new HandlerHealth(environment, definition);
     this.#meter = environment.context.meter.scope();
     this.#metrics = metersOf(this.#meter, definition.name);
   }
@@ -260,6 +263,8 @@ export class FunctionServer implements ServedFunction {
       this.#report(message, { caller, error }, "warn");
       return this.#refuse("incompatible");
     }
+    call.key = this.#health.keyOf(input);
+    call.health = this.#health;
     this.#running.set(call, send);
     this.#occupancy.take(call.peer, "running", call.inputBytes);
     this.#metrics.running.set(this.#running.size);
@@ -304,6 +309,7 @@ export class FunctionServer implements ServedFunction {
   async #close(): Promise<void> {
     const { closeTimeoutMs, context } = this.#environment;
     this.#offer[Symbol.dispose]();
+    this.#health[Symbol.dispose]();
     // The calls that a closing node has aborted have already had their grace period.
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
     if (!isOver) await this.#finish(context.lifecycle.limitMs(closeTimeoutMs));
@@ -424,6 +430,7 @@ export class FunctionServer implements ServedFunction {
           throw error;
         }
         send({ kind: "item", value });
+        this.#health.succeed(); // a subscription may never end
         const bytes = value.byteLength;
         freeValue(definition, value);
         return bytes;
@@ -464,7 +471,7 @@ export class FunctionServer implements ServedFunction {
     const error = inspectable(thrown);
     if (!isDeclaredError(error, definition.name)) {
       // A nested call inherits the deadline, and its timeout is no fault of the handler.
-      const isTimeout = isMosaikError(error) && isOutOfTime(call);
+      const isTimeout = isMosaikError(error) && call.isOutOfTime;
       return isTimeout ? { kind: "timed-out" } : this.#fail(call, "threw", error);
     }
     try {
@@ -483,6 +490,7 @@ export class FunctionServer implements ServedFunction {
     this.#figures.failed++;
     this.#metrics.failed.add();
     call.failure = error;
+    if (!call.isAborted) this.#health.fail(call.key, error);
     const traceId = call.span?.traceId;
     const facts = { caller: call.caller.peer, error, ...(traceId !== undefined && { traceId }) };
     if (reason === "threw") {
@@ -511,6 +519,11 @@ export class FunctionServer implements ServedFunction {
     call.end();
     if (call.span !== undefined) endServerSpan(call.span, last, call.failure);
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
+    // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
+    if (!call.isAborted && last.kind !== "failed") {
+      if (call.isOutOfTime) this.#health.timeOut(call.key);
+      else this.#health.succeed();
+    }
     this.#figures.calls++;
     this.#figures.totalMs += ms;
     this.#metrics.seconds.observe(ms / 1_000);
@@ -523,14 +536,9 @@ export class FunctionServer implements ServedFunction {
   }
 }
 
-/** True if the deadline of a call has come. Timers may fire up to a millisecond early. */
-function isOutOfTime(call: RunningCall): boolean {
-  return call.remainingMs <= 1;
-}
-
 /** A caller that still waits for an aborted call gets this frame: the deadline has passed, or the function closed. */
 function lastFrameOfAborted(call: RunningCall): HandlerFrame {
-  return isOutOfTime(call) ? { kind: "timed-out" } : { kind: "failed", reason: "closed" };
+  return call.isOutOfTime ? { kind: "timed-out" } : { kind: "failed", reason: "closed" };
 }
 
 function metersOf(meter: Meter, name: string) {

@@ -1,0 +1,56 @@
+import { MosaikError } from "@mosaik/primitives";
+import { FailureWatch } from "@mosaik/transport/internal";
+import type { FunctionsEnvironment } from "../config.ts";
+import type { AnyFunction } from "../define-function.ts";
+
+/** Reports the handler of a served function in the status of its node, while it keeps failing. */
+export class HandlerHealth implements Disposable {
+  readonly #definition: AnyFunction;
+  readonly #problems: Disposable;
+  readonly #watch: FailureWatch;
+  /** The `shardBy` key of the last call, if that call has failed. */
+  #failedKey: string | undefined;
+
+  constructor({ context, circuit }: FunctionsEnvironment, definition: AnyFunction) {
+    const problems = context.diagnostics.problems();
+    this.#definition = definition;
+    this.#problems = problems;
+    this.#watch = new FailureWatch({
+      clock: context.clock,
+      problems,
+      facts: { subject: `the function ${definition.name}` },
+      threshold: circuit.failures,
+    });
+  }
+
+  /** The `shardBy` key of an input, if the function has keys. */
+  keyOf(input: unknown): string | undefined {
+    try {
+      return this.#definition.shardBy?.(input);
+    } catch {
+      // The caller may have another release of `shardBy`, and the call does not need its key here.
+      return undefined;
+    }
+  }
+
+  succeed(): void {
+    this.#failedKey = undefined;
+    this.#watch.succeed();
+  }
+
+  fail(key: string | undefined, error: unknown): void {
+    // A key that fails again may be a bad input, which would fail on every node.
+    if (key !== undefined && key === this.#failedKey) this.#watch.failAgain(error);
+    else this.#watch.fail(error);
+    this.#failedKey = key;
+  }
+
+  timeOut(key: string | undefined): void {
+    this.fail(key, new MosaikError("TIMEOUT", "the handler did not answer before the deadline"));
+  }
+
+  [Symbol.dispose](): void {
+    this.#watch[Symbol.dispose]();
+    this.#problems[Symbol.dispose]();
+  }
+}
