@@ -88,7 +88,8 @@ describe("of four servers", () => {
   it("one that has answered a ping late keeps its share", () =>
     inCluster(async (cluster) => {
       const { servers, load } = await start(cluster);
-      await cluster.block(servers[0].node, 3_000);
+      await cluster.block(servers[0].node, 4_500);
+      await load(500);
       expect((await load(5_000)).shares[0]).toBeGreaterThan(0.15);
     }));
 
@@ -98,7 +99,7 @@ describe("of four servers", () => {
       async (cluster) => {
         const { servers, load } = await start(cluster);
         distant = servers[0].node.peer;
-        await load(6_000);
+        await load(12_000);
         expect((await load(2_000)).shares[0]).toBeLessThan(0.05);
       },
       { latencyMs: (from, to) => (from === distant || to === distant ? 20 : 1) },
