@@ -87,6 +87,8 @@ export class Machine {
   #key: Uint8Array;
   #clockErrorMs: number;
   #isRemoved = false;
+  /** The number of faults that make its handlers throw. */
+  #handlerFaults = 0;
   #starting: Promise<void> | undefined;
   #nextSync: PromiseWithResolvers<void> | undefined;
 
@@ -255,6 +257,24 @@ export class Machine {
   /** Stops its process as SIGSTOP does, until the result is disposed of. */
   pause(): Disposable {
     return this.process?.pause() ?? { [Symbol.dispose]: () => {} };
+  }
+
+  /** Whether its handlers throw, as if it could not reach its database. A restart does not mend that. */
+  get isFailing(): boolean {
+    return this.#handlerFaults > 0;
+  }
+
+  /** Makes its handlers throw, until the result is disposed of. */
+  breakHandlers(): Disposable {
+    this.#handlerFaults++;
+    return { [Symbol.dispose]: () => void this.#handlerFaults-- };
+  }
+
+  /** A handler calls this where it would use its database. */
+  throwIfFailing(message = "the database refuses connections"): void {
+    if (!this.isFailing) return;
+    this.#sim.count("thrownByFault");
+    throw new Error(message);
   }
 
   /** Makes each sync of its disk wait for `delay` first, until the result is disposed of. */

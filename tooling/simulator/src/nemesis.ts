@@ -108,8 +108,10 @@ export class Nemesis {
     const record = { name, victim: named, ms, from: sim.now, to: Number.POSITIVE_INFINITY };
     sim.trace(`fault: ${name} of ${named?.name ?? "several machines"} for ${ms} ms`);
     sim.count("faults");
-    this.faults.push(record);
-    for (const listener of this.listeners) listener(record);
+    if (!fault.excusesNothing) {
+      this.faults.push(record);
+      for (const listener of this.listeners) listener(record);
+    }
     const hit = victim.spaces.includes(space) ? space : (victim.spaces[0] ?? space);
     let isSkipped = false;
     const skip = (): void => {

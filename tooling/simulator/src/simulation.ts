@@ -112,7 +112,7 @@ export class Simulation {
     return this.nemesis.isStormy;
   }
 
-  /** All faults so far, including those that workloads have asked for. */
+  /** All faults so far that may excuse something, including those that workloads have asked for. */
   get faults(): readonly FaultRecord[] {
     return this.nemesis.faults;
   }

@@ -24,6 +24,8 @@ class Story {
   readonly #cluster: Cluster;
   readonly #random: Random;
   readonly #handlers: Node[] = [];
+  /** The node whose handlers always throw. */
+  #failing: Node | undefined;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -38,6 +40,7 @@ class Story {
       const run = async (call: number): Promise<number> => {
         const account = this.accounts[call];
         if (account !== undefined) account.runs++;
+        if (node === this.#failing) throw new Error("the database refuses connections");
         if (this.#random.next() < 0.3) await this.#cluster.sleep(this.#random.next() * slowness);
         if (this.#random.next() < 0.02) throw new Error("broken");
         return call;
@@ -52,6 +55,9 @@ class Story {
     const { memory } = this.#cluster;
     for (let round = 0; round < rounds; round++) {
       const [victim] = this.#handlers;
+      // One node fails for three rounds, beside the other harm, and then none does for two.
+      if (round % 5 === 0) this.#failing = undefined;
+      if (round % 5 === 2) this.#failing = this.#handlers.at(-1);
       const dice = this.#random.next();
       if (victim !== undefined && dice < 0.25) {
         this.#handlers.shift();

@@ -37,6 +37,8 @@ export interface ProcessPlan {
 export interface Plan {
   readonly processes: readonly ProcessPlan[];
   readonly faults: readonly FaultName[];
+  /** Whether the handlers of one worker throw for long enough to open its circuit. */
+  readonly hasFailingWorker: boolean;
 }
 
 const faults = [
@@ -74,6 +76,10 @@ export function planOf(dice: Dice, seed: number): Plan {
     consumers: Array.from({ length: dice.between(1, 2) }, consumer),
     concurrency: hasGroup && index > 0 ? dice.pick([1, 2, 8]) : 0,
   }));
-  if (seed % 4 !== 0) return { processes, faults: dice.some(faults, 0.5) };
-  return { processes, faults: seed % 8 === 0 ? [] : ["restart-client"] };
+  const cleanFaults: FaultName[] = seed % 8 === 0 ? [] : ["restart-client"];
+  return {
+    processes,
+    faults: seed % 4 === 0 ? cleanFaults : dice.some(faults, 0.5),
+    hasFailingWorker: hasGroup && dice.chance(0.5),
+  };
 }

@@ -1,6 +1,14 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { Dice, Process, Program, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import type {
+  Dice,
+  Machine,
+  Process,
+  Program,
+  Simulation,
+  Workload,
+  WorkloadRun,
+} from "@mosaik/simulator";
 import {
   type Consumer,
   type ConsumerFrom,
@@ -68,6 +76,8 @@ class Story implements WorkloadRun {
   readonly #dice: Dice;
   readonly #runs: Run[] = [];
   readonly #group = new GroupModel();
+  /** The machines that have a member of the group. */
+  readonly #members: Machine[] = [];
   readonly #readers = new Map<Reader, Process>();
   /** Producers send bursts, then rest until all consumers are back, and then send their last items. */
   #phase: "active" | "resting" | "ending" = "active";
@@ -89,11 +99,17 @@ class Story implements WorkloadRun {
       const name = `streams client ${index}`;
       const keepsIdentity = this.#dice.chance(0.7);
       const program = (process: Process) => this.#run(process, plan);
-      await this.#sim.addMachine({ name, keepsIdentity, program }).start();
+      const machine = this.#sim.addMachine({ name, keepsIdentity, program });
+      if (plan.concurrency > 0) this.#members.push(machine);
+      await machine.start();
     }
   }
 
   async act(): Promise<void> {
+    if (this.#plan.hasFailingWorker) {
+      const ms = this.#dice.between(activeMs / 2, 2 * activeMs);
+      void this.#sim.inflict("throwing-handlers", { victim: this.#dice.pick(this.#members), ms });
+    }
     await this.#sim.sleep(activeMs);
     this.#phase = "resting";
   }
@@ -259,6 +275,8 @@ class Story implements WorkloadRun {
       if (!process.isAlive) return; // the promises of a dead process still settle
       const run = this.#runs[order.run] as Run; // every item names its run
       judge(this.#group.begin(run, order, process, attempt, this.#sim.now));
+      if (process.machine.isFailing) this.#group.fail(run, order, this.#sim.now);
+      process.machine.throwIfFailing();
       const isSlow = this.#phase === "active" && !this.#group.isUndisturbed && dice.chance(0.1);
       if (isSlow && dice.chance(0.3)) void replaceWorker();
       const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));

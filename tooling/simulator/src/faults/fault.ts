@@ -7,6 +7,8 @@ import type { Simulation } from "../simulation.ts";
 export interface Fault {
   /** Whom the nemesis chooses. A fault that hits `several` machines chooses them itself, and may start from its victim. */
   readonly victim: "any" | "client" | "data node" | "leader" | "several";
+  /** True if it harms only the application. It is then left out of `sim.faults` and `sim.onFault`, so no model makes allowances for it. */
+  readonly excusesNothing?: boolean;
   /** Does the harm, and resolves when it has repaired it. */
   inflict(strike: Strike): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import type { CrashMode, Machine } from "../machine.ts";
 import { type Fault, keep, type Strike } from "./fault.ts";
 
-/** Faults that pause, kill or close processes. A machine whose process has ended starts the next one when the fault is over. */
+/** Faults that pause, kill or close processes, or break their handlers. A machine whose process has ended starts the next one when the fault is over. */
 export const processFaults = {
   pause: { victim: "any", inflict: pause },
   "pause-client": { victim: "client", inflict: pause },
@@ -26,6 +26,11 @@ export const processFaults = {
   "restart-everything": { victim: "several", inflict: together("machines", restart) },
   deploy: { victim: "several", inflict: (strike) => rollingRestart(strike, "close") },
   "deploy-kill": { victim: "several", inflict: (strike) => rollingRestart(strike, "killed") },
+  "throwing-handlers": {
+    victim: "client",
+    excusesNothing: true,
+    inflict: (strike) => keep(strike, strike.victim.breakHandlers()),
+  },
 } satisfies Record<string, Fault>;
 
 function pause(strike: Strike): Promise<void> {

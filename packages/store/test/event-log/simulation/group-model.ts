@@ -53,11 +53,22 @@ export function* checkGroup(stage: Stage, name: GroupName, ending: Ending): Gene
   yield* checkOutcomes(stage, name, ending);
   for (const [offset, { error, seenAt }] of group.errors) {
     const { behaviour = "quick", beganAt = 0 } = journal.log.get(offset) ?? {};
-    if (!guilty.includes(behaviour) && isCalm(ending.faults, beganAt, seenAt))
+    const isEarned = guilty.includes(behaviour) || hasUsedUpAttempts(offset, group);
+    if (!isEarned && isCalm(ending.faults, beganAt, seenAt))
       yield `${offset} is ${behaviour}, but a dead letter: ${error}`;
   }
   const hasCrashes = journal.events.some(({ behaviour }) => behaviour.endsWith("kills"));
   if (!hasCrashes && move === undefined) yield* checkPrefetching(group, ending);
+}
+
+/** Whether an event has really failed as often as it may, because it has run on a failing machine. */
+function hasUsedUpAttempts(offset: number, { runs }: GroupFacts): boolean {
+  const failsByItself = ({ event, attempt }: RunFacts): boolean =>
+    attempt === 1 && (event.behaviour === "flaky" || event.behaviour === "hangs");
+  const failed = runs.filter(
+    (run) => run.offset === offset && (run.isOnFailingMachine || failsByItself(run)),
+  );
+  return new Set(failed.map(({ attempt }) => attempt)).size >= settings.attempts;
 }
 
 /** A restore takes runs and acknowledgements back, so it only remains that the events which the log now has are handled. */

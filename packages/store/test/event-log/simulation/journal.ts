@@ -79,6 +79,8 @@ export interface RunFacts {
   goneAt?: number;
   /** Whether it has returned before its signal aborted. */
   hasSucceeded?: boolean;
+  /** Whether it has thrown because all handlers of its machine did. */
+  isOnFailingMachine?: boolean;
   /** Whether `run.acknowledge` has resolved, or its worker has emitted `completed`. */
   isAcknowledged?: boolean;
   /** Whether its worker has lost its lease or its process before it knew that the outcome was stored. */

@@ -40,6 +40,8 @@ export interface Plan {
   readonly conditions: Partial<Conditions>;
   readonly retain: LogRetention;
   readonly workers: number;
+  /** Whether the handlers of one worker throw for long enough to open its circuit. */
+  readonly hasFailingWorker: boolean;
   /** Whether the cursors of keys have such low limits that a few events reach them. */
   readonly hasLowLimits: boolean;
   /** The share of the longer lists of events that have only one key, which workers get in batches. */
@@ -108,5 +110,6 @@ export function planOf(dice: Dice, seed: number): Plan {
     ]),
     hasLowLimits: dice.chance(0.5),
     burstShare: dice.pick([0, 0.5, 0.9]),
+    hasFailingWorker: dice.chance(0.25),
   };
 }

@@ -121,6 +121,8 @@ export class WorkerProcess implements Program {
     const { clock, dice, machine } = this.#process;
     const { behaviour } = facts.event;
     const isFirst = run.attempt === 1;
+    facts.isOnFailingMachine = machine.isFailing;
+    machine.throwIfFailing();
     if (behaviour.startsWith("acknowledges")) {
       const acknowledging = run
         .acknowledge((tx) => tx.open(Effects).increment(`${group} ${run.offset}`, 1))

@@ -110,6 +110,11 @@ class Story implements WorkloadRun {
   async act(): Promise<void> {
     this.#acting.resolve();
     const log = await this.#open(this.#process);
+    if (this.#stage.plan.hasFailingWorker) {
+      const victim = this.#dice.pick([...this.#installed.keys()]);
+      const ms = this.#dice.between(settings.busyMs / 2, 2 * settings.busyMs);
+      void this.#stage.sim.inflict("throwing-handlers", { victim, ms });
+    }
     await Promise.all([this.#deploy(), this.#move(log), this.#operate(log), this.#runOldScript()]);
   }
 

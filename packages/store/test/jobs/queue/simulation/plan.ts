@@ -84,6 +84,8 @@ export interface Plan {
   readonly keys: KeyPlan | undefined;
   /** Whether an operator removes unfinished jobs and retries dead letters. */
   readonly hasOperator: boolean;
+  /** Whether the handlers of one worker throw for long enough to open its circuit. */
+  readonly hasFailingWorker: boolean;
   /** Whether some jobs have deadlines. */
   readonly hasDeadlines: boolean;
   /**
@@ -100,6 +102,8 @@ export const settings = {
   /** For this long, jobs are added and changed again once the cluster has recovered from its faults. */
   recoveredMs: 1_500,
   rushJobs: 48,
+  /** When a worker begins to fail, this many quick jobs are added for each worker. */
+  floodJobs: 24,
   /** One of this many jobs has a value that is too large for the mailbox of a worker. */
   largeEvery: 7,
   /** A seed with keys begins with this many quick jobs of one key, and then gives the other keys three each. */
@@ -150,5 +154,6 @@ export function planOf(dice: Dice): Plan {
     duplicateWindowMs: dice.pick([0, 2_000, 3_600_000]),
     deploy: dice.pick(["none", "none", "none", "mixed", "rollback"] as const),
     hasOperator: dice.chance(0.4),
+    hasFailingWorker: dice.chance(0.25),
   };
 }

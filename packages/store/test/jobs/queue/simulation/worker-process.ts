@@ -220,6 +220,8 @@ export class WorkerProcess implements Program {
     const { clock, machine } = this.#process;
     const outcome = { serial, token: run.token, isReadable: behaviour !== "unreadable" };
     const reason = reasonOf(serial);
+    // A permanent job throws anyway, and the model expects its first error to be its last.
+    if (behaviour !== "permanent") machine.throwIfFailing(reason);
     // Only jobs that take a few milliseconds are dealt out in longer turns.
     const isInRush = plan.hasRush && serial < settings.rushJobs;
     await sleep(clock, dice.between(0, isInRush ? 3 : 60), run.signal);

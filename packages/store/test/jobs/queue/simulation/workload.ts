@@ -156,6 +156,7 @@ class Story implements WorkloadRun {
     const { plan, dice } = this.#stage;
     const strict = await this.#node.open(defineJobs(plan, true));
     if (plan.hasOperator) this.#pending.push(this.#operate(strict));
+    if (plan.hasFailingWorker) this.#pending.push(this.#breakWorker(strict));
     const crowd = dice.sample(plan.keys?.names ?? [], plan.keys?.names.length ?? 0);
     for (const [at, key] of crowd.entries()) {
       for (let left = at === 0 ? settings.crowdJobs : 3; left > 0; left--)
@@ -163,6 +164,15 @@ class Story implements WorkloadRun {
     }
 
     await this.#use(strict, settings.activeMs);
+  }
+
+  /** Lets the handlers of a worker throw, and adds enough jobs to open its circuit. */
+  async #breakWorker(strict: Queue<Task, Outcome>): Promise<void> {
+    const { sim, plan, dice } = this.#stage;
+    const ms = dice.between(settings.activeMs / 2, 3 * settings.activeMs);
+    const fault = sim.inflict("throwing-handlers", { victim: dice.pick(this.#machines), ms });
+    const length = plan.workers * settings.floodJobs;
+    await Promise.all([fault, ...Array.from({ length }, () => this.#add(strict, {}, ["quick"]))]);
   }
 
   /** Adds and changes jobs for some milliseconds. */

@@ -141,6 +141,8 @@ export interface Plan {
   readonly forgetsLabels: boolean;
   /** If it is set, workers have so small a cache of handlers, and an outage overfills it. */
   readonly cachedHandlers?: number | undefined;
+  /** Whether the handlers of one worker throw for long enough to open its circuit. */
+  readonly hasFailingWorker?: boolean;
   readonly workflows: readonly Workflow[];
   readonly strikes: readonly Strike[];
 }

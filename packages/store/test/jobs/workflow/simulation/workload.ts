@@ -16,6 +16,7 @@ import { queueKeys } from "../../../../src/work/jobs/queue/operations/records/qu
 import { collect } from "../../setup.ts";
 import { watchCompletely } from "../../simulation/complete-watch.ts";
 import { affects, insist, wasAccepted } from "../../simulation/expectations.ts";
+import { FailingWorker, Shipments } from "./failing-worker.ts";
 import { Followed, Follower, workOnFollowed } from "./followed.ts";
 import {
   defineWorkflows,
@@ -61,6 +62,7 @@ export const workflows: Workload<Plan> = {
   plan: (random, seed) => ({
     ...planOf(random, seed),
     cachedHandlers: random.next() < 0.4 ? randomInteger(random, 1, 3) : undefined,
+    hasFailingWorker: random.chance(0.25),
   }),
   limits: ({ cachedHandlers }, isAlone) =>
     cachedHandlers && isAlone ? [[queueLimits, { cachedHandlers }]] : [],
@@ -80,6 +82,7 @@ class Story implements WorkloadRun {
   readonly #follower = new Follower();
   readonly #rounds: Rounds;
   readonly #outage: Outage | undefined;
+  readonly #failingWorker: FailingWorker | undefined;
   readonly #stragglers: StragglerJobs;
   /** The machine that adds, signals and watches the jobs. */
   readonly #application: Machine;
@@ -101,6 +104,10 @@ class Story implements WorkloadRun {
     if (plan.cachedHandlers === queueLimits.cachedHandlers) {
       sim.sets.push({ collections: [Calls.name] });
       this.#outage = new Outage(sim, plan.workers, plan.cachedHandlers);
+    }
+    if (plan.hasFailingWorker) {
+      sim.sets.push({ collections: [Shipments.name] });
+      this.#failingWorker = new FailingWorker(sim, plan.workers);
     }
     this.#rounds = new Rounds(sim, dice);
     this.#stragglers = new StragglerJobs(sim, dice);
@@ -138,6 +145,10 @@ class Story implements WorkloadRun {
     const [orders] = queues;
     this.#track(this.#follower.act(this.#sim, this.#node));
     if (this.#outage) this.#track(this.#outage.act(this.#node, () => this.#isOver));
+    if (this.#failingWorker) {
+      const victim = this.#dice.pick(this.#machines);
+      this.#track(this.#failingWorker.act(this.#node, victim, () => this.#isOver));
+    }
     this.#track(this.#rounds.act(this.#node));
     this.#track(this.#stragglers.act(this.#node, () => this.#isOver));
     for (const workflow of plan.workflows) await this.#squat(workflow);
@@ -188,6 +199,7 @@ class Story implements WorkloadRun {
       ...check(journal, this.#plan),
       ...this.#rounds.check(),
       ...(this.#outage?.check(journal.faults.length > 0) ?? []),
+      ...(this.#failingWorker?.check(journal.faults.length > 0) ?? []),
       ...this.#stragglers.check(),
       ...this.#follower.check(),
     ];
@@ -429,6 +441,7 @@ class Story implements WorkloadRun {
       }, options);
     });
     if (this.#outage) workers.push(this.#outage.work(process, leaseMs));
+    if (this.#failingWorker) workers.push(this.#failingWorker.work(process, leaseMs));
     workers.push(workOnFollowed(process, leaseMs));
     workers.push(workOnRounds(process, leaseMs), this.#stragglers.work(process, leaseMs));
     return {
