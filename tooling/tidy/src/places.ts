@@ -69,6 +69,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
+  "packages/streams/src/producer/member-circuits.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/member-pace.ts": [],
   "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/send-budget.ts": [],

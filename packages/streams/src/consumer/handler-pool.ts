@@ -16,9 +16,10 @@ import {
   microtasks,
   OncePerTurn,
   waitAtMost,
+  workerCircuit,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { itemCost } from "@mosaik/transport/internal";
+import { FailureWatch, itemCost } from "@mosaik/transport/internal";
 import { abortedHandlerMs, prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
 import { decodeItem, type StreamDefinition } from "../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
@@ -71,6 +72,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #options: StreamWorkOptions;
   readonly #settings: WorkSettings;
   readonly #span: SpanDescription;
+  readonly #failures: FailureWatch;
   readonly #sources = new Map<RawSource, Settlements>();
   readonly #running = new Set<Parcel>();
   /** The parcels from {@link #head} on have not been started. */
@@ -102,6 +104,12 @@ export class HandlerPool<Item> implements MemberListener {
     this.#span = messagingSpan("process", {
       destination: init.definition.name,
       group: init.settings.group,
+    });
+    this.#failures = new FailureWatch({
+      clock: init.context.clock,
+      problems: init.context.diagnostics.problems(this.#log),
+      facts: { subject: `the consumer group ${init.settings.group} of ${init.definition.name}` },
+      threshold: workerCircuit.failures,
     });
   }
 
@@ -182,6 +190,10 @@ export class HandlerPool<Item> implements MemberListener {
     for (const parcel of [...this.#running]) {
       if (parcel.settlements === settlements && parcel.run !== undefined) this.#abort(parcel.run);
     }
+  }
+
+  onClose(): void {
+    this.#failures[Symbol.dispose]();
   }
 
   /** Aborts a handler, and reports it if it outlasts the time for which its key is sure to be held. */
@@ -277,6 +289,8 @@ export class HandlerPool<Item> implements MemberListener {
   #fail(error: unknown, { producer, sequence, attempt, isAborted }: HandlerRun): HandlerOutcome {
     if (isAborted) return "failed";
     this.counts.failed++;
+    if (attempt === 1) this.#failures.fail(error);
+    else this.#failures.failAgain(error);
     const text =
       "a handler threw an error, so its item will be tried again, and later items of the same key wait for it: to skip an item, catch the error in the handler";
     this.#warn(text, { producer, sequence, attempt, error });
@@ -290,6 +304,7 @@ export class HandlerPool<Item> implements MemberListener {
     if (settlements.isOver) return;
     if (outcome !== "done") return this.#giveBack(parcel, outcome);
     this.counts.completed++;
+    this.#failures.succeed();
     parcel.at++;
     parcel.failures = 0;
     settlements.finish(assignment.firstId + at, itemCost(assignment.items[at]?.byteLength ?? 0));

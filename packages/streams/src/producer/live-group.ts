@@ -9,6 +9,7 @@ import {
   stuckMemberMs,
 } from "../config.ts";
 import { ItemFailing, ItemsUnreadable, MemberStuck } from "../problems.ts";
+import { MemberCircuits } from "./member-circuits.ts";
 import {
   type JoiningMember,
   type MemberOwner,
@@ -53,6 +54,7 @@ export class LiveGroup implements MemberOwner {
   readonly name: string;
   readonly members = new Set<MemberStream>();
   readonly queue = new WorkQueue();
+  readonly circuits: MemberCircuits<MemberStream> = new MemberCircuits();
   /** True once the group assigns no more items. */
   isStopped = false;
   readonly #init: LiveGroupInit;
@@ -60,7 +62,8 @@ export class LiveGroup implements MemberOwner {
   readonly #pauses = new Map<Lane, Timer>();
   /** The timers that end the holds on the keys of lost members. */
   readonly #holds = new Map<Lane, Timer>();
-  #holdsKeys = true;
+  /** True once the producer is closing. */
+  #isFinishing = false;
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
   readonly #problems: ProblemReporter;
@@ -85,6 +88,15 @@ export class LiveGroup implements MemberOwner {
   /** True if items were lost and no member has acknowledged that yet. */
   get hasUnreportedGap(): boolean {
     return this.#missed > 0 || [...this.members].some((member) => member.hasUnnotedGap);
+  }
+
+  /** True if a member could take a new item now, other than as a trial. */
+  get hasRoom(): boolean {
+    return [...this.members].some((member) => member.hasRoom && !this.avoids(member));
+  }
+
+  avoids(member: MemberStream): boolean {
+    return !this.#isFinishing && this.circuits.isAvoided(member);
   }
 
   /** Adds items. {@link share} sends them. */
@@ -120,6 +132,7 @@ export class LiveGroup implements MemberOwner {
     const member = new MemberStream(joining, this, this.#init.context.clock);
     this.members.add(member);
     this.queue.addMember(member);
+    this.circuits.add(member);
     return member;
   }
 
@@ -142,11 +155,11 @@ export class LiveGroup implements MemberOwner {
   }
 
   /**
-   * Holds no key of a lost member any longer, because the producer will have closed before such a hold
-   * ends. Losing the items would be worse than an overlap with a handler that ignores its abort.
+   * Ignores circuits and the holds on the keys of lost members, because the producer will have closed
+   * before they end. Losing the items would be worse than an overlap with a handler that ignores its abort.
    */
-  endHolds(): void {
-    this.#holdsKeys = false;
+  finish(): void {
+    this.#isFinishing = true;
     for (const [lane, timer] of this.#holds) {
       timer.cancel();
       this.queue.release(lane, "first");
@@ -179,7 +192,7 @@ export class LiveGroup implements MemberOwner {
       item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
       this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
-    } else if (reason === "lost" && lane.key !== undefined && this.#holdsKeys) {
+    } else if (reason === "lost" && lane.key !== undefined && !this.#isFinishing) {
       // A crash looks the same as a lost connection, behind which the handler goes on. The member
       // may even begin any of its parcels until it notices.
       this.#releaseAfter(lostKeysHoldMs, this.#holds, lane, "first");
@@ -204,6 +217,7 @@ export class LiveGroup implements MemberOwner {
   onEnd(member: MemberStream, returned: number): void {
     this.members.delete(member);
     this.queue.removeMember(member);
+    this.circuits.remove(member);
     this.#init.onLeave(member, returned);
     this.onProgress();
   }
@@ -221,21 +235,26 @@ export class LiveGroup implements MemberOwner {
     this.#review ??= this.#init.context.clock.after(groupReviewMs, () => {
       this.#review = undefined;
       this.#problems.replace(() => this.#reportProblems());
+      // A trial may be due, or the last healthy member may be stuck, and no message announces either.
+      this.onProgress();
       if (this.queue.oldest !== undefined) this.#reviewLater();
     });
   }
 
-  /** Reports what holds up the group. */
+  /** Reports what holds up the group, and tells the circuits which members are stuck. */
   #reportProblems(): void {
     const facts = { stream: this.#init.stream, group: this.name };
     const stuckSinceMs = this.#init.context.clock.monotonic() - stuckMemberMs;
+    const stuck = new Set<MemberStream>();
     for (const member of this.members) {
       const item = member.workingSince(stuckSinceMs);
       if (item === undefined) continue;
+      stuck.add(member);
       const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: give the handler a time limit, or restart the member`;
       const { sequence } = item;
       this.#problems.set(MemberStuck, { ...facts, member: member.info.peer }, text, { sequence });
     }
+    this.circuits.stuck = stuck;
     // Only the oldest item is reported, because an outage makes all of them fail.
     let failing = this.queue.oldest;
     while (failing !== undefined && failing.failures < failuresBeforeProblem)

@@ -189,7 +189,7 @@ export class LiveGroups {
   finish(): void {
     this.#isFinishing = true;
     for (const group of this.all) {
-      group.endHolds();
+      group.finish();
       this.#progress(group);
     }
   }
@@ -251,7 +251,7 @@ export class LiveGroups {
 
   /** True if a member of a group could take an item now. */
   #isStarving(group: LiveGroup): boolean {
-    return this.#isHalfEmpty(group) && [...group.members].some(({ hasRoom }) => hasRoom);
+    return this.#isHalfEmpty(group) && group.hasRoom;
   }
 
   #watchStall(isWaiting: boolean): void {

@@ -6,6 +6,7 @@ import { assignedItemsMax } from "../config.ts";
 import { joinBytes } from "../join-bytes.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../wire.ts";
 import { createPace, type Pace, type PaceLimits } from "./egress.ts";
+import type { MemberCircuits } from "./member-circuits.ts";
 import { MemberPace } from "./member-pace.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
@@ -19,6 +20,9 @@ export type ReturnReason = ReturnedParcel["reason"] | "lost";
 export interface MemberOwner {
   readonly name: string;
   readonly queue: WorkQueue;
+  readonly circuits: MemberCircuits<MemberStream>;
+  /** True if the member may only get the parcels that its circuit admits. */
+  avoids(member: MemberStream): boolean;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void;
   /** Called with the size of the gaps that the member has left without acknowledging. */
@@ -169,7 +173,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** Sends the member up to that many items in one message, as far as it has room. Returns false if it sent none. */
   fill(itemsMax: number): boolean {
-    const { queue } = this.#owner;
+    const { queue, circuits } = this.#owner;
     if (queue.peek(this) === undefined) return false;
     const allowance = this.#egress?.allowance() ?? Number.POSITIVE_INFINITY;
     this.#isPaced = allowance <= 0;
@@ -177,12 +181,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const { windowBytes, convert } = this.#member;
     const costMax = Math.min(this.#cost + allowance, windowBytes);
     const sinceMs = this.#clock.monotonic();
+    const isAvoided = this.#owner.avoids(this);
     const batch = new OutgoingParcels();
     const fits = (item: GroupItem | undefined): item is GroupItem =>
       item !== undefined &&
       batch.sequences.length < Math.min(itemsMax, assignedItemsMax) &&
       this.#cost < costMax;
     for (let first = queue.peek(this); fits(first) && this.hasRoom; first = queue.peek(this)) {
+      if (isAvoided && !circuits.admit(this, first, sinceMs)) break;
       let length = 0;
       let item: GroupItem | undefined = first;
       for (; length < this.#pace.limit && fits(item); item = item.next) {
@@ -288,8 +294,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
       const end = first + (done[at + 1] ?? 0);
       for (let id = first; id < end; id++) if (!this.#finish(id, now)) return false;
     }
-    for (const { id, reason } of returned.toReversed())
+    let firstFailures = 0;
+    for (const { id, reason } of returned.toReversed()) {
+      if (reason === "failed" && this.#firstOfParcel(id)?.failures === 0) firstFailures++;
       if (!this.#takeBack(id, reason)) return false;
+    }
+    // A report does not say in which order its items ended, so failures beside a success are not consecutive.
+    if (done.length > 0) this.#owner.circuits.succeed(this);
+    else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
     if (isBusy) this.#pace = new MemberPace(); // it had more than it could begin
     this.#isBusy = isBusy;
     this.#hasStopped ||= hasStopped;
