@@ -18,6 +18,7 @@ const choices = {
   filter: v.optional(text),
   lag: v.optional(text),
 };
+const losses = v.object({ total: count, lastHour: count });
 const identity = {
   name: text,
   stream: text,
@@ -51,7 +52,7 @@ const produced = v.object({
    * The items dropped for slow consumers and groups, including those that have left: in total, and
    * in the last hour.
    */
-  lost: v.object({ total: count, lastHour: count }),
+  lost: losses,
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
   /**
@@ -83,10 +84,15 @@ const consumed = v.object({
   bytes: count,
   gaps: count,
   filtered: count,
+  /** The part of `gaps` that has arrived, but does not fit the schema. No producer knows of these items. */
+  unreadable: losses,
   /** The consumer group that it is a member of. */
   group: v.optional(text),
   /** Subscriptions by peer. `offline` marks a producer that does not count towards `best`. */
-  producers: v.record(text, v.object({ ...figures, offline: v.optional(v.boolean()) })),
+  producers: v.record(
+    text,
+    v.object({ ...figures, unreadable: count, offline: v.optional(v.boolean()) }),
+  ),
   /** The producers in the catalog that it is not subscribed to, by peer, each with the reason. */
   refusals: v.record(text, text),
 });

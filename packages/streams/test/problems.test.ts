@@ -1,3 +1,4 @@
+import * as v from "valibot";
 import { expect, it } from "vitest";
 import { channelsMax } from "../../transport/src/memory/links.ts";
 import { defineStream } from "../src/index.ts";
@@ -74,3 +75,24 @@ it.each(["consumers", "peer"])(
       await cluster.until(() => problemsOf(web).length === 0, 10_000);
     }),
 );
+
+it("a consumer that skips items is reported until five minutes after the last, or until it closes", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.node();
+    const producer = (await cluster.node()).streams.produce(Quotes);
+    const consumer = node.streams.consume(defineStream("quotes", { schema: v.literal(1) }));
+    const skipOne = async (): Promise<void> => {
+      for (const item of [0, 1]) await producer.send(item);
+      await consumer.receive();
+    };
+    await skipOne();
+    await cluster.sleep(10_000);
+    await skipOne();
+    await cluster.sleep(299_000);
+    expect(problemsOf(node)).toEqual(["schema.mismatch"]);
+    await cluster.until(() => problemsOf(node).length === 0, 2_000);
+    await skipOne();
+    expect(problemsOf(node)).toEqual(["schema.mismatch"]);
+    await consumer.close();
+    expect(problemsOf(node)).toEqual([]);
+  }));

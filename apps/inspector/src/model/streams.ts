@@ -38,7 +38,8 @@ export function consumerGroupsOf({
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Items that producers dropped in the last hour, also for consumers that have left. */
-export function lostOf({ producers }: Pick<ObservedStream, "producers">): number {
-  return producers.reduce((sum, { lost }) => sum + lost.lastHour, 0);
+/** Items that producers dropped in the last hour, also for consumers that have left, and items that consumers could not read. */
+export function lostOf({ producers, consumers }: ObservedStream): number {
+  const dropped = producers.reduce((sum, { lost }) => sum + lost.lastHour, 0);
+  return consumers.reduce((sum, { unreadable }) => sum + unreadable.lastHour, dropped);
 }

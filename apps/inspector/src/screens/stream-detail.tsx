@@ -54,7 +54,7 @@ const columns: readonly Column<ObservedSubscription>[] = [
       </span>
     ),
   },
-  countColumn("dropped", "Dropped", ({ dropped }) => dropped),
+  countColumn("dropped", "Dropped", ({ dropped, unreadable }) => dropped + unreadable),
   {
     name: "choice",
     title: "Takes",

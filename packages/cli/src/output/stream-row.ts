@@ -13,7 +13,7 @@ export interface StreamRow {
   readonly itemsPerSecond: number;
   /** Rate of all subscriptions that are in both samples. */
   readonly bytesPerSecond: number;
-  /** Items of the current subscriptions that the lag policy dropped. */
+  /** Items of the current subscriptions that the lag policy dropped, or that a consumer could not read. */
   readonly dropped: number;
   /** Largest number of items that wait for one consumer. */
   readonly waitingItems: number;
@@ -31,7 +31,7 @@ export function streamRow(stream: ObservedStream): StreamRow {
     consumers: consumers.length,
     itemsPerSecond: Math.round(sumOf(producers.map((one) => one.itemsPerSecond)) ?? 0),
     bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => one.bytesPerSecond)) ?? 0),
-    dropped: subscriptions.reduce((sum, { dropped }) => sum + dropped, 0),
+    dropped: subscriptions.reduce((sum, { dropped, unreadable }) => sum + dropped + unreadable, 0),
     waitingItems: Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems)),
   };
 }

@@ -28,6 +28,7 @@ export function consumedStream(stream: string, differs: object = {}): ConsumedSt
     items: 0,
     bytes: 0,
     gaps: 0,
+    unreadable: { total: 0, lastHour: 0 },
     filtered: 0,
     producers: {},
     refusals: {},

@@ -192,6 +192,8 @@ export interface ConsumerContext {
   readonly request: Omit<Subscribe, "entry" | "kind">;
   /** True if it asks producers for their load before it subscribes. */
   readonly asksLoad: boolean;
+  /** Called when an item is skipped because it cannot be read. */
+  onUnreadable(): void;
 }
 
 /** Callbacks of an {@link IncomingStream}. */
@@ -269,7 +271,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #filters = false;
   #traces = false;
   #filtered = 0;
-  #hasUnreadable = false;
+  #unreadable = 0;
   #hasLostKeys = false;
   /** The reason for the next gap, if the producer gave a reason. */
   #gapReason: MosaikError | undefined;
@@ -348,6 +350,11 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     return this.#credit.waiting + this.#unreadState;
   }
 
+  /** The number of items that have arrived, but were skipped because they cannot be read. */
+  get unreadable(): number {
+    return this.#unreadable;
+  }
+
   /** The statistics of the subscription so far. */
   get figures(): Omit<SubscriptionInfo, "stream" | "peer"> {
     const now = this.#consumer.environment.context.clock.monotonic();
@@ -401,8 +408,8 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
 
   countUnreadable(error: unknown): void {
     this.#consumer.stats.countLost(1);
-    if (this.#hasUnreadable) return; // warn once per subscription, because all items may be unreadable
-    this.#hasUnreadable = true;
+    this.#consumer.onUnreadable();
+    if (++this.#unreadable > 1) return; // warn once per subscription, because all items may be unreadable
     const message = "an item cannot be read and is skipped: use the same definition on both nodes";
     this.#consumer.log.warn(message, { producer: this.peer, error });
   }

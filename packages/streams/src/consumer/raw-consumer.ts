@@ -30,9 +30,11 @@ import { type StreamDefinition, type StreamIdentity, versionsRead } from "../def
 import { type ConsumedStream, streamsMetrics } from "../diagnostics.ts";
 import { encodeFilter, formatFilter, type StreamFilter } from "../filter.ts";
 import { encodeLagChoice, formatLagChoice, type LagChoice } from "../lag-choice.ts";
+import { LossCount } from "../loss-count.ts";
 import { StreamIncompatible, TooManyConsumers } from "../problems.ts";
 import { isRestricted, type PeerRight, StreamRights } from "../rights.ts";
 import { Sampler } from "../sampler.ts";
+import { MismatchWatch } from "../schema-mismatch.ts";
 import type { StreamStart } from "../start.ts";
 import type { RefusalReason, Subscribe } from "../wire.ts";
 import { BestProducers, type ProducerCandidate } from "./best-producers.ts";
@@ -164,6 +166,8 @@ export class RawConsumer {
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
   readonly #problems: ProblemReporter;
+  readonly #mismatch: MismatchWatch;
+  readonly #unreadable: LossCount;
   #ownEntry: PeerEntry;
   /** The number of attempts to subscribe that are in progress. */
   #attempts = 0;
@@ -248,6 +252,10 @@ export class RawConsumer {
         this.#hasCaughtUp = true;
         this.#updateCaughtUp();
       },
+      onUnreadable: () => {
+        this.#unreadable.add(1);
+        this.#mismatch.skip();
+      },
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {
         this.#best?.setLoad(producer, consumers, isSubscribed);
@@ -265,6 +273,8 @@ export class RawConsumer {
       onEnd: (subscription, stream) => this.#ended(subscription, stream),
     };
     this.#problems = environment.context.diagnostics.problems(this.#consumer.log);
+    this.#mismatch = new MismatchWatch(context, { kind: "stream", name: definition.name });
+    this.#unreadable = new LossCount(context.clock);
     environment.consumerCounts.change(definition.id, own, 1);
     this.#offer = discovery.offer("stream.consumer", definition.id);
     this.#meter = context.meter.scope();
@@ -314,9 +324,9 @@ export class RawConsumer {
   /** Returns the state of the consumer for diagnostics. */
   describe(): ConsumedStream {
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
-    const producers = this.#established().map(({ peer, figures }) => {
+    const producers = this.#established().map(({ peer, figures, unreadable }) => {
       const offline = this.#subscriptions.get(peer)?.isUnavailable;
-      return [peer, { ...figures, ...(offline && { offline }) }] as const;
+      return [peer, { ...figures, unreadable, ...(offline && { offline }) }] as const;
     });
     const { filter, lag } = this.#consumer.request;
     return {
@@ -330,6 +340,7 @@ export class RawConsumer {
       ...(filter && { filter: formatFilter(filter) }),
       ...(lag && { lag: formatLagChoice(lag) }),
       ...this.totals,
+      unreadable: this.#unreadable.figures,
       producers: Object.fromEntries(producers),
       refusals: Object.fromEntries(this.refusals),
     };
@@ -387,6 +398,7 @@ export class RawConsumer {
     for (const subscription of this.#subscriptions.values()) subscription.close();
     this.#subscriptions.clear();
     this.#problems[Symbol.dispose]();
+    this.#mismatch[Symbol.dispose]();
     this.#updateConnected();
     this.#meter[Symbol.dispose]();
     this.#connected.close();

@@ -5,6 +5,7 @@ import { refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
 import { type ProducedStream, streamsMetrics } from "../diagnostics.ts";
 import { formatLagChoice } from "../lag-choice.ts";
+import { LossCount } from "../loss-count.ts";
 import type { MemberStream } from "./member-stream.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
@@ -23,14 +24,13 @@ export class ProducerStats {
   readonly #warned = new Set<string>();
   #stateFailedAtMs = Number.NEGATIVE_INFINITY;
   #hasAccepted = false;
-  #lost = 0;
-  /** Dropped items by minute of the monotonic clock, the oldest first. */
-  readonly #lostByMinute = new Map<number, number>();
+  readonly #lost: LossCount;
 
   constructor(context: ServiceContext, meter: MeterScope, stream: string) {
     this.#meter = meter;
     this.#context = context;
     this.#stream = stream;
+    this.#lost = new LossCount(context.clock);
     this.items = meter.counter(streamsMetrics.itemsProduced, stream);
     this.bytes = meter.counter(streamsMetrics.bytesProduced, stream);
   }
@@ -41,21 +41,11 @@ export class ProducerStats {
 
   /** Counts items that were dropped for a slow consumer, or for a consumer group. */
   countLost(items: number): void {
-    if (items === 0) return;
-    const minute = this.#minute;
-    this.#lost += items;
-    this.#lostByMinute.set(minute, (this.#lostByMinute.get(minute) ?? 0) + items);
-    const [oldest = minute] = this.#lostByMinute.keys();
-    if (oldest <= minute - 60) this.#lostByMinute.delete(oldest);
+    this.#lost.add(items);
   }
 
   get lost(): ProducedStream["lost"] {
-    const recent = [...this.#lostByMinute].filter(([minute]) => minute > this.#minute - 60);
-    return { total: this.#lost, lastHour: recent.reduce((sum, [, items]) => sum + items, 0) };
-  }
-
-  get #minute(): number {
-    return Math.floor(this.#context.clock.monotonic() / 60_000);
+    return this.#lost.figures;
   }
 
   countTooSlow(consumer: PeerId): void {

@@ -90,6 +90,7 @@ interface SubscriptionRow {
   readonly filtered?: number;
   readonly items?: number;
   readonly bytes?: number;
+  /** The items that the lag policy dropped, or that the consumer could not read. */
   readonly dropped?: number;
   readonly waitingItems?: number;
   readonly uptimeMs?: number;
@@ -151,14 +152,14 @@ function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
 
 function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {
   const { producer, consumer, items, bytes, dropped, waitingItems, uptimeMs } = subscription;
-  const { group, unacknowledged, filter, filtered, lag } = subscription;
+  const { group, unacknowledged, filter, filtered, lag, unreadable } = subscription;
   return {
     producer,
     consumer,
     state: "subscribed",
     items,
     bytes,
-    dropped,
+    dropped: dropped + unreadable,
     waitingItems,
     uptimeMs,
     ...(group !== undefined && unacknowledged !== undefined && { group, unacknowledged }),

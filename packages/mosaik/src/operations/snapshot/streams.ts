@@ -30,6 +30,8 @@ export interface ObservedSubscription extends ReportedSubscription {
   readonly consumer: string;
   /** The lag policy that applies: the one that the consumer chose, or else the producer's. */
   readonly policy: string;
+  /** The items that the consumer has skipped because it cannot read them. They are not in `dropped`, which shows lag. */
+  readonly unreadable: number;
   /** How many items fit into the send queue. */
   readonly waitingMax: number;
   /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
@@ -59,9 +61,10 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
     streams.set(draft.id, draft);
     return draft;
   };
+  const byPeer = new Map(nodes.map((node) => [node.peer, node]));
   for (const node of nodes) {
     for (const produced of Object.values(node.streams?.produced ?? {})) {
-      addProducer(draftOf(produced), node, produced);
+      addProducer(draftOf(produced), node, produced, byPeer);
     }
   }
   for (const node of nodes) {
@@ -101,6 +104,7 @@ function addProducer(
   stream: StreamDraft,
   { peer, earlier }: NodeWithStreams,
   produced: ProducedStream,
+  byPeer: ReadonlyMap<string, NodeWithStreams>,
 ): void {
   const then = earlier?.streams?.value.produced[produced.stream];
   // A producer that has restarted counts from zero again.
@@ -116,6 +120,7 @@ function addProducer(
       producer: peer,
       consumer,
       policy: reported.lag ?? produced.lag.policy,
+      unreadable: unreadableAt(byPeer.get(consumer), stream.id, peer),
       waitingMax: queueCapacity(produced.lag, reported),
       group: group?.name,
       unacknowledged: group?.members[consumer],
@@ -127,6 +132,13 @@ function addProducer(
   for (const [consumer, { reason }] of Object.entries(produced.refused)) {
     stream.refusals.push({ producer: peer, consumer, reason, by: "producer" });
   }
+}
+
+/** The number of a producer's items that the consumers of a node have skipped. */
+function unreadableAt(node: NodeWithStreams | undefined, stream: string, producer: string): number {
+  return Object.values(node?.streams?.consumed ?? {})
+    .filter((consumed) => consumed.stream === stream)
+    .reduce((sum, { producers }) => sum + (producers[producer]?.unreadable ?? 0), 0);
 }
 
 function addConsumer(

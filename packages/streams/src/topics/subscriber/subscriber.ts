@@ -1,6 +1,7 @@
 import type { Catalog } from "@mosaik/discovery";
 import type { Counter, Gauge, PeerId, Timer } from "@mosaik/primitives";
 import { detached, OncePerTurn } from "@mosaik/primitives/internal";
+import { MismatchWatch } from "../../schema-mismatch.ts";
 import { type SubscribedTopic, topicsMetrics } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
 import { limitPeerWait, type MayAnswer } from "../peer-wait.ts";
@@ -37,6 +38,7 @@ export class Subscriber {
   topic: TopicIdentity;
   readonly listener: SubscriberListener | undefined;
   readonly warnings: Warnings;
+  readonly mismatch: MismatchWatch;
   readonly #interests = new PatternMap<SubscribedPattern>();
   readonly #sources = new Map<PeerId, Source>();
   readonly #resources: Disposable[];
@@ -71,6 +73,7 @@ export class Subscriber {
     this.topic = topic;
     this.listener = listener;
     this.warnings = new Warnings(context, topic);
+    this.mismatch = new MismatchWatch(context, { kind: topic.kind, name: topic.name });
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#sendChange());
     this.#useCheck = new OncePerTurn(context.clock, () => {
       if (this.#subscriptions === 0 && !this.#isKept && !this.#closed.signal.aborted) unused();
@@ -81,6 +84,7 @@ export class Subscriber {
       discovery.holdSearch(offerKinds.publish, topic.id),
       context.gate.onReview(() => this.#review()),
       meter,
+      this.mismatch,
     ];
     this.#metrics = {
       received: meter.counter(topicsMetrics.received, topic.name),
