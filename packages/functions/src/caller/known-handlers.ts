@@ -56,8 +56,12 @@ export class KnownHandler implements HandlerLoad {
   readonly entry: PeerEntry;
   readonly link: HandlerLink;
   readonly circuit: CircuitBreaker;
+  /** The `shardBy` key of its last call, if that call has failed. */
+  failedKey: string | undefined;
+  readonly #function: FunctionId;
 
-  constructor(entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
+  constructor(id: FunctionId, entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
+    this.#function = id;
     this.entry = entry;
     this.link = link;
     this.circuit = circuit;
@@ -68,7 +72,7 @@ export class KnownHandler implements HandlerLoad {
   }
 
   get pending(): number {
-    return this.link.pending;
+    return this.link.loadFor(this.#function);
   }
 
   get rttMs(): number {
@@ -147,18 +151,47 @@ export class KnownHandlers {
    * call.
    */
   #chooseAmong(able: readonly KnownHandler[], filter: HandlerFilter): KnownHandler | undefined {
-    if (filter.key !== undefined) {
-      const owner = chooseByKey(filter.key, able.filter(isReachable));
-      if (owner?.link.isOpen) return owner;
-      owner?.link.connect();
-      return undefined;
-    }
+    if (filter.key !== undefined) return chooseOwner(filter.key, able);
     const { random } = this.#environment.context;
     const preferred = this.#preferredOf(able, filter.prefer);
     const handler = chooseByLoad(random, preferred.filter(isOpen));
     if (handler !== undefined) return handler;
     for (const { link } of sample(random, preferred, dialsAtOnce)) link.connect();
     return preferred === able ? undefined : chooseByLoad(random, able.filter(isOpen));
+  }
+
+  /** Records that a handler has answered a call. */
+  succeed(handler: KnownHandler, filter: HandlerFilter, refused?: Refusals): void {
+    if (handler.circuit.isOpen) {
+      const candidates = this.#candidates(filter, refused);
+      // If all handlers have failed, they probably shared the cause. The first to recover must not get all calls.
+      if (candidates.every(({ circuit }) => circuit.isOpen)) {
+        for (const { circuit } of candidates) circuit.succeed();
+      }
+    }
+    handler.failedKey = undefined;
+    handler.circuit.succeed();
+  }
+
+  /** Records that a handler has failed a call. Returns true if that opened its circuit. */
+  fail(handler: KnownHandler, { key }: HandlerFilter): boolean {
+    const isRepeated = key !== undefined && key === handler.failedKey;
+    handler.failedKey = key;
+    // A bad key would open this circuit, move to the next handler, and open that circuit too. A failed trial always
+    // counts, or every call with that key would be the next trial.
+    if (isRepeated && !handler.circuit.isOpen) return false;
+    return handler.circuit.fail(this.#environment.context.clock.monotonic());
+  }
+
+  /** The handlers that could get a call now, if there were no circuits. */
+  #candidates(filter: HandlerFilter, refused: Refusals | undefined): readonly KnownHandler[] {
+    try {
+      const reasons = this.refusals(filter, refused);
+      return this.#all.filter(({ peer, link }) => link.isOpen && !reasons.has(peer));
+    } catch {
+      // The `peers` rule has thrown, which must not cost a call its answer.
+      return [];
+    }
   }
 
   /** The handlers that do not get a call, and the reasons. */
@@ -274,7 +307,9 @@ export class KnownHandlers {
       const isSameRun = before?.entry.version.epoch === entry.version.epoch;
       if (!isSameRun) before?.link.retryNow();
       const circuit = isSameRun ? before.circuit : new CircuitBreaker(this.#environment.circuit);
-      return new KnownHandler(entry, this.#linkTo(entry.peer), circuit);
+      const handler = new KnownHandler(id, entry, this.#linkTo(entry.peer), circuit);
+      if (isSameRun) handler.failedKey = before.failedKey;
+      return handler;
     });
   }
 }
@@ -289,6 +324,17 @@ export function handlerEntries(catalog: Catalog, id: FunctionId): readonly PeerE
 interface Preferred {
   readonly peers: PreferredPeers;
   atMs: number;
+}
+
+/** Returns the handler of a key, or `undefined` if the call has to wait for a link. */
+function chooseOwner(key: string, able: readonly KnownHandler[]): KnownHandler | undefined {
+  const owner = chooseByKey(key, able);
+  if (owner === undefined || owner.link.isOpen) return owner;
+  owner.link.connect();
+  if (owner.link.isAboutToOpen) return undefined;
+  // After a failure, the next dial may well hang too. It goes on in the background, and another handler stands in.
+  const others = able.filter((handler) => handler !== owner);
+  return chooseOwner(key, others);
 }
 
 function isAny({ from, prefer, key, only }: HandlerFilter): boolean {
