@@ -82,8 +82,23 @@ it("the repeated failures of one item neither open a circuit nor blame a process
     await producer.send(-1);
     await cluster.sleep(40_000);
     expect(first.node.status.value.problems).toEqual([]);
-    await send(10, 20);
-    expect(first.done).toBeGreaterThan(3);
+    // With an open circuit, it would get only one of these items, as a trial.
+    first.failsOn = () => true;
+    first.thrown = 0;
+    await send(20, 20);
+    expect(first.thrown).toBeGreaterThan(6);
+  }));
+
+it("while all circuits are open, the success of one member closes them all", () =>
+  inCluster(async (cluster) => {
+    const { first, second, producer, send } = await withOpenCircuit(cluster);
+    second.failsOn = () => true;
+    await send(20, 20);
+    second.failsOn = () => false;
+    await cluster.within(15_000, producer.flush());
+    first.failsOn = () => false;
+    await send(20, 20);
+    expect(first.done).toBeGreaterThan(6);
   }));
 
 it("failures that are reported together with successes do not open a circuit", () =>
