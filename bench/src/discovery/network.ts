@@ -420,6 +420,7 @@ class SimulatedLink implements Link<unknown> {
   readonly peer: PeerId;
   readonly version = Number.POSITIVE_INFINITY; // of the same release
   readonly rttMs = 50;
+  readonly minRttMs = 50;
   readonly full = false;
   readonly owner: Host;
   readonly direction: "inbound" | "outbound";

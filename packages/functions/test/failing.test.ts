@@ -6,7 +6,7 @@ import { type Cluster, inCluster } from "./cluster.ts";
 const Checkout = defineFunction("checkout", {
   input: z.string(),
   output: z.void(),
-  errors: { SoldOut: z.string() },
+  errors: { SoldOut: z.object({ cart: z.string() }) },
   shardBy: (cart) => cart,
 });
 
@@ -84,7 +84,7 @@ it("one key that always fails is not reported", () =>
 
 it("declared errors are not reported", () =>
   inCluster(async (cluster) => {
-    const decline = (cart: string) => Promise.reject(Checkout.error("SoldOut", cart));
+    const decline = (cart: string) => Promise.reject(Checkout.error("SoldOut", { cart }));
     const { call, repeat, problems } = await start(cluster, decline);
     await repeat(call);
     expect(problems()).toEqual([]);

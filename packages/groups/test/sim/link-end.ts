@@ -27,6 +27,7 @@ export class LinkEnd implements Link<unknown> {
   readonly direction: "inbound" | "outbound";
   readonly version: number;
   readonly rttMs = 1;
+  readonly minRttMs = 1;
   readonly stalledMs = Number.POSITIVE_INFINITY;
   /** Packets in flight, oldest first. */
   readonly packets: Packet[] = [];
