@@ -18,7 +18,12 @@ it.each([1, 2, 4, 7, 8])(
 it("the model of a queue sees every change, even if its watch gets a resync", async () => {
   const withResync: typeof queue = {
     ...queue,
-    plan: (dice, seed) => ({ ...queue.plan(dice, seed), behaviours: ["slow"], deploy: "none" }),
+    plan: (dice, seed) => ({
+      ...queue.plan(dice, seed),
+      behaviours: ["slow"],
+      deploy: "none",
+      hasFailingWorker: false,
+    }),
     conditions: () => ({ dataNodes: 1, snapshotEntries: 10 }),
     create: (sim, plan, dice) => {
       const run = queue.create(sim, plan, dice);
@@ -52,6 +57,7 @@ it("workers that only dial keep their jobs and keys while their proxy is away", 
       isBehindProxy: true,
       changes: [],
       hasOperator: false,
+      hasFailingWorker: false,
       hasDeadlines: false,
       behaviours: ["slow"],
       keys: { names: ["ann", "bob", "eve"], concurrency: 1, rate: undefined },

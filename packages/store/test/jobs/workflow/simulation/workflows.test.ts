@@ -14,3 +14,17 @@ it.each([5, 3, 11, 75, 7, 40, 162, 404, 566, 828])(
     expect(counts["executions"]).toBeGreaterThan(0);
   },
 );
+
+it("no workflow waits for a worker whose handlers throw", async () => {
+  const plan: typeof workflows.plan = (dice, seed) => ({
+    ...workflows.plan(dice, seed),
+    kind: "random",
+    workers: 3,
+    workflows: [],
+    strikes: [],
+    hasFailingWorker: true,
+  });
+  const { violations, errors, counts } = await simulate([{ ...workflows, plan }], 1);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(counts["thrownByFault"]).toBeGreaterThan(0);
+});
