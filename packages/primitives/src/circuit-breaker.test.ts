@@ -22,7 +22,7 @@ it("an open circuit allows one call after a while, whose success closes it", () 
   const circuit = opened();
   expect([circuit.allows(999), circuit.allows(1_000)]).toEqual([false, true]);
   circuit.start(1_000);
-  expect(circuit.allows(5_000)).toBe(false);
+  expect(circuit.allows(3_999)).toBe(false);
   circuit.succeed();
   expect([circuit.isOpen, circuit.allows(1_001)]).toEqual([false, true]);
 });
@@ -52,4 +52,9 @@ it("a call that is sent although the circuit is open does not lengthen the wait"
   circuit.start(500);
   circuit.fail(600);
   expect(circuit.allows(1_000)).toBe(true);
+});
+
+it("a trial that hangs is followed by another after the longest wait", () => {
+  const circuit = opened();
+  expect([1_000, 3_999, 4_000].map((now) => circuit.start(now))).toEqual([true, false, true]);
 });

@@ -25,6 +25,7 @@ export const workerCircuit: CircuitOptions = { failures: 16, firstMs: 1_000, lon
  * 1. After `failures` consecutive failures, the circuit opens and no work is allowed for a while.
  * 2. Then one trial is allowed. If it succeeds, the circuit closes. If it fails, the next wait is
  *    twice as long.
+ * 3. A trial that has not ended after the longest wait is followed by the next, because it may hang.
  */
 export class CircuitBreaker {
   readonly #options: CircuitOptions;
@@ -32,7 +33,8 @@ export class CircuitBreaker {
   /** How often the circuit has opened since the last success. */
   #openings = 0;
   #openUntil: number | undefined;
-  #isTrying = false;
+  /** It is set while a trial is running. */
+  #trialUntil: number | undefined;
 
   constructor(options: CircuitOptions) {
     this.#options = options;
@@ -45,12 +47,12 @@ export class CircuitBreaker {
 
   /** The time from which a trial is allowed, or `undefined` while the circuit is closed. */
   get openUntil(): number | undefined {
-    return this.#openUntil;
+    return this.#trialUntil ?? this.#openUntil;
   }
 
   /** True if work may start now. */
   allows(now: number): boolean {
-    return this.#openUntil === undefined || (!this.#isTrying && now >= this.#openUntil);
+    return this.openUntil === undefined || now >= this.openUntil;
   }
 
   /**
@@ -59,7 +61,7 @@ export class CircuitBreaker {
    */
   start(now: number): boolean {
     const isTrial = this.isOpen && this.allows(now);
-    if (isTrial) this.#isTrying = true;
+    if (isTrial) this.#trialUntil = now + this.#options.longestMs;
     return isTrial;
   }
 
@@ -68,15 +70,15 @@ export class CircuitBreaker {
     this.#failures = 0;
     this.#openings = 0;
     this.#openUntil = undefined;
-    this.#isTrying = false;
+    this.#trialUntil = undefined;
   }
 
   /** Records a failure. Returns true if that opened the circuit. */
   fail(now: number): boolean {
     const { failures } = this.#options;
     const wasOpen = this.isOpen;
-    if (++this.#failures < failures || (wasOpen && !this.#isTrying)) return false;
-    this.#isTrying = false;
+    if (++this.#failures < failures || (wasOpen && this.#trialUntil === undefined)) return false;
+    this.#trialUntil = undefined;
     // A trial is a single piece of work, so the times need no jitter.
     this.#openUntil = now + backoffMs(this.#options, ++this.#openings, "no-jitter");
     return !wasOpen;
@@ -84,6 +86,6 @@ export class CircuitBreaker {
 
   /** Records that work has ended without telling anything about the handler. A trial is not used up by that. */
   release(): void {
-    this.#isTrying = false;
+    this.#trialUntil = undefined;
   }
 }
