@@ -100,3 +100,20 @@ it("cancelled calls are not reported, even if their handler throws after the dea
     });
     expect(problems()).toEqual([]);
   }));
+
+it("streaming calls go around a generator that always throws", () =>
+  inCluster(async (cluster) => {
+    const News = defineFunction("news", { input: z.void(), output: itemsOf<string>() });
+    for (const fetchNews of [refuse, async () => "news"]) {
+      (await cluster.node()).functions.serve(News, async function* () {
+        yield await fetchNews();
+      });
+    }
+    const { functions } = await cluster.node();
+    await functions.when.available(News, { atLeast: 2 });
+    let failures = 0;
+    const read = async () => Array.fromAsync(await functions.call(News, undefined));
+    for (let round = 0; round < 20; round++)
+      await Promise.all([read(), read()].map((reading) => reading.catch(() => failures++)));
+    expect(failures).toBe(5);
+  }));

@@ -120,13 +120,18 @@ describe("of four servers", () => {
 });
 
 describe("with `shardBy`", () => {
-  it("a key that always fails stays with its handler", () =>
+  it("a key that always fails is tried on every handler, and opens no circuit", () =>
     inCluster(async (cluster) => {
-      const { caller, servers } = await start(cluster, Profile);
+      const { caller, servers, healthy, load } = await start(cluster, Profile);
       for (const server of servers) Object.assign(server, { calls: 0, handle: broken });
       for (let left = 30; left > 0; left--)
         await expect(caller.functions.call(Profile, "bad")).rejects.toThrow("threw");
-      expect(servers.map(({ calls }) => calls)).toContain(30);
+      expect(servers.map(({ calls }) => calls).sort((a, b) => a - b)).toEqual([5, 5, 5, 15]);
+      for (const server of servers) server.handle = healthy;
+      // One open circuit among closed circuits would cost its handler all keys.
+      for (const { node } of servers.slice(1))
+        await caller.functions.call(Profile, "good", { peers: ({ peer }) => peer === node.peer });
+      expect((await load(500)).shares[0]).toBeGreaterThan(0.15);
     }));
 
   it("a handler that fails for all keys loses them", () =>

@@ -56,8 +56,8 @@ export class KnownHandler implements HandlerLoad {
   readonly entry: PeerEntry;
   readonly link: HandlerLink;
   readonly circuit: CircuitBreaker;
-  /** The `shardBy` key of its last call, if that call has failed. */
-  failedKey: string | undefined;
+  /** The `shardBy` key of its last call, if that call has failed, with a circuit for that key alone. */
+  failedKey: { readonly key: string; readonly circuit: CircuitBreaker } | undefined;
   readonly #function: FunctionId;
 
   constructor(id: FunctionId, entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
@@ -65,6 +65,14 @@ export class KnownHandler implements HandlerLoad {
     this.entry = entry;
     this.link = link;
     this.circuit = circuit;
+  }
+
+  /** True if no circuit keeps a call with this key away. */
+  allows(now: number, key: string | undefined): boolean {
+    const { failedKey } = this;
+    if (failedKey !== undefined && failedKey.key === key && !failedKey.circuit.allows(now))
+      return false;
+    return this.circuit.allows(now);
   }
 
   get peer(): PeerId {
@@ -131,13 +139,13 @@ export class KnownHandlers {
     const reasons = this.refusals(filter, refused);
     const able = this.#all.filter(({ peer }) => !reasons.has(peer));
     const now = clock.monotonic();
-    const healthy = able.filter(({ circuit }) => circuit.allows(now));
+    const healthy = able.filter((one) => one.allows(now, filter.key));
     let handler = this.#chooseAmong(healthy, filter);
     // An open circuit steers calls to other handlers. If there is no other handler, refusing the
     // call would only turn a possible failure into a certain failure.
     const isLastResort = handler === undefined && healthy.length < able.length;
     if (isLastResort && !healthy.some(({ link }) => link.isOpen || link.isAboutToOpen)) {
-      const avoided = able.filter(({ circuit }) => !circuit.allows(now));
+      const avoided = able.filter((one) => !one.allows(now, filter.key));
       handler = this.#chooseAmong(avoided, filter);
     }
     if (handler !== undefined) return handler;
@@ -175,12 +183,17 @@ export class KnownHandlers {
 
   /** Records that a handler has failed a call. Returns true if that opened its circuit. */
   fail(handler: KnownHandler, { key }: HandlerFilter): boolean {
-    const isRepeated = key !== undefined && key === handler.failedKey;
-    handler.failedKey = key;
+    const isRepeated = key !== undefined && key === handler.failedKey?.key;
+    const now = this.#environment.context.clock.monotonic();
+    if (key !== undefined && !isRepeated)
+      handler.failedKey = { key, circuit: new CircuitBreaker(this.#environment.circuit) };
+    // The key may also be the only one that a broken handler gets, so it has to be tried elsewhere.
+    handler.failedKey?.circuit.start(now);
+    handler.failedKey?.circuit.fail(now);
     // A bad key would open this circuit, move to the next handler, and open that circuit too. A failed trial always
     // counts, or every call with that key would be the next trial.
     if (isRepeated && !handler.circuit.isOpen) return false;
-    return handler.circuit.fail(this.#environment.context.clock.monotonic());
+    return handler.circuit.fail(now);
   }
 
   /** The handlers that could get a call now, if there were no circuits. */

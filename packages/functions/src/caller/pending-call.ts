@@ -96,6 +96,7 @@ export class PendingCall implements OutgoingCall {
   #output: ItemReceiver | undefined;
   /** True if items were sent or received, which cannot be taken back. */
   #isStreaming = false;
+  #hasSucceeded = false;
   #isSettled = false;
 
   constructor(
@@ -206,14 +207,16 @@ export class PendingCall implements OutgoingCall {
         this.#onRefused(handler, frame.reason);
         return true;
       case "begin":
-        this.#countSuccess(handler);
+        // This is no success yet, because a generator begins before any of its code has run.
         this.#beginOutput(current);
         return true;
       case "item":
+        this.#countSuccess(handler);
         return this.#output?.push(frame.value) ?? false;
       case "end":
         if (this.#output === undefined) this.#failAsDifferent(handler);
         else {
+          this.#countSuccess(handler);
           this.#settle("ok");
           this.#output.end();
         }
@@ -360,7 +363,10 @@ export class PendingCall implements OutgoingCall {
     this.#fail(new MosaikError("UNREADABLE_VALUE", message, { data: { peer } }));
   }
 
+  /** A call counts once, or the items of an old subscription would hide that new calls fail. */
   #countSuccess(handler: KnownHandler): void {
+    if (this.#hasSucceeded) return;
+    this.#hasSucceeded = true;
     this.handlers.succeed(handler, this.request, this.#refused);
   }
 
