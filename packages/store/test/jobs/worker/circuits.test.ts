@@ -205,6 +205,29 @@ it("an avoided worker hands over its steps that are in a backoff, unless they ho
     expect(runs).not.toContain(0);
   }));
 
+it("workflows that are too few to open a circuit leave a failing worker too", () =>
+  withQueue({}, async (queue, cluster) => {
+    await startWorker(cluster, (_, run) => run.step("charge", refuse));
+    await addJobs(queue, 8);
+    await cluster.sleep(600);
+    await startWorker(cluster, (_, run) => run.step("charge", () => {}), {}, 8);
+    await cluster.sleep(40_000);
+    expect(await queue.counts()).toMatchObject({ completed: 8 });
+  }));
+
+it("scattered failures of steps whose names contain ids are not reported", () =>
+  withQueue({}, async (queue, cluster) => {
+    const { problems } = await startWorker(cluster, async (_, run) => {
+      for (let user = 0; user < 40; user++) {
+        const send = () => (user % 2 === 0 ? refuse() : cluster.sleep(2_000));
+        await run.step(`sms:${user}`, send, once).catch(() => {});
+      }
+    });
+    await queue.add(0);
+    await cluster.sleep(39_000);
+    expect(problems()).toEqual([]);
+  }));
+
 it("a worker of a log gives back the events that it has fetched ahead when its circuit opens", () =>
   withQueue({}, async (_, cluster) => {
     const Events = defineEventLog("events", { schema: z.number() });

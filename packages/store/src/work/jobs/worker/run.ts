@@ -511,7 +511,7 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
-      attemptSucceeded: (step, isRetry) => (isRetry ? circuit.succeeded() : circuit.passed(step)),
+      attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),

@@ -4,6 +4,9 @@ import type { ServiceContext } from "@mosaik/transport";
 import { FailureWatch } from "@mosaik/transport/internal";
 import { describeQueue } from "../problems.ts";
 
+/** How many names of steps a worker remembers. Names may contain ids, and forgetting them costs one undeserved success each. */
+const workingStepsMax = 256;
+
 /** What a {@link WorkerCircuit} tells its worker. */
 interface CircuitHost {
   opened(): void;
@@ -24,8 +27,10 @@ export class WorkerCircuit {
   /** The token of the latest assignment that was a trial. */
   #trialToken: number | undefined;
   #trialTimer: Timer | undefined;
-  /** The step of the latest failure, or `undefined` if that was outside of steps. */
-  #failedStep: string | undefined;
+  /** The names of the steps whose latest attempts have succeeded. `undefined` stands for the code outside of steps. */
+  readonly #workingSteps = new Set<string | undefined>();
+  /** The failures since the last success, including those of retries. */
+  #failedAttempts = 0;
 
   constructor(context: ServiceContext, queue: string, host: CircuitHost) {
     this.#context = context;
@@ -43,6 +48,11 @@ export class WorkerCircuit {
     return this.#breaker.isOpen;
   }
 
+  /** Retries count here, because a few workflows would never open the circuit, and would use up their attempts on this worker. */
+  get shouldHandOver(): boolean {
+    return this.#failedAttempts >= workerCircuit.failures;
+  }
+
   /** The `trialSlots` of a worker that holds this many jobs. */
   trialSlots(heldJobs: number): number | undefined {
     if (!this.#breaker.isOpen) return undefined;
@@ -54,12 +64,7 @@ export class WorkerCircuit {
     const { clock } = this.#context;
     if (!this.#breaker.isOpen || !this.#breaker.start(clock.monotonic())) return;
     this.#trialToken = token;
-    this.#trialTimer?.cancel();
-    // A trial that hangs must not keep the other slots empty for ever.
-    this.#trialTimer = clock.after(workerCircuit.longestMs, () => {
-      this.released(token);
-      this.#host.changed();
-    });
+    this.#awaitTrial();
   }
 
   /** The worker no longer holds an assignment. If that was a trial without a verdict, the next trial may follow at once. */
@@ -73,18 +78,22 @@ export class WorkerCircuit {
   }
 
   /**
-   * A workflow has got through a step, or with `undefined` up to a wait. That is a success only where the latest failure
-   * was, because a broken worker may get through the first steps of every job.
+   * A workflow has got through a step, or with `undefined` up to a wait. A broken worker may get through the first
+   * steps of every job, so each name is a success only once, until it has failed again.
    */
   passed(step: string | undefined): void {
-    if (step === this.#failedStep) this.succeeded();
+    if (this.#workingSteps.has(step)) return;
+    if (this.#workingSteps.size >= workingStepsMax) this.#workingSteps.clear();
+    this.#workingSteps.add(step);
+    this.succeeded();
   }
 
   /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
   failed(error: unknown, isRetry: boolean, step?: string): void {
+    this.#workingSteps.delete(step);
+    this.#failedAttempts++;
     if (isRetry) return this.#watch.failAgain(error);
     const { clock, log } = this.#context;
-    this.#failedStep = step;
     this.#watch.fail(error);
     if (this.#breaker.fail(clock.monotonic())) {
       const facts = { queue: this.#queue };
@@ -98,6 +107,7 @@ export class WorkerCircuit {
   reset(): void {
     if (this.#breaker.isOpen) this.#host.changed();
     this.#breaker.succeed();
+    this.#failedAttempts = 0;
   }
 
   close(): void {

@@ -60,7 +60,7 @@ export class AttemptRecorder {
 
   async storeResult(attempt: StepAttempt, result: unknown): Promise<void> {
     attempt.step.beginStoring("succeeded");
-    if (!attempt.isAborted) this.#init.attemptSucceeded(attempt.step.name, attempt.number > 1);
+    if (!attempt.isAborted) this.#init.attemptSucceeded(attempt.step.name);
     let output: Uint8Array;
     try {
       output = this.#results.encode(result, this.#init.id);

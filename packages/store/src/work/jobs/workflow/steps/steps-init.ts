@@ -24,7 +24,7 @@ export interface StepsInit {
   /** The token and the span of the run. They change whenever a suspended run is resumed. */
   token(): number;
   span(): Span | undefined;
-  attemptSucceeded(step: string, isRetry: boolean): void;
+  attemptSucceeded(step: string): void;
   /** An attempt has thrown or timed out. A postponement or a permanent error is an answer, and is not reported here. */
   attemptFailed(step: string, isRetry: boolean, thrown: unknown): void;
   /** An attempt of a step has timed out. `returned` resolves when its function has returned or thrown. */

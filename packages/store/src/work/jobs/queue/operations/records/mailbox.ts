@@ -61,8 +61,8 @@ export interface JobDelivery {
   readonly startBy: number;
   /** The token of an assignment whose arrival the worker has to confirm before it gets more jobs; 0 if there is none. */
   readonly awaitedToken: number;
-  /** Whether the worker's circuit is open while another worker is healthy, so that it should hand its parked runs over. */
-  readonly isAvoided: boolean;
+  /** Whether some of the jobs continue suspended runs, and another worker is healthy and could take them. */
+  readonly mayHandOver: boolean;
   readonly assignments: readonly JobAssignment[];
 }
 
@@ -89,7 +89,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
     assignedAt: counterLayout,
     startBy: counterLayout,
     awaitedToken: counterLayout,
-    isAvoided: layout.flag,
+    mayHandOver: layout.flag,
     assignments: layout.list(
       layout.struct({
         ...runFields,

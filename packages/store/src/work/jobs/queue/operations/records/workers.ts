@@ -262,7 +262,7 @@ export class QueueWorkers {
     const isOpen = trialSlots !== undefined;
     if (isOpen !== hasOpenCircuit(before)) {
       this.#head.openCircuits += isOpen ? 1 : -1;
-      if (!isOpen && !this.#hasHealthyWorker()) this.#closeCircuitsBeside(number);
+      if (!isOpen && !this.hasHealthyWorker()) this.#closeCircuitsBeside(number);
     }
     this.#change(number, (worker) => {
       this.#head.stuck += state.stuck - worker.stuck;
@@ -350,12 +350,12 @@ export class QueueWorkers {
   /** Whether a worker may be given a job that any worker could take. */
   isFree(number: number): boolean {
     const index = freeIndexOf(this.get(number));
-    return index === queueKeys.barredWorker ? !this.#hasHealthyWorker() : index !== undefined;
+    return index === queueKeys.barredWorker ? !this.hasHealthyWorker() : index !== undefined;
   }
 
   isAvoided(number: number): boolean {
     return (
-      this.#head.openCircuits > 0 && hasOpenCircuit(this.get(number)) && this.#hasHealthyWorker()
+      this.#head.openCircuits > 0 && hasOpenCircuit(this.get(number)) && this.hasHealthyWorker()
     );
   }
 
@@ -385,7 +385,7 @@ export class QueueWorkers {
   /** The first free workers, from a number on. */
   listFree(limit: number, from = 0): number[] {
     const allowed = this.#readIndex(queueKeys.allowedWorker, limit, from);
-    if (this.#head.openCircuits === 0 || this.#hasHealthyWorker()) return allowed;
+    if (this.#head.openCircuits === 0 || this.hasHealthyWorker()) return allowed;
     const barred = this.#readIndex(queueKeys.barredWorker, limit, from);
     return [...allowed, ...barred].sort((a, b) => a - b).slice(0, limit);
   }
@@ -396,8 +396,9 @@ export class QueueWorkers {
     }
   }
 
-  #hasHealthyWorker(): boolean {
-    return this.healthy().next().done !== true;
+  hasHealthyWorker(except?: number): boolean {
+    for (const number of this.healthy()) if (number !== except) return true;
+    return false;
   }
 
   /** One write tells a batch of workers. Any others come back with their next trials. */

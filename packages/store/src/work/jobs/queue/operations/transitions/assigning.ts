@@ -59,10 +59,11 @@ export function assignJobs(queue: QueueWrite): void {
   for (const [number, assignments] of handedOut.byWorker) {
     const { startWithinMs, awaitedToken } = workers.get(number);
     const startBy = assignedAt + startWithinMs;
-    const isAvoided = workers.isAvoided(number);
+    const mayHandOver =
+      assignments.some(({ continues }) => continues !== 0) && workers.hasHealthyWorker(number);
     // Trials must not hide that the handlers of all other workers hang.
-    if (!isAvoided) head.assignedAt = assignedAt;
-    postDelivery(table, number, { assignedAt, startBy, awaitedToken, isAvoided, assignments });
+    if (!workers.isAvoided(number)) head.assignedAt = assignedAt;
+    postDelivery(table, number, { assignedAt, startBy, awaitedToken, mayHandOver, assignments });
   }
 }
 
