@@ -115,5 +115,5 @@ it("streaming calls go around a generator that always throws", () =>
     const read = async () => Array.fromAsync(await functions.call(News, undefined));
     for (let round = 0; round < 20; round++)
       await Promise.all([read(), read()].map((reading) => reading.catch(() => failures++)));
-    expect(failures).toBe(5);
+    expect(failures).toBe(6); // five open the circuit, and one more is on its way by then
   }));
