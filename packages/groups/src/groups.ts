@@ -418,7 +418,10 @@ export interface QueryResult<Answer> {
 
 /** What {@link Group.lead} passes to its function. */
 export interface GroupLeadership {
-  /** Aborts when this leadership ends, when `lead` is stopped, and after the function has ended. */
+  /**
+   * Aborts when this leadership ends, when `lead` is stopped, and after the function has ended. A command to this group
+   * that has this signal enters the log in this term, or never.
+   */
   readonly signal: AbortSignal;
   /** The leader's term. To use it as a fencing token, have your resource refuse a token below the highest it has seen. */
   readonly token: number;
@@ -453,8 +456,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Executes the command with this name. Resolves with its handler's result once the command is durable on a
    * majority of the voters and applied on this member.
    *
-   * Aborting `signal` ends the wait and rejects with the signal's reason, but does not withdraw a
-   * command that was already sent.
+   * Aborting `signal` ends the wait and rejects with the signal's reason. The command is then not sent,
+   * or not sent again. If it was sent before, it may still be applied, but never after a later command
+   * of this handle.
    *
    * @throws `REJECTED` if the machine threw. `data.reason` says why.
    * @throws `HANDLER_FAILED` if the command was applied, but the codec cannot encode its result.

@@ -43,9 +43,9 @@ export class BoundedQueue<Item> {
     return item;
   }
 
-  /** Returns the oldest item without removing it. */
-  peek(): Item | undefined {
-    return this.#items[this.#head];
+  /** Returns the oldest item, or the item that many places behind it, without removing it. */
+  peek(offset = 0): Item | undefined {
+    return this.#items[this.#head + offset];
   }
 
   /** Removes all items. */

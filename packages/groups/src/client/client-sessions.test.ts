@@ -70,11 +70,11 @@ class Client {
   }
 
   /** Sends a command, and returns the log entry that the leader gets. */
-  send(text: string): Uint8Array {
+  send(text: string, signal?: AbortSignal): Uint8Array {
     const ignore = (): void => {};
     const failed = (error: unknown): void => void this.failures.push(error);
     const callbacks = { accepted: ignore, applied: ignore, failed };
-    this.#session.send([Texts.command.codec.encode(text)], callbacks);
+    this.#session.send([Texts.command.codec.encode(text)], callbacks, signal);
     return this.resend();
   }
 
@@ -108,6 +108,19 @@ describe("a command whose answer was lost", () => {
     if (applied) client.sessions.applied({ ...applied, verdict: "stale", outcomes: [] });
     expect(client.failures).toMatchObject([{ code: "UNKNOWN_OUTCOME" }]);
   });
+});
+
+it.each([
+  ["is applied if it arrives before its empty repetition", ["sent", "repeated"], "aborted"],
+  ["is not applied after its empty repetition", ["repeated", "sent"], ""],
+] as const)("a command that was aborted after it was sent %s", (_, order, texts) => {
+  const [state, client, stop] = [new State(), new Client(), new AbortController()];
+  client.moveTo(state);
+  const sent = client.send("aborted", stop.signal);
+  stop.abort();
+  const entries = { sent, repeated: client.resend() };
+  for (const name of order) state.append(entries[name]);
+  expect(state.texts).toBe(texts);
 });
 
 describe("a client whose member is replaced", () => {

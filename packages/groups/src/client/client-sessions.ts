@@ -1,9 +1,10 @@
 import type { MosaikError, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
-import { commandsBytesMax, commandsMax, submitBytesMax } from "../config.ts";
+import { submitBytesMax } from "../config.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
 import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied, Outcome } from "../replica/replica.ts";
+import { CommandQueue, type QueuedFrame } from "./command-queue.ts";
 import { Proposer } from "./proposer.ts";
 import {
   type AppliedLookup,
@@ -28,10 +29,14 @@ export interface PendingCommand<Result> {
  * The client session of one handle: sends its commands to the leader in order, and again to the
  * next leader, until they are applied here or time out. Its key and sequence numbers ensure that
  * each command is applied once, however often it is sent.
+ *
+ * No command leaves once its signal has aborted. If it was sent before, an empty frame takes its
+ * place in each repetition. Whichever of the two reaches the log first uses up their number, so
+ * later commands need not wait, and are never followed by the aborted command.
  */
 export class ClientSession<Result> implements Sender<Result> {
   readonly #init: SenderInit<Result>;
-  readonly #inflight = new InflightCommands<PendingCommand<Result>>();
+  readonly #queue = new CommandQueue<PendingCommand<Result>>();
   /** The last sequence with a known result. */
   #confirmed = 0;
   #key: string;
@@ -60,21 +65,27 @@ export class ClientSession<Result> implements Sender<Result> {
   }
 
   /**
-   * Sends commands as one frame.
+   * Sends commands as one frame. Once the signal has aborted, the callbacks mean nothing.
    *
    * @throws `OVERLOADED`, or the reason why the session is closed.
    */
-  send(commands: readonly Uint8Array[], callbacks: PendingCommand<Result>): void {
+  send(
+    commands: readonly Uint8Array[],
+    callbacks: PendingCommand<Result>,
+    signal?: AbortSignal,
+  ): void {
     if (this.#closed) throw this.#closed;
     const { clock, timeoutMs, position } = this.#init;
-    const pending = this.#inflight.add({
+    const isAdded = this.#queue.add({
+      sequence: 0,
       commands,
       bytes: commandFrameSize(commands),
       sentAfterPosition: position(),
-      deadlineMs: clock.monotonic() + timeoutMs,
+      calledMs: clock.monotonic(),
+      signal,
       callbacks,
     });
-    if (pending === undefined) throw tooManyPending("execute()");
+    if (!isAdded) throw tooManyPending("execute()");
     this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
     this.#nextFlush.schedule();
   }
@@ -82,13 +93,13 @@ export class ClientSession<Result> implements Sender<Result> {
   /** Resends all pending commands, because the leader or the route to it has changed. */
   routeChanged(): void {
     this.#route++;
-    this.#inflight.rewind();
+    this.#queue.rewind();
     this.#flush();
   }
 
   /** Handles an applied entry of this session. */
   applied(applied: Applied<Result>, findApplied: () => AppliedLookup<Result>): void {
-    const pending = this.#inflight.find(applied.sequence);
+    const pending = this.#queue.find(applied.sequence);
     if (pending === undefined) return;
     if (applied.verdict === "fresh") return this.#done(pending, applied);
     if (applied.verdict === "duplicate") return this.#settle(pending, findApplied());
@@ -98,7 +109,7 @@ export class ClientSession<Result> implements Sender<Result> {
 
   /** Handles a restored snapshot, which may contain pending commands. */
   restored(findApplied: (sequence: number) => AppliedLookup<Result>): void {
-    for (let next = this.#inflight.oldest; next; next = this.#inflight.oldest) {
+    for (let next = this.#queue.oldestInFlight; next; next = this.#queue.oldestInFlight) {
       const known = findApplied(next.sequence);
       if (known === "unseen") return;
       this.#settle(next, known);
@@ -111,28 +122,27 @@ export class ClientSession<Result> implements Sender<Result> {
     this.#closed = error;
     this.#resendTimer?.timer.cancel();
     this.#expiry?.cancel();
-    for (const { callbacks, wasSent } of this.#inflight.settle(Number.POSITIVE_INFINITY)) {
-      // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
-      callbacks.failed(wasSent && error.code === "CLOSED" ? closedInFlight(error) : error);
-    }
+    // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
+    const inFlight = this.#queue.settle(Number.POSITIVE_INFINITY);
+    fail(inFlight, () => (error.code === "CLOSED" ? closedInFlight(error) : error));
+    fail(this.#queue.dropUnsent(Number.POSITIVE_INFINITY), () => error);
   }
 
-  #settle(pending: InflightCommand<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
+  #settle(pending: QueuedFrame<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
     if (typeof known === "object") return this.#done(pending, known);
-    for (const { callbacks } of this.#inflight.settle(pending.sequence))
-      callbacks.failed(unknownOutcome());
+    fail(this.#queue.settle(pending.sequence), unknownOutcome);
   }
 
   #done(
-    pending: InflightCommand<PendingCommand<Result>>,
+    pending: QueuedFrame<PendingCommand<Result>>,
     { position, outcomes }: Applied<Result>,
   ): void {
-    const { clock, timeoutMs, recordDuration } = this.#init;
-    for (const { callbacks, sequence } of this.#inflight.settle(pending.sequence)) {
+    const { clock, recordDuration } = this.#init;
+    for (const { callbacks, sequence } of this.#queue.settle(pending.sequence)) {
       if (sequence !== pending.sequence) callbacks.failed(unknownOutcome());
       else {
         this.#confirmed = sequence;
-        recordDuration(clock.monotonic() - (pending.deadlineMs - timeoutMs));
+        recordDuration(clock.monotonic() - pending.calledMs);
         callbacks.accepted(position);
         callbacks.applied(outcomes);
       }
@@ -143,17 +153,18 @@ export class ClientSession<Result> implements Sender<Result> {
     const { isOpen, submit } = this.#init;
     // After a refusal, later commands wait for the next attempt. They would leave a gap, and only take room in the log.
     const isWaiting = (): boolean => this.#refusedRoute === this.#route;
-    while (!this.#closed && isOpen() && this.#inflight.hasUnsent && !isWaiting()) {
-      const { settled } = this.#inflight;
-      const pending = this.#inflight.take(submitBytesMax);
+    while (!this.#closed && isOpen() && !isWaiting()) {
+      const { settled } = this.#queue;
+      const pending = this.#queue.take(submitBytesMax);
+      if (pending.length === 0) break;
       const session = this.#key;
       const entries = encodeCommandFrames(
-        pending.map(({ sequence, sentAfterPosition, commands }) => ({
+        pending.map(({ sequence, sentAfterPosition, commands, signal }) => ({
           session,
           sequence,
           settled,
           sentAfterPosition,
-          commands,
+          commands: signal?.aborted ? [] : commands,
         })),
       );
       const route = this.#route;
@@ -166,7 +177,7 @@ export class ClientSession<Result> implements Sender<Result> {
         for (const [at, { callbacks }] of pending.entries()) callbacks.accepted(index + at);
       });
     }
-    if (this.#inflight.size > 0) this.#scheduleRetry();
+    if (this.#queue.size > 0) this.#scheduleRetry();
   }
 
   /** Sends all pending commands again after a while. */
@@ -183,19 +194,19 @@ export class ClientSession<Result> implements Sender<Result> {
    */
   #scheduleRetry(): void {
     if (this.#resendTimer !== undefined) return;
-    const first = this.#inflight.oldest;
+    const first = this.#queue.oldestInFlight;
     // This is a retransmission timeout: jitter would only send copies of commands that are still on their way.
     const { retryMs } = this.#init;
     const policy = { firstMs: retryMs, longestMs: retryMs * retryGrowthMax };
     const waitMs = backoffMs(policy, this.#vainRetries + 1, "no-jitter");
     const timer = this.#init.clock.after(waitMs, () => {
-      if (this.#inflight.oldest === first && !this.#init.isCongested?.()) {
+      if (this.#queue.oldestInFlight === first && !this.#init.isCongested?.()) {
         this.#vainRetries++;
         return this.#resend();
       }
       this.#vainRetries = 0;
       this.#resendTimer = undefined;
-      if (this.#inflight.size > 0) this.#scheduleRetry();
+      if (this.#queue.size > 0) this.#scheduleRetry();
     });
     this.#resendTimer = { soon: false, timer };
   }
@@ -203,21 +214,19 @@ export class ClientSession<Result> implements Sender<Result> {
   #resend(): void {
     this.#resendTimer = undefined;
     this.#refusedRoute = undefined;
-    if (!this.#closed && this.#inflight.size > 0) this.routeChanged();
+    if (!this.#closed && this.#queue.size > 0) this.routeChanged();
   }
 
   #expire(): void {
-    const { clock } = this.#init;
-    const now = clock.monotonic();
-    this.#expiry = undefined;
-    for (let next = this.#inflight.oldest; next; next = this.#inflight.oldest) {
-      if (next.deadlineMs > now) {
-        this.#expiry = clock.after(next.deadlineMs - now, () => this.#expire());
-        return;
-      }
-      this.#inflight.settle(next.sequence);
-      next.callbacks.failed(next.wasSent ? unknownOutcome() : noQuorum(this.#init.whyNoGroup?.()));
-    }
+    const { clock, timeoutMs, whyNoGroup } = this.#init;
+    const queue = this.#queue;
+    const expiredMs = clock.monotonic() - timeoutMs;
+    while (queue.oldestInFlight !== undefined && queue.oldestInFlight.calledMs <= expiredMs)
+      fail(queue.settle(queue.oldestInFlight.sequence), unknownOutcome);
+    fail(queue.dropUnsent(expiredMs), () => noQuorum(whyNoGroup?.()));
+    const oldest = queue.oldestInFlight ?? queue.oldestUnsent;
+    this.#expiry =
+      oldest && clock.after(Math.ceil(oldest.calledMs - expiredMs), () => this.#expire());
   }
 
   /**
@@ -227,9 +236,8 @@ export class ClientSession<Result> implements Sender<Result> {
    */
   abandon(error?: MosaikError): void {
     this.#route++;
-    const open = this.#inflight.settle(Number.POSITIVE_INFINITY);
-    for (const { callbacks, wasSent } of open)
-      callbacks.failed(error ?? (wasSent ? unknownOutcome() : noQuorum()));
+    fail(this.#queue.settle(Number.POSITIVE_INFINITY), () => error ?? unknownOutcome());
+    fail(this.#queue.dropUnsent(Number.POSITIVE_INFINITY), () => error ?? noQuorum());
   }
 
   /**
@@ -238,12 +246,19 @@ export class ClientSession<Result> implements Sender<Result> {
    * make the group refuse it. The session gets a new key in that case.
    */
   resume(isKnown: (sequence: number) => boolean): void {
-    const hasSent = this.#inflight.oldest?.wasSent === true;
+    const hasSent = this.#queue.oldestInFlight !== undefined;
     if (hasSent || this.#confirmed === 0 || isKnown(this.#confirmed)) return;
     const before = this.#key;
     this.#key = sessionKey(this.#init.peer, this.#init.random);
     this.#init.renamed(this, before);
   }
+}
+
+function fail<Result>(
+  frames: readonly QueuedFrame<PendingCommand<Result>>[],
+  error: () => MosaikError,
+): void {
+  for (const { callbacks } of frames) callbacks.failed(error());
 }
 
 /** The longest wait before a retry, as a multiple of the first wait. */
@@ -365,118 +380,5 @@ export class ClientSessions<Result> {
     for (const [key, session] of this.#sessions) {
       session.restored((sequence) => replica.findApplied(key, sequence));
     }
-  }
-}
-
-/** A command frame with an open outcome. */
-export interface InflightCommand<Callbacks> {
-  readonly sequence: number;
-  readonly commands: readonly Uint8Array[];
-  readonly bytes: number;
-  /** A position that was applied here when the frame was created. */
-  readonly sentAfterPosition: number;
-  readonly deadlineMs: number;
-  /** Callbacks for its result. */
-  readonly callbacks: Callbacks;
-  /** True once it was sent to a leader: then its outcome may be unknown. */
-  wasSent: boolean;
-}
-
-/**
- * The in-flight commands of one session, in order, and how far they were sent.
- *
- * 1. Frames are sent in the order of the calls, and again from the first one after `rewind`.
- * 2. `settled` is one less than the oldest open sequence: results up to it are no longer needed.
- */
-export class InflightCommands<Callbacks> {
-  #pending: InflightCommand<Callbacks>[] = [];
-  #head = 0;
-  #next = 1;
-  #unsent = 0;
-  #bytes = 0;
-
-  get size(): number {
-    return this.#pending.length - this.#head;
-  }
-
-  get oldest(): InflightCommand<Callbacks> | undefined {
-    return this.#pending[this.#head];
-  }
-
-  get hasUnsent(): boolean {
-    return this.#head + this.#unsent < this.#pending.length;
-  }
-
-  /** The sequence up to which no result is needed. */
-  get settled(): number {
-    return (this.oldest?.sequence ?? this.#next) - 1;
-  }
-
-  /** Adds a frame; returns `undefined` if the limit is reached. */
-  add(
-    given: Pick<
-      InflightCommand<Callbacks>,
-      "commands" | "bytes" | "sentAfterPosition" | "deadlineMs" | "callbacks"
-    >,
-  ) {
-    const hasRoom = this.size < commandsMax && this.#bytes + given.bytes <= commandsBytesMax;
-    if (!hasRoom && this.size > 0) return undefined;
-    const { commands, bytes, sentAfterPosition, deadlineMs, callbacks } = given;
-    const sequence = this.#next++;
-    const pending: InflightCommand<Callbacks> = {
-      sequence,
-      commands,
-      bytes,
-      sentAfterPosition,
-      deadlineMs,
-      callbacks,
-      wasSent: false,
-    };
-    this.#pending.push(pending);
-    this.#bytes += bytes;
-    return pending;
-  }
-
-  /**
-   * The next frames to send, at least one, together at most `bytesMax` bytes. They count as sent.
-   */
-  take(bytesMax: number): InflightCommand<Callbacks>[] {
-    const taken: InflightCommand<Callbacks>[] = [];
-    let bytes = 0;
-    for (;;) {
-      const next = this.#pending[this.#head + this.#unsent];
-      if (next === undefined || (taken.length > 0 && bytes + next.bytes > bytesMax)) return taken;
-      this.#unsent++;
-      bytes += next.bytes;
-      next.wasSent = true;
-      taken.push(next);
-    }
-  }
-
-  /** Marks all frames as not sent. */
-  rewind(): void {
-    this.#unsent = 0;
-  }
-
-  find(sequence: number): InflightCommand<Callbacks> | undefined {
-    const oldest = this.oldest;
-    if (oldest === undefined || sequence < oldest.sequence) return undefined;
-    return this.#pending[this.#head + sequence - oldest.sequence];
-  }
-
-  /** Removes all frames up to a sequence and returns them, oldest first. */
-  settle(upTo: number): InflightCommand<Callbacks>[] {
-    const over: InflightCommand<Callbacks>[] = [];
-    for (let next = this.oldest; next !== undefined && next.sequence <= upTo; next = this.oldest) {
-      over.push(next);
-      this.#head++;
-      this.#bytes -= next.bytes;
-      if (this.#unsent > 0) this.#unsent--;
-    }
-    if (this.#head > 64 && this.#head * 2 > this.#pending.length) {
-      this.#pending = this.#pending.slice(this.#head);
-      this.#head = 0;
-    }
-    return over;
   }
 }

@@ -431,7 +431,7 @@ export class GroupHandle implements UntypedGroup {
         const { definition } = this.#member;
         const presentVersion = this.#member.version.present;
         for (const { name } of calls) checkName(definition, "command", name, presentVersion);
-        this.#session.send(this.#encode(prepared), awaits(resolve, failed));
+        this.#session.send(this.#encode(prepared), awaits(resolve, failed), signal);
       };
       if (this.#held.length === 0 && this.#member.version.isKnown) return send();
       if (this.#held.length >= commandsMax) throw tooManyPending(method);
@@ -442,7 +442,7 @@ export class GroupHandle implements UntypedGroup {
         (error) => this.#releaseHeld(error),
       );
     });
-    return signal === undefined || signal.aborted ? done : abortable(done, signal);
+    return signal === undefined ? done : abortable(done, signal);
   }
 
   #checkSize(encoded: readonly Uint8Array[]): void {

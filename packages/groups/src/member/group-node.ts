@@ -454,6 +454,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   #afterStep(): void {
     const { context, listener } = this.#init;
     const { status } = this.#driver;
+    // This aborts the runs of `lead` whose term is over, so it must come before their commands would be sent again.
     this.#showStatus();
     this.#reportMix(status.mixedWith);
     this.departure.review();

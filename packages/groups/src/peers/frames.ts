@@ -385,7 +385,7 @@ export interface CommandFrame {
   readonly settled: number;
   /** A position that was applied at the client when the frame was created. */
   readonly sentAfterPosition: number;
-  /** One or several commands as opaque bytes. */
+  /** The commands as opaque bytes. A frame without any uses up the number of commands that were aborted. */
   readonly commands: readonly Uint8Array[];
   /** True if the frame is never sent again, so that its results need not be remembered. */
   readonly isSentOnce?: true | undefined;
@@ -474,9 +474,9 @@ export function decodeCommandFrame(bytes: Uint8Array): CommandFrame | undefined 
     const settled = reader.position();
     const sentAfterPosition = reader.position();
     const count = reader.count(reader.u16(), batchCommandsMax, 4);
-    if (count === 0 || settled >= sequence) return undefined;
-    const commands = [reader.bytes()];
-    for (let index = 1; index < count; index++) commands.push(reader.bytes());
+    if (settled >= sequence) return undefined;
+    const commands: Uint8Array[] = [];
+    for (let index = 0; index < count; index++) commands.push(reader.bytes());
     return { session, sequence, settled, sentAfterPosition, commands, isSentOnce };
   });
 }
