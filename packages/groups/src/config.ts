@@ -288,12 +288,6 @@ export const conflictHeartbeats = 40;
  */
 export const currentHeartbeats = 10;
 /**
- * A member is catching up, and not online, once its state is older than `fallenBehindMs`, and until it
- * is at most `caughtUpMs` old. The distance between the two keeps `online` from flickering.
- */
-export const fallenBehindMs = 5_000;
-export const caughtUpMs = 1_000;
-/**
  * Longest wait of `close()` for another member to take over the vote, ms, in addition to an
  * election timeout. Too small: on a busy machine voters that close together leave a group without a
  * majority; too large: a process is killed before it has closed (Docker waits for 10 seconds).

@@ -1,5 +1,5 @@
-import { caughtUpMs, fallenBehindMs } from "../config.ts";
 import type { CatchUpProgress } from "../groups.ts";
+import { caughtUpMs, fallenBehindMs } from "../raft/limits.ts";
 import type { RaftStatus } from "../raft/node.ts";
 import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 

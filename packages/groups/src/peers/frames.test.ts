@@ -66,6 +66,7 @@ const messages = fc.oneof(
   ),
   of("append-reply", { accepted: flag, index: position, hintIndex: position, hintTerm: position }),
   of("heartbeat", { commit: position, round: position }),
+  of("heartbeat", { commit: position, round: position, lag: position.filter((lag) => lag > 0) }),
   of("heartbeat-reply", { round: position, isSlow: flag }),
   of("timeout-now", { unlessSlow: flag }),
   of("hello", {

@@ -129,7 +129,10 @@ export function writeMessage(writer: ByteWriter, message: Message): void {
       writer.position(message.hintIndex).position(message.hintTerm);
       return;
     case "heartbeat":
-      writer.position(message.commit).position(message.round);
+      writer
+        .position(message.commit)
+        .position(message.round)
+        .position(message.lag ?? 0);
       return;
     case "heartbeat-reply":
       writer.position(message.round).u8(message.isSlow ? 1 : 0);
@@ -215,8 +218,10 @@ export function readMessage(reader: ByteReader, number: number): Message | undef
       const [hintIndex, hintTerm] = [reader.position(), reader.position()];
       return { kind, instance, term, accepted, index, hintIndex, hintTerm };
     }
-    case "heartbeat":
-      return { kind, instance, term, commit: reader.position(), round: reader.position() };
+    case "heartbeat": {
+      const [commit, round, lag] = [reader.position(), reader.position(), reader.position()];
+      return { kind, instance, term, commit, round, ...(lag > 0 && { lag }) };
+    }
     case "heartbeat-reply":
       return { kind, instance, term, round: reader.position(), isSlow: reader.flag() };
     case "snapshot":
@@ -416,7 +421,7 @@ export function refusalOf(core: ReceiverState, message: Message): string | undef
     case "vote-request":
       return arePositions(message.lastIndex, message.lastTerm);
     case "heartbeat":
-      return arePositions(message.commit, message.round);
+      return arePositions(message.commit, message.round, message.lag ?? 0);
     case "heartbeat-reply":
       return arePositions(message.round);
     case "snapshot":

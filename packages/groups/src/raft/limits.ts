@@ -295,3 +295,10 @@ export const raftLimits: RaftLimits = {
 
 /** Upper limit for terms and positions: far below the limit of exact integers. */
 export const positionMax = 2 ** 52;
+
+/**
+ * A member is catching up, and not online, once its state is older than `fallenBehindMs`, and until it
+ * is at most `caughtUpMs` old. The distance between the two keeps `online` from flickering.
+ */
+export const fallenBehindMs = 5_000;
+export const caughtUpMs = 1_000;

@@ -61,6 +61,8 @@ export interface AppendReply extends Envelope {
 export interface Heartbeat extends Envelope {
   readonly kind: "heartbeat";
   readonly commit: number;
+  /** How many further entries are committed, if there are any. */
+  readonly lag?: number;
   /** The read round that the reply confirms; every round has a new number. */
   readonly round: number;
 }

@@ -7,6 +7,7 @@ import {
   probeBytesMax,
 } from "./limits.ts";
 import { entryBytes, type RaftEntry, rangeBytes } from "./log.ts";
+import { LogLag } from "./log-lag.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
 import { Progress } from "./progress.ts";
@@ -137,6 +138,7 @@ export function sendHeartbeat(core: Core, leader: Leader, to: MemberId, progress
     // leader's entries, and a higher commit index would make it apply them (R15).
     commit: Math.min(progress.match, core.commit),
     round: leader.round,
+    ...(progress.match < core.commit && { lag: core.commit - progress.match }),
   });
 }
 
@@ -273,11 +275,13 @@ type SentStatus = Pick<Committed, "leader" | "term" | "commit">;
  * 1. Only committed entries are sent: an observer never has to remove any.
  * 2. Observers at the same position receive the same message, which is encoded once.
  * 3. The more observers, the more entries are sent together: their cost is limited.
+ * 4. A member that is catching up names no leader, so that no observer takes its old log for current.
  */
 export class ObserverFeed implements Feeding {
   readonly #observers = new Set<MemberId>();
   readonly #followers = new Map<MemberId, Progress>();
   #sentStatus: SentStatus = { leader: undefined, term: 0, commit: 0 };
+  readonly #lag = new LogLag();
   #isAsked = false;
   /** Time of the next status message, and the time before which no entries are sent. */
   #statusDueMs = Number.POSITIVE_INFINITY;
@@ -291,6 +295,15 @@ export class ObserverFeed implements Feeding {
   /** Latest time of the next message. */
   get deadlineMs(): number {
     return this.#isAsked ? this.#notBeforeMs : this.#statusDueMs;
+  }
+
+  get isBehind(): boolean {
+    return this.#lag.isBehind;
+  }
+
+  /** Handles the commit index in a message of the leader. */
+  heard(core: Core, leaderCommit: number): void {
+    this.#lag.review(core, leaderCommit);
   }
 
   /** Handles a new bond with an observer: sends it the status at once. */
@@ -354,8 +367,10 @@ export class ObserverFeed implements Feeding {
 
   /** Sends due messages. */
   send(core: Core): void {
+    if (core.role.state === "leader") this.#lag.review(core, core.commit);
     if (this.#observers.size === 0) return;
-    const { leader, term, commit, now, limits } = core;
+    const { term, commit, now, limits } = core;
+    const leader = namedLeader(core);
     if (!core.isFounded || core.kind !== "data") {
       this.#statusDueMs = now + limits.minElectionMs;
       return;
@@ -374,8 +389,8 @@ export class ObserverFeed implements Feeding {
   }
 
   #tellAll(core: Core): void {
-    const { leader, term, now, limits } = core;
-    this.#sentStatus = { ...this.#sentStatus, leader, term };
+    const { term, now, limits } = core;
+    this.#sentStatus = { ...this.#sentStatus, leader: namedLeader(core), term };
     this.#statusDueMs = now + limits.minElectionMs;
     const message = statusMessage(core);
     for (const observer of this.#observers) core.send(observer, message);
@@ -426,8 +441,13 @@ function entriesMessage(
   return { ...statusMessage(core), prevIndex: from - 1, prevTerm, entries, answered };
 }
 
+function namedLeader({ leader, feed }: Core): MemberId | undefined {
+  return feed.isBehind ? undefined : leader;
+}
+
 function statusMessage(core: Core): Committed {
-  const { instance, term, leader, commit, log, now, leaderContactMs } = core;
+  const { instance, term, commit, log, now, leaderContactMs } = core;
+  const leader = namedLeader(core);
   const isHeard = leader !== undefined && leader !== core.id;
   return {
     kind: "committed",

@@ -618,6 +618,8 @@ export interface Observing {
 export interface Feeding {
   readonly size: number;
   readonly deadlineMs: number;
+  readonly isBehind: boolean;
+  heard(core: Core, leaderCommit: number): void;
   bonded(core: Core, observer: MemberId): void;
   lost(member: MemberId): void;
   received(core: Core, from: MemberId, message: Follow): void;
