@@ -2,6 +2,7 @@ import { outbox } from "../../../packages/adapters/test/postgres/simulation/work
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
+import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
@@ -87,6 +88,7 @@ const solitary: readonly Workload[] = [
   groupOutput,
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
+  sequencer,
   // It runs for minutes, and takes every problem that it has not caused for a false alarm.
   verdict,
   // It fills its links, and takes every warning for a false alarm.

@@ -58,6 +58,11 @@ async function answer(ask: Ask) {
       return group.execute("change", ask.change satisfies Change);
     case "read":
       return (await group.query("at", ask.key, { consistency: "strong" })).value;
+    case "lead":
+      return group.lead(async ({ signal, token }): Promise<never> => {
+        const change: Change = { operation: token, key: 0, kind: "write", expected: 0, value: 0 };
+        for (;;) await group.feed("change", change, { signal });
+      });
     case "book":
       return (await group.query("book", undefined, { consistency: "strong" })).value;
     default:

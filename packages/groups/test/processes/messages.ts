@@ -16,6 +16,8 @@ export type Ask =
   | { readonly kind: "change"; readonly change: Change }
   /** A register, strongly. */
   | { readonly kind: "read"; readonly key: number }
+  /** Whenever it leads, it keeps making changes whose operation is its term. There is no answer. */
+  | { readonly kind: "lead" }
   /** Everything, strongly. */
   | { readonly kind: "book" };
 

@@ -1,0 +1,19 @@
+import type { PlantedBug } from "@mosaik/simulator";
+
+/** Bugs that the model of a sequencer must find. */
+export const plantedBugs: readonly PlantedBug<unknown>[] = [
+  {
+    name: "resent-abort",
+    bug: "a former leader sends the commands of its run to its successor",
+    patches: [{ from: "signal?.aborted ? [] : commands", to: "commands" }],
+    violation: /has entered the log in term/,
+    seed: 1,
+  },
+  {
+    name: "lagging-source",
+    bug: "a member that is catching up names its leader to observers",
+    patches: [{ from: "feed.isBehind ? undefined : leader", to: "leader" }],
+    violation: /is online at the height/,
+    seed: 1,
+  },
+];
