@@ -75,6 +75,17 @@ export class KnownHandler implements HandlerLoad {
     return this.circuit.allows(now);
   }
 
+  start(now: number, key: string | undefined): void {
+    this.circuit.start(now);
+    if (key === this.failedKey?.key) this.failedKey?.circuit.start(now);
+  }
+
+  /** Records that a call has ended without telling anything about the handler. */
+  release(): void {
+    this.circuit.release();
+    this.failedKey?.circuit.release();
+  }
+
   get peer(): PeerId {
     return this.link.peer;
   }
@@ -188,7 +199,6 @@ export class KnownHandlers {
     if (key !== undefined && !isRepeated)
       handler.failedKey = { key, circuit: new CircuitBreaker(this.#environment.circuit) };
     // The key may also be the only one that a broken handler gets, so it has to be tried elsewhere.
-    handler.failedKey?.circuit.start(now);
     handler.failedKey?.circuit.fail(now);
     // A bad key would open this circuit, move to the next handler, and open that circuit too. A failed trial always
     // counts, or every call with that key would be the next trial.

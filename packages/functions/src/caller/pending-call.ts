@@ -142,7 +142,7 @@ export class PendingCall implements OutgoingCall {
       return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
     }
     const link = choice.link.current;
-    choice.circuit.start(now);
+    choice.start(now, this.request.key);
     this.#span?.set(peerAttribute, choice.peer);
     const number = link.start(this, this.request, this.#span?.context, now);
     this.#current = { handler: choice, link, number };
@@ -171,7 +171,7 @@ export class PendingCall implements OutgoingCall {
    */
   #withdraw(): boolean {
     const current = this.#current;
-    current?.handler.circuit.release();
+    current?.handler.release();
     return current?.link.cancel(current.number) ?? true;
   }
 
@@ -241,7 +241,7 @@ export class PendingCall implements OutgoingCall {
   }
 
   #onRefused(handler: KnownHandler, reason: CallRefusal): void {
-    handler.circuit.release();
+    handler.release();
     this.#current = undefined;
     // This refusal has queued behind the answers that caused it. They have now been read, so there is room again, and
     // the attempts cannot be faster than the connection.
@@ -308,7 +308,7 @@ export class PendingCall implements OutgoingCall {
     if (isSent) {
       this.#countFailure(handler);
       this.#lost = handler.peer;
-    } else handler.circuit.release();
+    } else handler.release();
     if (isSent && !this.#canRepeat) this.#fail(this.#lostError());
     else this.attempt();
   }
@@ -381,7 +381,7 @@ export class PendingCall implements OutgoingCall {
       return this.#fail(this.#silent?.size ? this.#timeoutError() : this.#unavailable(true));
     }
     if (!current.link.cancel(current.number)) return this.#timeOut(current.handler);
-    current.handler.circuit.release();
+    current.handler.release();
     this.#fail(this.#unavailable(true));
   }
 
