@@ -102,7 +102,7 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
   // skip whole terms instead of probing entry by entry (R6). Positions before our snapshot need no
   // check, because they are committed.
   if (prevIndex >= log.baseIndex && log.termAt(prevIndex) !== prevTerm) {
-    core.feed.heard(core, message.commit);
+    core.logLag.review(core, message.commit);
     return refuse(core, from, prevIndex, log.lastNotAfter(prevIndex, prevTerm));
   }
   const last = prevIndex + entries.length;
@@ -113,7 +113,7 @@ export function onAppend(core: Core, from: MemberId, message: Append): void {
   // For the same reason, commit only as far as the logs are known to agree. Otherwise we could
   // apply an old leader's entry that is about to be replaced (R15).
   core.commitTo(Math.min(message.commit, Math.max(last, core.commit)));
-  core.feed.heard(core, message.commit);
+  core.logLag.review(core, message.commit);
 }
 
 /** Makes the log equal to entries that follow a position known to match. */
@@ -153,7 +153,7 @@ export function onHeartbeat(core: Core, from: MemberId, message: Heartbeat): voi
     // disk has gone back in time, and we must stop counting as a copy (R19).
     if (message.commit > core.log.lastIndex) return core.suspectState();
     core.commitTo(message.commit);
-    core.feed.heard(core, message.commit + (message.lag ?? 0));
+    core.logLag.review(core, message.commit + (message.lag ?? 0));
     postponeTick(core);
   } else if (message.term === core.term) return;
   // A deposed leader gets a reply too, and learns of the later term from it. A rival in the same

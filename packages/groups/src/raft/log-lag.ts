@@ -1,5 +1,14 @@
 import { caughtUpMs, fallenBehindMs } from "./limits.ts";
-import type { Core } from "./state.ts";
+import type { Log } from "./log.ts";
+
+/** What a {@link LogLag} needs to know of its member. */
+interface LaggingMember {
+  readonly now: number;
+  readonly instance: string;
+  readonly term: number;
+  readonly commit: number;
+  readonly log: Pick<Log, "termAt">;
+}
 
 /**
  * Decides whether the log of a member is too old for observers. The member's status cannot tell, because it is about the
@@ -14,13 +23,30 @@ export class LogLag {
   #goal: { readonly index: number; readonly heardMs: number } | undefined;
   /** When it heard of the latest commit index that it has reached. */
   #currentMs = Number.NEGATIVE_INFINITY;
+  /** The highest commit index that it has heard of. Heartbeats overtake appends, whose index is then out of date. */
+  #leaderCommit = 0;
+  #instance = "";
+  #pausedMs = 0;
 
   get isBehind(): boolean {
     return this.#isBehind;
   }
 
+  /** The member's clock stands still while its process is paused, but its log ages all the same. */
+  paused(delayMs: number): void {
+    this.#pausedMs += delayMs;
+  }
+
   /** Compares the member's commit index with the leader's, of which it has just heard. */
-  review({ commit, now, log, term }: Core, leaderCommit: number): void {
+  review(member: LaggingMember, heardCommit: number): void {
+    const { instance, commit, log, term } = member;
+    const now = member.now + this.#pausedMs;
+    const leaderCommit = Math.max(
+      heardCommit,
+      instance === this.#instance ? this.#leaderCommit : 0,
+    );
+    this.#instance = instance;
+    this.#leaderCommit = leaderCommit;
     const goal = this.#goal;
     if (commit >= leaderCommit) {
       this.#currentMs = now;

@@ -232,6 +232,7 @@ export class RaftNode {
         return this.#tick();
       case "loop-delay":
         core.adaptiveTimeout.allowFor(input.delayMs);
+        core.logLag.paused(input.delayMs);
         if (core.role.state === "leader") onLeaderPaused(core, core.role, input.delayMs);
         return;
       case "received":

@@ -7,7 +7,6 @@ import {
   probeBytesMax,
 } from "./limits.ts";
 import { entryBytes, type RaftEntry, rangeBytes } from "./log.ts";
-import { LogLag } from "./log-lag.ts";
 import { isMajority, type MemberId, reachedBy } from "./membership.ts";
 import type { CheckpointRange, Committed, Follow } from "./messages.ts";
 import { Progress } from "./progress.ts";
@@ -281,7 +280,6 @@ export class ObserverFeed implements Feeding {
   readonly #observers = new Set<MemberId>();
   readonly #followers = new Map<MemberId, Progress>();
   #sentStatus: SentStatus = { leader: undefined, term: 0, commit: 0 };
-  readonly #lag = new LogLag();
   #isAsked = false;
   /** Time of the next status message, and the time before which no entries are sent. */
   #statusDueMs = Number.POSITIVE_INFINITY;
@@ -295,15 +293,6 @@ export class ObserverFeed implements Feeding {
   /** Latest time of the next message. */
   get deadlineMs(): number {
     return this.#isAsked ? this.#notBeforeMs : this.#statusDueMs;
-  }
-
-  get isBehind(): boolean {
-    return this.#lag.isBehind;
-  }
-
-  /** Handles the commit index in a message of the leader. */
-  heard(core: Core, leaderCommit: number): void {
-    this.#lag.review(core, leaderCommit);
   }
 
   /** Handles a new bond with an observer: sends it the status at once. */
@@ -367,7 +356,7 @@ export class ObserverFeed implements Feeding {
 
   /** Sends due messages. */
   send(core: Core): void {
-    if (core.role.state === "leader") this.#lag.review(core, core.commit);
+    if (core.role.state === "leader") core.logLag.review(core, core.commit);
     if (this.#observers.size === 0) return;
     const { term, commit, now, limits } = core;
     const leader = namedLeader(core);
@@ -441,8 +430,8 @@ function entriesMessage(
   return { ...statusMessage(core), prevIndex: from - 1, prevTerm, entries, answered };
 }
 
-function namedLeader({ leader, feed }: Core): MemberId | undefined {
-  return feed.isBehind ? undefined : leader;
+function namedLeader({ leader, logLag }: Core): MemberId | undefined {
+  return logLag.isBehind ? undefined : leader;
 }
 
 function statusMessage(core: Core): Committed {

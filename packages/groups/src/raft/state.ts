@@ -25,6 +25,7 @@ import {
   type SnapshotMeta,
   SnapshotPolicy,
 } from "./log.ts";
+import { LogLag } from "./log-lag.ts";
 import {
   type InstanceId,
   type Member,
@@ -141,6 +142,7 @@ export class Core {
   commit = 0;
   /** The last commit index that a leader sent: for the status only. */
   sentCommit = 0;
+  readonly logLag: LogLag = new LogLag();
   /** The last position that was given to the machine. */
   applyingIndex = 0;
   role: Role = follower;
@@ -618,8 +620,6 @@ export interface Observing {
 export interface Feeding {
   readonly size: number;
   readonly deadlineMs: number;
-  readonly isBehind: boolean;
-  heard(core: Core, leaderCommit: number): void;
   bonded(core: Core, observer: MemberId): void;
   lost(member: MemberId): void;
   received(core: Core, from: MemberId, message: Follow): void;

@@ -12,7 +12,7 @@ export const plantedBugs: readonly PlantedBug<unknown>[] = [
   {
     name: "lagging-source",
     bug: "a member that is catching up names its leader to observers",
-    patches: [{ from: "feed.isBehind ? undefined : leader", to: "leader" }],
+    patches: [{ from: "logLag.isBehind ? undefined : leader", to: "leader" }],
     violation: /is online at the height/,
     seed: 1,
   },
