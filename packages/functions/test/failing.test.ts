@@ -112,7 +112,9 @@ it("streaming calls go around a generator that always throws", () =>
     const { functions } = await cluster.node();
     await functions.when.available(News, { atLeast: 2 });
     let failures = 0;
-    const read = async () => Array.fromAsync(await functions.call(News, undefined));
+    const read = async () => {
+      for await (const _ of await functions.call(News, undefined));
+    };
     for (let round = 0; round < 20; round++)
       await Promise.all([read(), read()].map((reading) => reading.catch(() => failures++)));
     expect(failures).toBe(6); // five open the circuit, and one more is on its way by then

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { defineMachine } from "../../src/index.ts";
+import { defineMachine, type Group } from "../../src/index.ts";
 import { at } from "../cluster.ts";
 import { read, withHosts } from "./hosts.ts";
 
@@ -9,6 +9,12 @@ const Notes = defineMachine("notes", {
   query: { all: ({ notes }) => notes },
 });
 
+type Send = (member: Group<typeof Notes>, note: string, signal: AbortSignal) => Promise<unknown>;
+const senders: Record<"execute" | "feed", Send> = {
+  execute: (member, note, signal) => member.execute("add", note, { signal }),
+  feed: (member, note, signal) => member.feed("add", note, { signal }),
+};
+
 it.each(["execute", "feed"] as const)(
   "%s() does not send a command whose signal aborts while it waits for a leader",
   (method) =>
@@ -16,7 +22,7 @@ it.each(["execute", "feed"] as const)(
       const member = await host.start(Notes);
       const stop = new AbortController();
       const before = member.execute("add", "before");
-      const aborted = member[method]("add", "aborted", { signal: stop.signal });
+      const aborted = senders[method](member, "aborted", stop.signal);
       const after = member.execute("add", "after");
       stop.abort("enough");
       await expect(aborted).rejects.toBe("enough");
@@ -46,7 +52,7 @@ it.each(["execute", "feed"] as const)(
       const stalls = network.hosts.map((host) => network.memory.stall(node.peer, host.node.peer));
       network.resume(node);
       const before = former.execute("add", "before");
-      former[method]("add", "stale", { signal }).catch(() => {});
+      senders[method](former, "stale", signal).catch(() => {});
       const after = former.execute("add", "after");
       const { lastPosition } = former.status.value;
       await network.until(() => former.status.value.lastPosition > lastPosition);
