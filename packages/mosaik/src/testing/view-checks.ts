@@ -40,15 +40,8 @@ export class ViewChecks {
   adapt<Definition extends AnyViewDefinition<unknown>>(definition: Definition): Definition {
     const entries = new Map<string, CheckedEntry>();
     const view = `the view "${definition.name}"`;
-    // `reduce` is not told the key, but it runs right after `key`.
-    let key = "";
     return {
       ...definition,
-      key: (event: unknown, info: unknown) => {
-        const result = definition.key(event, info);
-        key = result ?? "";
-        return result;
-      },
       initial: (key: string) => {
         const value = definition.initial(key);
         // Entries get copies, so one that holds any of these objects has taken it from a constant.
@@ -56,7 +49,7 @@ export class ViewChecks {
         walk(value, (object) => this.#historyOf(holder, object).contents);
         return value;
       },
-      reduce: (value: unknown, event: unknown, info: unknown) => {
+      reduce: (value: unknown, event: unknown, info: unknown, key: string) => {
         let entry = entries.get(key);
         if (entry === undefined) {
           entry = { name: `the entry "${key}" of ${view}`, objects: new Set() };
@@ -66,7 +59,7 @@ export class ViewChecks {
         this.#checkUntouched(entry);
         let result = value; // a `reduce` that throws may have changed it, too
         try {
-          result = definition.reduce(value, event, info);
+          result = definition.reduce(value, event, info, key);
           return result;
         } finally {
           this.#checkResult(entry, result);

@@ -60,6 +60,14 @@ export function copyEvent(event: unknown): unknown {
   return isObject(event) ? new DataCopier().copy(event) : event;
 }
 
+/** Copies an event for several calls of `reduce`, and freezes its plain objects and arrays, so that each call sees the same. */
+export function frozenEvent(event: unknown): unknown {
+  const copier = new DataCopier();
+  const copy = copier.copy(event);
+  for (const object of copier.copies.values()) if (!isBinary(object)) Object.freeze(object);
+  return copy;
+}
+
 const noObjects: ReadonlySet<unknown> = /* @__PURE__ */ new Set();
 
 /** The objects that two values share, at any depth. */

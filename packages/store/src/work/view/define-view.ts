@@ -43,12 +43,28 @@ export interface ViewOptions<From, Event, Value, Info> {
    */
   readonly key?: (event: Event, info: Info) => string | undefined;
   /**
+   * The alternative to `key` for an event that changes several entries. It returns their keys, or an
+   * empty array to ignore the event. `reduce` runs once for each distinct key, and the entries change
+   * together or not at all. For that, the event is frozen, and its entries are copied, so keep them small.
+   *
+   * @example
+   * ```ts
+   * const Revenue = defineView("revenue", {
+   *   from: Sales,
+   *   keys: (sale) => ["total", `city/${sale.city}`],
+   *   initial: () => 0,
+   *   reduce: (total, sale) => total + sale.amount,
+   * });
+   * ```
+   */
+  readonly keys?: (event: Event, info: Info) => readonly string[];
+  /**
    * Returns the value of an entry before its first event. If it returns a constant, each entry gets
    * its own copy, also when `reduce` returns that constant or spreads it into its result.
    */
   readonly initial: (key: string) => Value;
   /**
-   * Returns the value of an entry after an event, or {@link removeEntry}. Returning `undefined` is
+   * Returns the value of the entry `key` after an event, or {@link removeEntry}. Returning `undefined` is
    * an error. The result must depend on nothing but the arguments. It may keep parts of the event,
    * and change `value` in place. It must not change an object that another entry holds, such as a
    * constant that it has assigned to both. The test kit checks that.
@@ -57,11 +73,12 @@ export interface ViewOptions<From, Event, Value, Info> {
     value: Value,
     event: Event,
     info: Info,
+    key: string,
   ) => NonNullable<Value> | (Value & null) | typeof removeEntry;
   /**
    * Lets the nodes share a checkpoint of a view of an event log, from which a node that starts
    * continues. Each version, from 0 to 65,535, has its own checkpoint, so **increase it whenever
-   * `key`, `initial` or `reduce` produce different keys or values**. Default: the view stores
+   * `key`, `keys`, `initial` or `reduce` produce different keys or values**. Default: the view stores
    * nothing, and each node folds the log from its first event.
    */
   readonly version?: number;
@@ -81,8 +98,9 @@ export interface ViewOptions<From, Event, Value, Info> {
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<From, Event, Value, Info>
-  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version">> {
+  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version" | "keys">> {
   readonly name: string;
+  readonly keys: ViewOptions<From, Event, Value, Info>["keys"];
   readonly version: number | undefined;
 }
 
@@ -105,6 +123,7 @@ export type StreamViewDefinition<Item, Value> = ViewDefinition<
 const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   from: true,
   key: true,
+  keys: true,
   initial: true,
   reduce: true,
   version: true,
@@ -117,7 +136,8 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  * nothing: pass it to {@link Views.fold}. The view is the same on every node at the same offset.
  *
  * @param name - The name that identifies the view in the network, 1 to 100 characters.
- * @throws `TypeError` if an option is unknown or missing, or if the log has a retention and the view
+ * @throws `TypeError` if an option is unknown or missing, if both `key` and `keys` are given,
+ * or if the log has a retention and the view
  * has neither a `version` nor `acceptPartial`. `RangeError` if the name or the version is out of range.
  * @example
  * ```ts
@@ -158,10 +178,13 @@ export function defineView<From, Event, Value, Info>(
       `the name of a view must be well-formed text of 1 to ${viewNameLengthMax} characters, got ${name.length}`,
     );
   }
-  const { from, key = () => "", initial, reduce, version, acceptPartial = false } = options;
+  const { from, key = () => "", keys, initial, reduce, version, acceptPartial = false } = options;
   const expected = "a definition made by defineEventLog() or defineStream()";
   checkType(`from of the view "${name}"`, expected, from, isEventLog(from) || isStream(from));
-  for (const [option, value] of Object.entries({ key, initial, reduce }))
+  if (keys !== undefined && options.key !== undefined)
+    throw new TypeError(`the view "${name}" has both key and keys: give it only one of them`);
+  const selector = keys === undefined ? { key } : { keys };
+  for (const [option, value] of Object.entries({ ...selector, initial, reduce }))
     checkType(`${option} of the view "${name}"`, "a function", value, typeof value === "function");
   if (version !== undefined) checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
@@ -175,7 +198,7 @@ export function defineView<From, Event, Value, Info>(
   const view = { from: source, version, acceptPartial };
   const refusal = retentionRefusal(view, source.bounds);
   if (refusal !== undefined) throw new TypeError(`the view "${name}" is refused: ${refusal}`);
-  return { name, from, version, acceptPartial, key, initial, reduce, codec };
+  return { name, from, version, acceptPartial, key, keys, initial, reduce, codec };
 }
 
 /** What decides whether a view can do with a log that has a retention. */

@@ -2,7 +2,7 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { compareKeys } from "../../engine/table.ts";
-import { copyEvent, copyOf, isBuiltFrom, sharedObjects } from "./copies.ts";
+import { copyEvent, copyOf, frozenEvent, isBuiltFrom, sharedObjects } from "./copies.ts";
 import { removeEntry } from "./define-view.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
@@ -11,10 +11,12 @@ export interface AnyViewDefinition<Value> {
   readonly codec: Codec<Value>;
   /** Returns the key of the entry that an event changes, or `undefined` to ignore the event. */
   key(event: unknown, info: unknown): string | undefined;
+  /** Returns the keys of all entries that an event changes. If a view has it, `key` is not used. */
+  readonly keys: ((event: unknown, info: unknown) => readonly string[]) | undefined;
   /** Returns the value of an entry before its first event. */
   initial(key: string): Value;
-  /** Returns the value of an entry after an event. It runs right after `key`. */
-  reduce(value: Value, event: unknown, info: unknown): Value | typeof removeEntry;
+  /** Returns the value of an entry after an event. */
+  reduce(value: Value, event: unknown, info: unknown, key: string): Value | typeof removeEntry;
 }
 
 /** The value of one key. */
@@ -71,23 +73,49 @@ export class Entries<Value> {
   }
 
   /**
-   * Runs the functions of the view for one event, and returns its key, or `undefined` if the event is ignored.
+   * Runs the functions of the view for one event, and returns the keys that it has changed.
    *
    * @throws What the functions throw, `TypeError` for a wrong result, and `INVALID_VALUE` for a value that cannot be copied.
    */
-  fold(event: unknown, info: unknown): string | undefined {
-    const { key: keyOf, initial, reduce } = this.#definition;
+  fold(event: unknown, info: unknown): readonly string[] {
+    const { keys } = this.#definition;
+    if (keys === undefined) return this.#foldInPlace(event, info);
+    return detached(() => this.#foldTogether(keys(event, info), event, info));
+  }
+
+  /** Works on copies, and stores nothing until `reduce` has succeeded for all keys. */
+  #foldTogether(keys: readonly string[], event: unknown, info: unknown): readonly string[] {
+    const isValid = Array.isArray(keys) && [...keys].every((key) => typeof key === "string");
+    checkType("the result of keys()", "an array of strings", keys, isValid);
+    const { initial } = this.#definition;
+    // A copy for each key would cost the square of a block's size. Each result is copied instead, since it may keep a part.
+    const shared = frozenEvent(event);
+    const results = new Map<string, Value | typeof removeEntry>();
+    for (const key of new Set(keys)) {
+      const slot = this.#slots.get(key);
+      const value = this.#copy(key, slot === undefined ? initial(key) : slot.value);
+      const result = this.#reduce(value, shared, info, key);
+      results.set(key, isRemoval(result) ? result : this.#copy(key, result));
+    }
+    for (const [key, result] of results) {
+      if (isRemoval(result)) this.#slots.delete(key);
+      else this.set(key, result);
+    }
+    return [...results.keys()];
+  }
+
+  #foldInPlace(event: unknown, info: unknown): readonly string[] {
+    const { key: keyOf, initial } = this.#definition;
     return detached(() => {
       const key = keyOf(event, info);
-      if (key === undefined) return undefined;
+      if (key === undefined) return [];
       checkType("the result of key()", "a string or undefined", key, typeof key === "string");
       const slot = this.#slots.get(key);
       const before = slot === undefined ? this.#copy(key, initial(key)) : slot.value;
       // The snapshot gets the copy. If `reduce` got it, a read or a checkpoint could change what `reduce` does.
       if (slot !== undefined && slot.snapshots < this.#snapshots)
         slot.value = this.#copy(key, before);
-      const after = reduce(before, copyEvent(event), info);
-      checkType("the result of reduce()", "a value or removeEntry", after, after !== undefined);
+      const after = this.#reduce(before, copyEvent(event), info, key);
       if (isRemoval(after)) this.#slots.delete(key);
       else if (isPrimitive(after)) this.set(key, after);
       else {
@@ -97,8 +125,15 @@ export class Entries<Value> {
         const value = needsCopy ? copyOf(this.#definition, key, after, constants).value : after;
         this.#slots.set(key, { value, snapshots: this.#snapshots, constants });
       }
-      return key;
+      return [key];
     });
+  }
+
+  #reduce(value: Value, event: unknown, info: unknown, key: string): Value | typeof removeEntry {
+    const { reduce } = this.#definition;
+    const after = reduce(value, event, info, key);
+    checkType("the result of reduce()", "a value or removeEntry", after, after !== undefined);
+    return after;
   }
 
   #copy(key: string, value: Value): Value {

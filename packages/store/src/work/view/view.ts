@@ -269,12 +269,14 @@ export abstract class View<Value> implements ViewEntries<Value> {
 
   /** @internal Folds one event into the entries. @throws What the functions of the view throw. */
   protected fold(event: unknown, info: unknown): void {
-    const key = this.#entries.fold(event, info);
-    if (key === undefined) return;
+    const keys = this.#entries.fold(event, info);
+    if (keys.length === 0) return;
     this.#revision++;
     for (const unseen of this.#watchers) {
-      if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
-      else unseen.isResync = true;
+      for (const key of keys) {
+        if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
+        else unseen.isResync = true;
+      }
     }
     this.#changed();
   }
