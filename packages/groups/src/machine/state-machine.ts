@@ -2,13 +2,11 @@
 export interface ApplyContext {
   /**
    * The position of the log entry. The commands of a batch share a position, and so may concurrent
-   * proposals.
+   * commands. It is therefore no id: number things with a counter in the state.
    */
   readonly position: number;
   /** The term of the leader that accepted the command. It never decreases. */
   readonly term: number;
-  /** The client session that sent the command. {@link writerOf} tells you its peer. */
-  readonly session?: string;
 }
 
 /** What commands and queries do to a state. */

@@ -413,10 +413,7 @@ export function sessionKey(peer: PeerId, random: Random): string {
   return readSession(new ByteReader(concatBytes(owner, random.bytes(8))));
 }
 
-/**
- * Returns the first 16 digits of the id of the peer that owns a session, such as the `session` of
- * an `ApplyContext`.
- */
+/** Returns the first 16 digits of the id of the peer that owns a session. */
 export function writerOf(session: string): string {
   const digits = (at: number): string => session.charCodeAt(at).toString(16).padStart(4, "0");
   return digits(0) + digits(1) + digits(2) + digits(3);

@@ -277,7 +277,7 @@ export class Replica<Command, Result, Query, Answer> {
     const remembered: Uint8Array[] = [];
     const outcomes = commands.map((command, number) => {
       beforeCommand?.(number);
-      const { outcome, kind, body } = this.#encoded(this.#run(command, entry, session));
+      const { outcome, kind, body } = this.#encoded(this.#run(command, entry));
       const isMutable = outcome.kind === "result" && Object(outcome.result) === outcome.result;
       const copy = isMutable && !this.#definition.isBuiltIn ? this.#decodeResult(body) : undefined;
       this.#hash.number(kind);
@@ -295,7 +295,7 @@ export class Replica<Command, Result, Query, Answer> {
     return outcomes;
   }
 
-  #run(bytes: Uint8Array, { index: position, term }: RaftEntry, session: string): Outcome<Result> {
+  #run(bytes: Uint8Array, { index: position, term }: RaftEntry): Outcome<Result> {
     const { versions } = this;
     const versioned = decodeVersionedCommand(bytes);
     if (versions?.beginWith(versioned?.startVersion) && versions.isShown) versions.begins(false);
@@ -310,7 +310,7 @@ export class Replica<Command, Result, Query, Answer> {
     const isOfFirstVersion = !versioned && !(decoded.value instanceof VersionCommand);
     if (isOfFirstVersion && versions?.switchedTo !== undefined) return notValidFor(version);
     try {
-      const context = { position, term, session };
+      const context = { position, term };
       // The commands of many requests are applied in one turn.
       const result = detached(() => this.#machine.apply(decoded.value, context));
       if (!isPromise(result)) return { kind: "result", result };
