@@ -26,26 +26,29 @@ type ChainStatus = {
   /** The number of blocks so far, and of the orders that wait for the next block. */
   readonly height: number;
   readonly pending: number;
-  /** The oldest block in the outbox. */
-  readonly unpublished: Block | undefined;
+  /** The number of blocks in the outbox. */
+  readonly unpublished: number;
 };
 
-/** A full block fits into one event. */
-const blockOrdersMax = 1_000;
+/** Limits the orders of a block, and of a batch. An event may have 500 KiB, and a commit 510 KiB. */
+const ordersBytesMax = 256 * 1_024;
 /** While the outbox is full, no block is sealed. Orders are then refused, and wait at their sources. */
 const outboxBlocksMax = 100;
 
 type State = {
   next: Omit<Block, "hash">;
+  /** The size of the orders in `next`. */
+  nextBytes: number;
   readonly nonces: Map<string, number>;
   /** The blocks that may be missing from the event log, oldest first. */
-  readonly outbox: Block[];
+  readonly outbox: { block: Block; bytes: number }[];
 };
 
 export const Chain = defineMachine("chain", {
   commands: { submit: PricedOrder, markPublished: z.string() },
   initial: (): State => ({
     next: { height: 0, parent: "", orders: [] },
+    nextBytes: 0,
     nonces: new Map(),
     outbox: [],
   }),
@@ -54,16 +57,20 @@ export const Chain = defineMachine("chain", {
     status: ({ next, outbox }): ChainStatus => ({
       height: next.height,
       pending: next.orders.length,
-      unpublished: outbox[0],
+      unpublished: outbox.length,
     }),
+    nextBatch,
   },
 });
 export type ChainGroup = Group<typeof Chain>;
 
-function submit({ next, nonces }: State, order: PricedOrder): void {
+function submit(state: State, order: PricedOrder): void {
+  const { next, nonces } = state;
   // Orders arrive at least once, and those of one account arrive in order.
   if (order.nonce <= (nonces.get(order.account) ?? -1)) return;
-  if (next.orders.length >= blockOrdersMax) throw new Rejection("the next block is full");
+  const bytes = state.nextBytes + Buffer.byteLength(JSON.stringify(order));
+  if (bytes > ordersBytesMax) throw new Rejection("the order does not fit into the next block");
+  state.nextBytes = bytes;
   nonces.set(order.account, order.nonce);
   next.orders.push(order);
 }
@@ -72,11 +79,24 @@ function seal(state: State): void {
   const { next, outbox } = state;
   if (next.orders.length === 0 || outbox.length >= outboxBlocksMax) return;
   const hash = createHash("sha256").update(JSON.stringify(next)).digest("hex");
-  outbox.push({ ...next, hash });
+  outbox.push({ block: { ...next, hash }, bytes: state.nextBytes });
+  state.nextBytes = 0;
   state.next = { height: next.height + 1, parent: hash, orders: [] };
 }
 
+/** The oldest blocks of the outbox, as many as fit into one transaction. */
+function nextBatch({ outbox }: State): Block[] {
+  const batch: Block[] = [];
+  let batchBytes = 0;
+  for (const { block, bytes } of outbox) {
+    batchBytes += bytes;
+    if (batchBytes > ordersBytesMax) break;
+    batch.push(block);
+  }
+  return batch;
+}
+
+/** Removes the blocks up to `hash`, or nothing if another leader has already reported them. */
 function markPublished({ outbox }: State, hash: string): void {
-  // Two leaders may both report the same block.
-  if (outbox[0]?.hash === hash) outbox.shift();
+  outbox.splice(0, outbox.findIndex(({ block }) => block.hash === hash) + 1);
 }

@@ -1,5 +1,5 @@
 import { createGroupKey, type Node } from "mosaik";
-import { createTestNode } from "mosaik/testing";
+import { createTestCluster, createTestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { Chain, type ChainGroup } from "./chain.ts";
 import { Blocks, publish, Tip } from "./publish.ts";
@@ -43,4 +43,64 @@ test("blocks that do not continue the log stay in the outbox until somebody sets
   await (await node.open(Tip)).set("");
   await publish(node, restarted);
   expect(await log.status()).toMatchObject({ nextOffset: 3 });
+});
+
+test("an order that would not fit into an event is rejected, and full blocks are published", async () => {
+  await using node = await createTestNode();
+  const order = { account: "€".repeat(100_000), nonce: 0, amount: 1, fee: 1 };
+  expect(() => Chain.apply.submit(Chain.initial(), order)).toThrow("does not fit");
+
+  const chain = await chainOf(node, []);
+  const account = "\0".repeat(64); // JSON needs six bytes for each of these
+  for (let block = 0; block < 3; block++) {
+    const orders = Array.from({ length: 650 }, (_, n) => ({
+      ...order,
+      account,
+      nonce: 650 * block + n,
+    }));
+    const outcomes = await Promise.allSettled(orders.map((one) => chain.execute("submit", one)));
+    expect(outcomes.at(-1)).toMatchObject({ reason: { code: "REJECTED" } });
+    await chain.execute("seal");
+  }
+  await publish(node, chain);
+  expect(await (await node.open(Blocks)).status()).toMatchObject({ nextOffset: 3 });
+});
+
+test("more than 100 blocks a second reach the log at a round trip of 60 ms", async () => {
+  await using cluster = await createTestCluster({ latencyMs: [30, 30] });
+  const options = { key: createGroupKey(), founders: 3 };
+  const members: { node: Node; chain: ChainGroup }[] = [];
+  for (let n = 0; n < 3; n++) {
+    const node = await cluster.addNode({ hasDisk: true });
+    members.push({ node, chain: await node.groups.join(Chain, options) });
+  }
+  const { node, chain } = await cluster.advanceUntil(
+    Promise.any(members.map((member) => member.chain.when.isLeader().then(() => member))),
+  );
+  const log = await node.open(Blocks);
+  await node.open(Tip);
+  void chain.lead(async ({ signal }) => {
+    for await (const _ of chain.watch("status", undefined, { signal }))
+      await publish(node, chain, signal);
+  });
+
+  let startMs = 0;
+  const clock = await cluster.addNode({
+    setup: (pacer) => {
+      startMs = pacer.now();
+      void (async () => {
+        for (let nonce = 0; nonce < 500; nonce++) {
+          void chain.execute("submit", { account: "ann", nonce, amount: 1, fee: 1 });
+          void chain.execute("seal");
+          if (nonce % 5 === 4) await pacer.sleep(40);
+        }
+      })();
+    },
+  });
+  for await (const { offset, value: block } of log.read()) {
+    expect(block.height).toBe(offset);
+    if (offset === 499) break;
+  }
+  console.log("MS", clock.now() - startMs);
+  expect(clock.now() - startMs).toBeLessThan(5_000);
 });

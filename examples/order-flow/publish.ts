@@ -8,18 +8,22 @@ export const Blocks = defineEventLog("blocks", { schema: Block });
 export const Tip = defineCell("blocks.tip", { schema: z.string() });
 
 /** Empties the outbox. It is safe to call on several members at once, and again after any failure. */
-export async function publish(node: Node, chain: ChainGroup): Promise<void> {
+export async function publish(node: Node, chain: ChainGroup, signal?: AbortSignal): Promise<void> {
   for (;;) {
-    const block = (await chain.query("status")).value.unpublished;
-    if (block === undefined) return;
+    const { value: blocks } = await chain.query("nextBatch");
+    const last = blocks.at(-1);
+    if (last === undefined) return;
     await node.transaction(async (tx) => {
       const tip = (await tx.open(Tip).get()) ?? "";
-      if (tip === block.hash) return; // an earlier attempt has appended it
-      if (tip !== block.parent)
-        throw new Error(`the log ends with "${tip}", but the next block follows "${block.parent}"`);
-      await tx.open(Blocks).append(block);
-      await tx.open(Tip).set(block.hash);
+      if (tip === last.hash) return; // an earlier attempt has appended them all
+      const start = blocks.findIndex((block) => block.parent === tip);
+      if (start < 0)
+        throw new Error(
+          `the log ends with "${tip}", but the outbox follows "${blocks[0]?.parent}"`,
+        );
+      for (const block of blocks.slice(start)) await tx.open(Blocks).append(block);
+      await tx.open(Tip).set(last.hash);
     });
-    await chain.execute("markPublished", block.hash);
+    await chain.execute("markPublished", last.hash, { signal });
   }
 }

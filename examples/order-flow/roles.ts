@@ -63,8 +63,8 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   await chain.lead(async ({ signal, token }) => {
     console.log(`leading in term ${token}`);
     for await (const { value: status } of chain.watch("status", undefined, { signal })) {
-      if (status.pending > 0) await chain.execute("seal");
-      await publish(node, chain);
+      if (status.pending > 0) await chain.execute("seal", undefined, { signal });
+      await publish(node, chain, signal);
       await sleep(250); // the next block collects orders meanwhile
     }
   });

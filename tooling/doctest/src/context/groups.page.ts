@@ -4,7 +4,7 @@ import { z } from "zod";
 import type { Context } from "../context.ts";
 import { context as groups } from "./groups.ts";
 
-// The two versions of the machine, as the guide defines them.
+// The machine, as the guide defines it.
 const Seats = defineMachine("seats", {
   initial: () => ({ bookings: new Map<string, { guest: string; at: Date; isPaid: boolean }>() }),
   commands: {
@@ -35,29 +35,6 @@ const Seats = defineMachine("seats", {
   },
 });
 
-type Sale = { id: string; previousId: string; guest: string };
-
-const SeatsV2 = defineMachine("seats", {
-  version: 2,
-  previous: Seats,
-  initial: () => ({ ...Seats.initial(), outbox: [] as Sale[], lastId: "" }),
-  migrate: (state) => ({ ...state, outbox: [], lastId: "" }),
-  commands: { ...Seats.commands, markPublished: z.string() },
-  apply: {
-    ...Seats.apply,
-    pay(state, { seat, guest }) {
-      Seats.apply.pay(state, { seat, guest });
-      const id = `${seat}/${guest}`;
-      state.outbox.push({ id, previousId: state.lastId, guest });
-      state.lastId = id;
-    },
-    markPublished({ outbox }, id) {
-      if (outbox[0]?.id === id) outbox.shift();
-    },
-  },
-  query: { ...Seats.query, unpublished: ({ outbox }) => outbox.at(0) },
-});
-
 function optionsOf(node: Node) {
   return { key: createGroupKey(), founders: [node.peer], storage: "memory" as const };
 }
@@ -65,7 +42,6 @@ function optionsOf(node: Node) {
 export const context = {
   ...groups,
   Seats: () => Seats,
-  SeatsV2: () => SeatsV2,
   folder: () => join(import.meta.dirname, "../../generated/run/seats"), // emptied before each run
   nextKey: () => createGroupKey(),
   options: optionsOf,

@@ -110,7 +110,7 @@ class Builders implements WorkloadRun {
       const answer = await this.#leader?.[1]
         .query("status", undefined, { consistency: "strong" })
         .catch(tolerate);
-      if (!answer || answer.value.pending > 0 || answer.value.unpublished) continue;
+      if (!answer || answer.value.pending > 0 || answer.value.unpublished > 0) continue;
       if (answer.value.height !== this.#nextOffset) continue;
       const lost = committed.filter((order) => !this.#read.has(order));
       // The retention may have overtaken the reader.
