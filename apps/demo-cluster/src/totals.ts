@@ -9,13 +9,13 @@ export interface Total {
   readonly readings: number;
 }
 
-/** The number of readings in all summaries of each aggregator, with one entry per peer. */
+/** The number of readings in all summaries of each aggregator, with one entry per peer and their sum in `all`. */
 export const Totals = defineView("demo.totals", {
   from: SummaryLog,
   // The log has a retention, so a node that joins late needs the checkpoint of the others.
   version: 1,
   // The id of a recorded event begins with its producer.
-  key: (_, { id }) => id?.split(":")[0],
+  keys: (_, { id }) => ["all", ...(id?.split(":", 1) ?? [])],
   initial: (): Total => ({ windows: 0, readings: 0 }),
   reduce: ({ windows, readings }, summary): Total => ({
     windows: windows + 1,

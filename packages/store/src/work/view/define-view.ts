@@ -98,9 +98,9 @@ export interface ViewOptions<From, Event, Value, Info> {
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<From, Event, Value, Info>
-  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version" | "keys">> {
+  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version" | "keys">>,
+    Pick<ViewOptions<From, Event, Value, Info>, "keys"> {
   readonly name: string;
-  readonly keys: ViewOptions<From, Event, Value, Info>["keys"];
   readonly version: number | undefined;
 }
 
@@ -198,7 +198,7 @@ export function defineView<From, Event, Value, Info>(
   const view = { from: source, version, acceptPartial };
   const refusal = retentionRefusal(view, source.bounds);
   if (refusal !== undefined) throw new TypeError(`the view "${name}" is refused: ${refusal}`);
-  return { name, from, version, acceptPartial, key, keys, initial, reduce, codec };
+  return { name, from, version, acceptPartial, key, ...(keys && { keys }), initial, reduce, codec };
 }
 
 /** What decides whether a view can do with a log that has a retention. */

@@ -12,7 +12,7 @@ export interface AnyViewDefinition<Value> {
   /** Returns the key of the entry that an event changes, or `undefined` to ignore the event. */
   key(event: unknown, info: unknown): string | undefined;
   /** Returns the keys of all entries that an event changes. If a view has it, `key` is not used. */
-  readonly keys: ((event: unknown, info: unknown) => readonly string[]) | undefined;
+  keys?(event: unknown, info: unknown): readonly string[];
   /** Returns the value of an entry before its first event. */
   initial(key: string): Value;
   /** Returns the value of an entry after an event. */
