@@ -64,7 +64,7 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
     console.log(`leading in term ${token}`);
     for await (const { value: status } of chain.watch("status", undefined, { signal })) {
       if (status.pending > 0) await chain.execute("seal", undefined, { signal });
-      await publish(node, chain, signal);
+      await publish(node, chain, { signal });
       await sleep(250); // the next block collects orders meanwhile
     }
   });
