@@ -220,8 +220,8 @@ test("a backup that meets damage on the leader is taken from another data node",
   });
   await whenSettled(dataNodes);
   const group = dataNodes[1]?.dataNode?.group;
-  await vi.waitUntil(() => {
-    group?.transferLeadership(group.me);
+  await vi.waitUntil(async () => {
+    await group?.transferLeadership(dataNodes[1]?.peer).catch(() => {}); // it may have no vote yet
     return group?.status.value.role === "leader";
   }, patience);
   await whenSettled(dataNodes);

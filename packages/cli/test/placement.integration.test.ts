@@ -87,8 +87,8 @@ test("the data node of the planner is drained once another can take over, while 
 
   await start("db-4");
   const group = running.get("db-1")?.dataNode?.spaces.get("default")?.group;
-  await vi.waitUntil(() => {
-    group?.transferLeadership(group.me);
+  await vi.waitUntil(async () => {
+    await group?.transferLeadership(running.get("db-1")?.peer).catch(() => {}); // it may have no vote yet
     return group?.status.value.role === "leader";
   }, patience);
   let isDraining = true;

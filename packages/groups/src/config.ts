@@ -332,6 +332,15 @@ export const commitArrivalsMax = 1_024;
 /** The first and the longest pause before `lead` calls a function again that has thrown, in milliseconds. Nobody else does its work meanwhile. */
 export const leadBackoff = { firstMs: 100, longestMs: 10_000 } as const;
 
+/**
+ * A leader gives way once one call of `lead` has thrown this often, over at least `forMs`, so that a short outage costs
+ * no election. The count starts again after `resetAfterMs` without a throw.
+ */
+export const failingLeader = { throws: 3, forMs: 30_000, resetAfterMs: 300_000 } as const;
+
+/** How long a reluctant leader waits after a failed hand-over, in milliseconds, because each attempt stops writes. */
+export const reluctantRetryMs = 30_000;
+
 /** How long a closing node waits for the function of `lead` to end, in milliseconds. `node.elect` waits as long. */
 export const leadStopMs = 5_000;
 

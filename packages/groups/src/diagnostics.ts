@@ -283,7 +283,8 @@ export function describeGroups(
   );
   addAction(StepDownAction, ({ group, to }) => {
     const member = memberOf(group);
-    const transferee = to === undefined ? transfereeOf(member) : findTransferee(member, to);
+    const transferee =
+      to === undefined ? member.succession.candidates[0]?.id : findTransferee(member, to);
     if (transferee === undefined) throw new Error("no other voter can lead");
     member.transfer(transferee);
     return { to: transferee };
@@ -320,24 +321,17 @@ export function describeGroups(
   );
 }
 
-/** A bonded voter that could take over leadership. */
-export function transfereeOf({ id, status }: AnyMember): MemberId | undefined {
-  const { members, leader } = status.value;
-  const isAble = (one: (typeof members)[number]): boolean =>
-    one.voting && one.id !== leader && (one.bonded || one.id === id);
-  return members.find(isAble)?.id;
-}
-
 /**
  * The member with this id or peer id.
  *
  * @throws `RangeError` where there is no such member, or it cannot lead.
  */
-function findTransferee({ status }: AnyMember, name: string): MemberId {
+function findTransferee({ status, succession }: AnyMember, name: string): MemberId {
   const named = status.value.members.find(({ id, peer }) => id === name || peer === name);
   if (named === undefined) throw new RangeError(`the group has no member "${name}"`);
-  if (named.voting) return named.id;
-  throw new RangeError(`"${name}" cannot lead: it has no vote`);
+  const refusal = succession.refusalOf(named);
+  if (refusal !== undefined) throw new RangeError(refusal.message);
+  return named.id;
 }
 
 function describeMembership(

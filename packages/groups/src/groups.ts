@@ -84,7 +84,7 @@ export interface Groups {
  *
  * - `normal`: keeps the state, and can vote and lead.
  * - `reluctant`: like `normal`, but runs for election only if no other member has done so for three
- *   election timeouts.
+ *   election timeouts. A closing leader chooses it last, and it hands over once a normal voter has caught up.
  * - `observer`: keeps the state, and never votes.
  */
 export type Participation = "normal" | "reluctant" | "observer";
@@ -569,8 +569,12 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
    *
    * If `run` throws, the error is logged, and it is called again after a pause that grows from 0.1 to 10 seconds. If it
-   * returns, `lead` resolves with its result. Neither moves the leadership. A return after the leadership has ended
+   * returns, `lead` resolves with its result. A return after the leadership has ended
    * does not count, so `run` is called again the next time.
+   *
+   * Once `run` has thrown three times over at least 30 seconds in one term, the node reports `handler.failing` and hands
+   * over to the next connected normal voter, if there is one. Five minutes without a throw reset the count, and errors
+   * with the detail `rollout` do not count.
    *
    * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` settles once the run has ended.
    * A closing node waits up to five seconds for that.
@@ -614,12 +618,21 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    */
   readBarrier(): Promise<void> | undefined;
   /**
-   * Asks the leader to hand over to another voter. The transfer is not guaranteed, so wait for
-   * `when.leaderIs` if you depend on it.
+   * Makes another voter the leader, and resolves when it leads. Commands wait meanwhile, usually for a few round trips,
+   * and for about one election timeout if the voter does not take over.
    *
-   * @param to - The voter's `id` from {@link GroupStatus.members}.
+   * @param to - The peer id of a normal voter. Without it, this member hands over to the next connected normal voter in
+   * a fixed order, so that each gets its turn. That does nothing if this member does not lead.
+   * @throws `UNAVAILABLE` if the target is known to be unreachable or there is no next voter, `REJECTED` if the target is
+   * reluctant or has no vote, or `NOT_FOUND` if it is not a member. These come at once, and stop no writes.
+   * @throws `TIMEOUT` if it does not lead after four election timeouts (10 seconds by default, and at least 5).
+   * @throws `NOT_ALLOWED` if this node may not write, `HALTED`, `STORAGE_FAILED`, `CLOSED`, or the reason of `signal`.
+   * @example
+   * ```ts
+   * await group.transferLeadership(node.peer); // this node leads now
+   * ```
    */
-  transferLeadership(to: MemberId): void;
+  transferLeadership(to?: PeerId, options?: { readonly signal?: AbortSignal }): Promise<void>;
   /** @internal Tells the leader of a placed group whom to admit and whom to dismiss. Other members ignore it. */
   place(placement: Placement): void;
   /** @internal True if the list of members in the status is known to be committed. */

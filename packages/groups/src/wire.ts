@@ -45,6 +45,8 @@ const Introduction = v.object({
   holdsState: v.boolean(),
   /** The latest version of the machine that the sender knows. */
   latestVersion: v.number(),
+  /** True if the sender should lead only while no normal voter can. */
+  isReluctant: v.optional(v.boolean()),
 });
 
 /** Peers that the sender has bonds with, sent after each change. */

@@ -16,6 +16,7 @@ import {
   type JoinOptions,
   lanTimings,
 } from "../src/index.ts";
+import { peerOf } from "../src/raft/membership.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 
 const services = () => ({ discovery: discovery(), groups: groups({ storage: "memory" }) });
@@ -180,4 +181,9 @@ export function nodeOf(nodes: readonly Node[], group: CounterGroup): Node {
 /** The peers of handles. */
 export function peersOf(groups: readonly Pick<CounterGroup, "me">[]): PeerId[] {
   return groups.map(({ me }) => me.slice(0, 64) as PeerId); // a member id begins with its peer's
+}
+
+/** The peer id of a member's node. */
+export function peerOfMember({ me }: Pick<Group, "me">): PeerId {
+  return peerOf(me) as PeerId; // a member id starts with its peer id
 }

@@ -10,6 +10,7 @@ import {
   leaderOf,
   type Node,
   nodeOf,
+  peerOfMember,
 } from "./cluster.ts";
 
 interface Observer {
@@ -88,7 +89,7 @@ describe("many observers", () => {
       await cluster.until(() => group.status.value.online, 20_000);
       const { source } = group.status.value;
       for (const { me, status } of members.filter(({ me }) => me !== source)) {
-        group.transferLeadership(me);
+        await group.transferLeadership(peerOfMember({ me }));
         await cluster.until(() => status.value.role === "leader", 5_000);
         await cluster.until(() => group.status.value.leader === me, 5_000);
         expect(group.status.value.source).toBe(source);

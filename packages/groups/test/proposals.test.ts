@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { commandsMax } from "../src/config.ts";
-import { at, followersOf, inCluster, leaderOf, peersOf } from "./cluster.ts";
+import { at, followersOf, inCluster, leaderOf, peerOfMember, peersOf } from "./cluster.ts";
 
 const strong = { consistency: "strong" } as const;
 
@@ -76,10 +76,11 @@ describe("proposals", () => {
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);
       const leader = leaderOf(members);
-      leader.transferLeadership(at(followersOf(members), 0).me);
+      const transferred = leader.transferLeadership(peerOfMember(at(followersOf(members), 0)));
       await expect(leader.propose({ name: "add", input: 1 })).rejects.toMatchObject({
         code: "NO_QUORUM",
       });
+      await transferred;
       expect((await leader.query("total", undefined, strong)).value).toBe(0);
     }));
 

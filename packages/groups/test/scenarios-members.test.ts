@@ -10,6 +10,7 @@ import {
   leaderOf,
   type Node,
   nodeOf,
+  peerOfMember,
 } from "./cluster.ts";
 
 const total = async (member: CounterGroup): Promise<number> => (await member.query("total")).value;
@@ -55,7 +56,7 @@ describe("a leader", () => {
     inCluster(async (cluster) => {
       const { members } = await cluster.group(3);
       const heir = at(followersOf(members), 0);
-      at(followersOf(members), 1).transferLeadership(heir.me);
+      await at(followersOf(members), 1).transferLeadership(peerOfMember(heir));
       await cluster.within(5_000, heir.when.isLeader());
       expect(await heir.execute("add", 1)).toBe(1);
     }));

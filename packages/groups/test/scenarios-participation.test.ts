@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { at, inCluster, leaderOf } from "./cluster.ts";
+import { at, inCluster, leaderOf, peerOfMember } from "./cluster.ts";
 
 describe("members that are not full voters", () => {
   it("an observer follows and sends commands, but never votes; alone it elects no leader", () =>
@@ -59,7 +59,7 @@ describe("members that are not full voters", () => {
           );
           await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
           const first = at(members, 0);
-          leaderOf(members).transferLeadership(first.me);
+          await leaderOf(members).transferLeadership(peerOfMember(first));
           await cluster.within(5_000, first.when.isLeader());
           await first.execute("add", 1);
           const rest = members.slice(1);

@@ -5,6 +5,7 @@ import {
   type GroupId,
   isMosaikError,
   MosaikError,
+  type PeerId,
   type Watch,
   WatchSource,
 } from "@mosaik/primitives";
@@ -99,7 +100,7 @@ export class GroupHandle implements UntypedGroup {
   #closing: Promise<void> | undefined;
   /** The commands that wait until the member knows the version of its group, in the order of their calls. */
   readonly #held: { readonly send: () => void; readonly failed: (error: unknown) => void }[] = [];
-  /** What stops the running calls of `lead` and `watch`. */
+  /** What stops the running calls of `lead`, `watch` and `transferLeadership`. */
   readonly #running = new Set<() => void>();
   readonly #machineUpgrade = new MachineUpgrade();
   #isBeginning = false;
@@ -252,6 +253,7 @@ export class GroupHandle implements UntypedGroup {
     const done = lead({
       context,
       group: this,
+      machineName: this.#init.definition.name,
       run,
       link: (stop) => this.#link(stop, options.signal),
     });
@@ -275,8 +277,19 @@ export class GroupHandle implements UntypedGroup {
     return { [Symbol.dispose]: close };
   }
 
-  transferLeadership(to: MemberId): void {
-    this.#member.transfer(to);
+  async transferLeadership(to?: PeerId, options: Wait = {}): Promise<void> {
+    const isPeer = to === undefined || (typeof to === "string" && !to.includes("#"));
+    checkType("the target of transferLeadership()", "a peer id", to, isPeer);
+    checkOptions("transferLeadership()", options, waitOptions);
+    options.signal?.throwIfAborted();
+    this.#checkMayWrite();
+    const stop = new AbortController();
+    using _linked = this.#link(stop, options.signal);
+    stop.signal.throwIfAborted();
+    const { succession } = this.#member;
+    await (to === undefined
+      ? succession.giveWay(stop.signal)
+      : succession.transferTo(to, stop.signal));
   }
 
   place(placement: Placement): void {

@@ -25,6 +25,7 @@ import { OrphanWatch } from "./orphan-watch.ts";
 import { createRaftNode, type DriverListener, RaftDriver } from "./raft-driver.ts";
 import { countStorageError, GroupStatusSource, logWriteTime } from "./status.ts";
 import { StorageWatch } from "./storage-watch.ts";
+import { Succession } from "./succession.ts";
 import { SwitchWatch } from "./switch-watch.ts";
 import { VersionInForce } from "./version-in-force.ts";
 
@@ -54,6 +55,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   readonly bonds: PeerLinks;
   readonly departure: Departure;
   readonly operator: OperatorActions;
+  readonly succession: Succession;
 
   readonly #init: GroupNodeInit<Command, Result, Query, Answer>;
   readonly #log: Logger;
@@ -90,6 +92,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     this.requests = this.#createRequests();
     this.version = this.#createVersion();
     this.operator = this.#createOperator();
+    this.succession = this.#createSuccession();
     this.departure = new Departure(this.#shared());
     this.#discoveryWatch = new DiscoveryWatch(this.#shared());
     this.#storageWatch = this.#createStorageWatch();
@@ -120,6 +123,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       () => this.#discoveryWatch.start(),
       () => this.#duplicateWatch.start(),
       () => this.#switchWatch.start(),
+      () => this.succession.start(),
     ];
     // A step can stop the member, as when the driver replays an entry that cannot be applied.
     for (const step of steps) if (this.#lifecycle.isRunning) step();
@@ -163,6 +167,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     this.#duplicateWatch.close();
     this.machine.stop();
     this.#switchWatch.close();
+    this.succession.close();
     this.requests.stopCarryover();
     this.#storageWatch.close();
     this.#orphanWatch.close();
@@ -326,9 +331,9 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #bondListener(): PeerLinksListener {
     return {
-      up: (member, memberKind, level) => {
+      up: (member, memberKind, level, isReluctant) => {
         this.#leaderClient.bonded(member);
-        this.#driver.post({ kind: "bond", member, memberKind, level, up: true });
+        this.#driver.post({ kind: "bond", member, memberKind, level, isReluctant, up: true });
         this.#snapshots.bonded(member, memberKind);
         this.machine.checks.repeat();
         this.#discoveryWatch.review();
@@ -558,6 +563,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       ...this.#init,
       incarnation: storage.incarnation,
       memberKind: kind,
+      isReluctant: this.#isReluctant,
       machine: {
         name: definition.name,
         signature: definition.signature,
@@ -633,6 +639,20 @@ export class GroupNode<Command, Result, Query, Answer> {
       commands: this.requests.commands,
       status: this.status,
       askLeader: (settings) => this.#leaderClient.configure(settings),
+    });
+  }
+
+  get #isReluctant(): boolean {
+    return this.#init.limits.electionTimeoutFactor > 1;
+  }
+
+  #createSuccession(): Succession {
+    return new Succession({
+      ...this.#shared(),
+      isReluctant: this.#isReluctant,
+      leaderClient: this.#leaderClient,
+      status: this.overview,
+      failure: () => this.failure,
     });
   }
 

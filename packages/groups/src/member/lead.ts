@@ -3,10 +3,12 @@ import { backoffMs, detached, onAbort, sleep, waitAtMost } from "@mosaik/primiti
 import type { ServiceContext } from "@mosaik/transport";
 import { leadBackoff, leadStopMs } from "../config.ts";
 import type { Group, GroupLeadership } from "../groups.ts";
+import { LeadFailures } from "./lead-failures.ts";
 
 interface LeadInit<Value> {
-  readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle">;
-  readonly group: Pick<Group, "id" | "overview" | "when">;
+  readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle" | "diagnostics">;
+  readonly group: Pick<Group, "id" | "overview" | "when" | "transferLeadership">;
+  readonly machineName: string;
   readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
   /** Makes a controller abort when the caller gives up or the group closes. */
   readonly link: (stop: AbortController) => Disposable;
@@ -18,6 +20,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
   const stop = new AbortController();
   const { signal } = stop;
   const ended = Promise.withResolvers<void>();
+  using throws = new LeadFailures(context, init.machineName, group.id);
   using _linked = init.link(stop);
   using _work = context.lifecycle.addWork((withinMs) => {
     stop.abort(new MosaikError("CLOSED", "the node is closing"));
@@ -26,7 +29,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
   try {
     for (;;) {
       await group.when.isLeader({ signal });
-      const outcome = await leadTerm(init, signal);
+      const outcome = await leadTerm(init, throws, signal);
       if (outcome !== "interrupted") return outcome.value;
     }
   } finally {
@@ -37,6 +40,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
 /** Calls the function until it returns or the present leadership ends. */
 async function leadTerm<Value>(
   { context, group, run }: LeadInit<Value>,
+  throws: LeadFailures,
   signal: AbortSignal,
 ): Promise<{ readonly value: Value } | "interrupted"> {
   const { clock, random, log } = context;
@@ -47,9 +51,11 @@ async function leadTerm<Value>(
   using _watching = group.overview.subscribe((now) => {
     if (!now.isLeader || now.term !== term || now.instance !== instance) leadership.abort();
   });
+  throws.beginTerm();
   for (let failures = 1; !leadership.signal.aborted; failures++) {
     const attempt = new AbortController();
     using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
+    let givesWay = false;
     try {
       const value = await detached(() => run({ signal: attempt.signal, token: term }));
       // A function that returns because the leadership has ended has not finished its work.
@@ -57,8 +63,16 @@ async function leadTerm<Value>(
     } catch (error) {
       if (!isAbortOf(attempt.signal, error))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
+      if (!leadership.signal.aborted) givesWay = throws.record(error) === "give-way";
     } finally {
       attempt.abort(); // what the run has left behind must not overlap with the next run
+    }
+    if (givesWay) {
+      log.warn("this leader tries to hand over, because lead() keeps failing", { group: group.id });
+      await group.transferLeadership(undefined, { signal: leadership.signal }).catch((error) => {
+        if (!leadership.signal.aborted)
+          log.warn("no voter has taken over", { group: group.id, error });
+      });
     }
     const pauseMs = backoffMs(leadBackoff, failures, random);
     await sleep(clock, pauseMs, leadership.signal).catch(() => {}); // the loop sees the abort

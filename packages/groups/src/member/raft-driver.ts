@@ -6,6 +6,7 @@ import type { MemberWiring } from "../groups.ts";
 import type { UsedOutlines } from "../machine/outline.ts";
 import { encodeFrame, encodeSharedFrame, isUrgent } from "../peers/frames.ts";
 import type { RestartCandidates } from "../raft/bootstrap.ts";
+import type { Fitness } from "../raft/leader.ts";
 import type { RaftLimits } from "../raft/limits.ts";
 import type { HardState, HashRecord, RaftEntry, SnapshotMeta } from "../raft/log.ts";
 import {
@@ -137,6 +138,11 @@ export class RaftDriver {
    */
   positionOf(member: MemberId): number | undefined {
     return this.#init.node.positionOf(member);
+  }
+
+  /** Whether a member could take over from this leader. */
+  fitnessOf(member: MemberId): Fitness {
+    return this.#init.node.fitnessOf(member);
   }
 
   /** The read index, if this member leads and is a majority by itself. */

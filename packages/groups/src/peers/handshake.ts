@@ -116,6 +116,7 @@ export class PeerHandshake {
       outlines,
       holdsState,
       latestVersion,
+      ...(this.#init.isReluctant && { isReluctant: true }),
     };
   }
 

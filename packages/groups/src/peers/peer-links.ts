@@ -25,7 +25,7 @@ import { type LocalMachine, SignatureCheck } from "./signature-check.ts";
 /** Events of a member's bonds. */
 export interface PeerLinksListener {
   /** A bond was established. `level`: the latest feature level that both ends know. */
-  up(member: MemberId, kind: MemberKind, level: number): void;
+  up(member: MemberId, kind: MemberKind, level: number, isReluctant: boolean): void;
   /** A bond was lost; recently sent frames may be lost too. */
   down(member: MemberId): void;
   /** Frames of a member, in order. */
@@ -48,6 +48,7 @@ export interface PeerLinksInit {
   readonly machine: LocalMachine;
   readonly incarnation: string;
   readonly memberKind: MemberKind;
+  readonly isReluctant: boolean;
   /** Rules for peers that know the key. Default: all are accepted, and may write. */
   readonly allow: GroupPolicy;
   /** The grant that every bonded peer needs. */
@@ -152,6 +153,12 @@ export class PeerLinks {
   /** True if a peer has announced that it is halted, although it keeps its bond. */
   isHalted(peer: PeerId): boolean {
     return this.#bonds.get(peer)?.isHalted === true;
+  }
+
+  /** True if this node, or a peer that it has a bond with, has joined as `reluctant`. */
+  isReluctant(peer: PeerId): boolean {
+    const { context, isReluctant } = this.#init;
+    return peer === context.peer ? isReluctant : this.#bonds.get(peer)?.isReluctant === true;
   }
 
   /** Tells the other members, and those that bond later, whether this one is halted. */
@@ -408,7 +415,7 @@ export class PeerLinks {
     else this.#plan.bonded(peer, this.#now);
     this.#init.context.log.debug("bonded", { peer });
     this.#changed(bond, 1);
-    this.#init.listener.up(member, bond.memberKind, bond.link.version);
+    this.#init.listener.up(member, bond.memberKind, bond.link.version, bond.isReluctant);
   }
 
   /** Closes a link to a member whose release does not know what this group uses. */
@@ -572,6 +579,7 @@ export class PeerLinks {
       outlines: machine.outlines.map((one) => ({ ...one, isUsed: machine.hasUsed(one.version) })),
       holdsState: machine.holdsState(),
       latestVersion: machine.latestVersion,
+      isReluctant: this.#init.isReluctant,
     });
     const bond = new PeerLink(this.#init, link, session, this, hello);
     if (link.closed) this.#plan.failed(link.peer, this.#now);
@@ -669,6 +677,7 @@ export class PeerLink {
   info: PeerInfo | undefined;
   /** Whether the other end has announced that it is halted. */
   isHalted = false;
+  isReluctant = false;
   #member: MemberId | undefined;
   #memberKind: MemberKind = "data";
   /** The latest version of the machine that the other end knows. */
@@ -750,6 +759,7 @@ export class PeerLink {
     this.#member = memberId(this.link.peer, incarnation);
     this.#memberKind = memberKind;
     this.machineVersion = step.established.latestVersion;
+    this.isReluctant = step.established.isReluctant === true;
     this.#owner.established(this, step.established);
   }
 

@@ -97,6 +97,8 @@ export type Input =
       readonly memberKind: MemberKind;
       /** The latest feature level that both know. Default: 0, none. */
       readonly level?: number;
+      /** True if the member should lead only while no normal voter can. Default: false. */
+      readonly isReluctant?: boolean;
       readonly up: boolean;
     }
   /** Commands to replicate, in this order, with no others between them. */

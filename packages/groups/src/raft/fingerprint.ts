@@ -23,6 +23,7 @@ export function fingerprint(core: Core, isSettled = false): string {
     core.snapshotPolicy.describe(),
     [...core.leaving],
     [...core.unreachable],
+    [...core.reluctant],
     [...core.domains],
     core.bootstrap?.describe(core),
   ]);

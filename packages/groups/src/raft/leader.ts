@@ -226,14 +226,28 @@ function successor(core: Core, leader: Leader): MemberId | undefined {
   return next && leader.progress.get(next)?.match === core.log.lastIndex ? next : undefined;
 }
 
-/** The voter that has the longest log, among those that are answering and not leaving. */
+/** A voter that answers and is not leaving can take over. It is `slow` if it has stalled recently. */
+export type Fitness = "fit" | "slow" | "unable";
+
+export function fitnessOf(core: Core, id: MemberId): Fitness {
+  const progress = core.role.state === "leader" ? core.role.progress.get(id) : undefined;
+  if (progress === undefined || core.unreachable.has(id) || core.leaving.has(id)) return "unable";
+  const isThere = core.now - progress.lastContactMs < core.limits.minElectionMs;
+  const mayLead = core.membership.find(id) !== undefined && isVoter(core, id);
+  if (!isThere || !mayLead) return "unable";
+  return progress.isSlow ? "slow" : "fit";
+}
+
+/** The voter that has the longest log, among those that can take over. Reluctant voters come last. */
 function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
-  const able = [...leader.progress].filter(([id, { lastContactMs }]) => {
-    const isThere = core.now - lastContactMs < core.limits.minElectionMs;
-    const mayLead = core.membership.find(id) !== undefined && isVoter(core, id);
-    return isThere && !core.unreachable.has(id) && mayLead && !core.leaving.has(id);
-  });
-  return able.sort(([, one], [, other]) => other.match - one.match)[0]?.[0];
+  const able = [...leader.progress].filter(([id]) => fitnessOf(core, id) !== "unable");
+  const first = able.sort(([, one], [, other]) => other.match - one.match)[0]?.[0];
+  if (first === undefined || !core.reluctant.has(first)) return first;
+  // Writes stop until the successor has the whole log, so a voter that is stuck is not worth the wait.
+  const isAdvancing = ({ state, confirmedMs }: Progress): boolean =>
+    state !== "snapshot" && core.now - confirmedMs < core.limits.minElectionMs;
+  const normal = able.find(([id, progress]) => !core.reluctant.has(id) && isAdvancing(progress));
+  return normal?.[0] ?? first;
 }
 
 /** Steps down and asks one of the other voters to start an election at once. */
@@ -452,8 +466,9 @@ export function onTransfer(core: Core, wanted: MemberId | undefined): void {
   const { role } = core;
   if (role.state !== "leader" || role.transfer) return;
   const to = wanted ?? mostAdvanced(core, role);
-  if (to === undefined || to === core.id) return;
-  if (!isVoter(core, to) || !core.membership.find(to)) return;
+  // Whoever asked may know less than we do, and writes must not stop for a transfer that cannot succeed.
+  if (to === undefined || fitnessOf(core, to) === "unable") return;
+  if (wanted !== undefined && core.reluctant.has(wanted)) return;
   const deadlineMs = core.now + core.limits.minElectionMs;
   role.transfer = { to, deadlineMs, unlessSlow: false, sent: false };
   transferLeadership(core, role);

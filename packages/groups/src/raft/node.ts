@@ -35,6 +35,8 @@ import {
   advanceCommit,
   beginRound,
   checkQuorum,
+  type Fitness,
+  fitnessOf,
   onAppendReply,
   onConfigure,
   onHeartbeatReply,
@@ -178,6 +180,11 @@ export class RaftNode {
     return positionOf(this.#core, member);
   }
 
+  /** Whether a member could take over from this leader. It is `unable` if this member does not lead. */
+  fitnessOf(member: MemberId): Fitness {
+    return fitnessOf(this.#core, member);
+  }
+
   /** The read index, if this member leads and is a majority by itself. */
   get soleReadIndex(): number | undefined {
     return soleReadIndex(this.#core);
@@ -256,6 +263,8 @@ export class RaftNode {
       case "bond":
         if (input.up) core.levels.set(input.member, input.level ?? 0);
         else core.levels.delete(input.member); // it may return with an earlier release
+        if (input.isReluctant) core.reluctant.add(input.member);
+        else core.reluctant.delete(input.member);
         return this.#bond(input.member, input.up ? input.memberKind : undefined);
       case "snapshot-saved":
         return onSnapshotSaved(core, input.meta, input.bytes);

@@ -78,6 +78,8 @@ export class Core {
    * would.
    */
   readonly unreachable = new Set<MemberId>();
+  /** The bonded members that should lead only while no normal voter can. */
+  readonly reluctant = new Set<MemberId>();
   /** The failure domains of the members that are known, by peer id. */
   domains: ReadonlyMap<string, string> = new Map();
   /** Members of other instances in sight: they regularly receive a hello. */

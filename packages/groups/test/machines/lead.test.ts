@@ -1,7 +1,7 @@
 import { onAbort } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import type { GroupLeadership } from "../../src/index.ts";
-import { at } from "../cluster.ts";
+import { at, peerOfMember } from "../cluster.ts";
 import { account } from "./account.ts";
 import { withHosts } from "./hosts.ts";
 
@@ -20,10 +20,10 @@ it("each leadership has a run with its term, which begins when the run before it
       await cleanedUp.promise;
     });
     const { term } = first.status.value;
-    first.transferLeadership(second.me);
+    await first.transferLeadership(peerOfMember(second));
     expect(await second.lead(({ token }) => token)).toBeGreaterThan(term);
     await aborted(at(runs, 0).signal);
-    second.transferLeadership(first.me);
+    await second.transferLeadership(peerOfMember(first));
     await first.when.isLeader();
     await first.execute("withdraw", 1);
     expect(runs).toHaveLength(1);

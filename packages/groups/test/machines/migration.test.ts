@@ -1,5 +1,6 @@
 import { expect, expectTypeOf, it } from "vitest";
 import { defineMachine } from "../../src/index.ts";
+import { peerOfMember } from "../cluster.ts";
 import { read, withHosts } from "./hosts.ts";
 
 /** The rules of a sum in the usual form. Its answer names the version. */
@@ -124,7 +125,7 @@ it("a member that was rolled back holds up the switch, although the log has its 
     // This member reads the announcement only now, when the canary is connected again.
     const next = await late.start(Second);
     await next.when.settled();
-    for (const member of [steady, rolledBack]) member.transferLeadership(next.me);
+    await steady.transferLeadership(peerOfMember(next));
     await next.when.isLeader();
     await network.sleep(5_000);
     expect(await read(rolledBack)).toEqual({ version: 1, total: 1 });

@@ -1,8 +1,10 @@
 // Follows the procedures in docs/operations/machine-versions.md.
+
 import { expect, it } from "vitest";
 import { switchReportMs } from "../../src/config.ts";
 import { defineMachine } from "../../src/index.ts";
 import { memoryStorage } from "../../src/storage/memory/index.ts";
+import { peerOfMember } from "../cluster.ts";
 import { withHosts } from "./hosts.ts";
 import { backUp, restore, Till, TillWithTips, tillRules } from "./till.ts";
 
@@ -86,7 +88,7 @@ it("a problem names the member that holds the switch back for long", { tags: "sl
     await (await hosts[0].start(TillWithTips)).when.settled();
     const member = await hosts[1].start(TillWithTips);
     await member.when.settled();
-    member.transferLeadership(old.me); // the leader need not know the new version itself
+    await member.transferLeadership(peerOfMember(old)); // the leader need not know the new version itself
     await old.when.isLeader();
     await network.sleep(switchReportMs - 30_000);
     expect(messages()).toEqual([]);

@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine } from "../../src/index.ts";
 import { raftLimits } from "../../src/raft/limits.ts";
+import { peerOfMember } from "../cluster.ts";
 import { account } from "./account.ts";
 import { read, withHosts } from "./hosts.ts";
 
@@ -103,7 +104,7 @@ it("a leader whose results are disputed does not win by giving its state to a me
     const options = { tuning: { snapshotEntries: 20, snapshotTrailing: 0, heldLogBytes: 0 } };
     const members = await network.startAll((host) => account({ fee: host === 0 ? 1 : 0 }), options);
     const [wrong, right] = members;
-    for (const member of members) member.transferLeadership(wrong.me);
+    await right.transferLeadership(peerOfMember(wrong));
     await wrong.when.isLeader();
     await network.hosts[2].close();
     await right.execute("withdraw", 1);

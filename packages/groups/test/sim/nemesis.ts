@@ -197,7 +197,7 @@ export class Nemesis {
         if (node.plan.durable) node.crashAtCall = randomInteger(random, 1, 40);
         return;
       case "transfer":
-        return leader?.group?.transferLeadership(node.group?.me ?? leader.group.me);
+        return void leader?.group?.transferLeadership(node.peer).catch(() => {}); // any node may be drawn
       case "configure":
         return void this.#configure(node);
       case "clock-step":

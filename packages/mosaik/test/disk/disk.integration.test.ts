@@ -121,11 +121,8 @@ describe("a data node with a damaged database", { timeout }, () => {
       third = await start("third", first, log);
       await settled();
       do {
-        // Reads go to the leader. Only the present leader can hand over, and it may fail to.
-        const to = third.dataNode?.group.me;
-        await Promise.allSettled(
-          [first, second].map(async (node) => to && node.dataNode?.group.transferLeadership(to)),
-        );
+        // Reads go to the leader. The transfer fails if the damage is found first.
+        first.dataNode?.group.transferLeadership(third.peer).catch(() => {});
         expect(new Uint8Array((await slots.get(100)) ?? []), how).toEqual(value);
       } while ((setAside() ?? former) === former);
       await settled();

@@ -44,7 +44,11 @@ async function transfer({ sim, victim, space, skip }: Strike): Promise<void> {
   const successor = victim.groupOf(space)?.me;
   const leader = sim.leaderOf(space);
   if (successor === undefined || leader === undefined || leader === victim) return skip();
-  leader.groupOf(space)?.transferLeadership(successor);
+  // The victim may have no vote, or suffer from another fault.
+  leader
+    .groupOf(space)
+    ?.transferLeadership(victim.peer)
+    .catch(() => {});
 }
 
 async function configure({ dice, victim, space, skip }: Strike): Promise<void> {

@@ -11,6 +11,8 @@ export interface Plan {
   /** The probability that a member makes payments in a tenth of a second. */
   readonly load: number;
   readonly snapshotEntries: number;
+  /** If set, the leadership is moved after the storm, among `normal` voters or with one that is `reluctant`. */
+  readonly succession: "normal" | "reluctant" | undefined;
   readonly faults: readonly FaultName[];
   /** The nodes without a disk. An observer has chosen no storage, and a spare is a member in memory. */
   readonly guests: readonly ("observer" | "spare")[];
@@ -31,11 +33,14 @@ const faults: readonly FaultName[] = [
   "lossy",
 ];
 
+const successions: Record<number, Plan["succession"]> = { 0: "normal", 6: "reluctant" };
+
 export function drawPlan(dice: Dice, seed: number): Plan {
   const stormy = seed % 2 === 0 ? "correct" : "careless";
   const deploys = seed % 5 === 0 ? "orderly" : stormy;
   return {
     deploys,
+    succession: successions[seed % 8],
     load: dice.pick([0.02, 0.1, 0.3]),
     snapshotEntries: dice.pick([20, 10_000]),
     faults: deploys === "orderly" ? [] : dice.sample(faults, dice.between(0, 4)),

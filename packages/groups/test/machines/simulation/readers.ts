@@ -1,4 +1,5 @@
 import type { GroupLeadership } from "@mosaik/groups";
+import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Machine, Process, Simulation } from "@mosaik/simulator";
 import { spoil, tolerate } from "./caller.ts";
@@ -117,7 +118,9 @@ export class Readers {
           throw new Error("the leader's work has failed");
         }
         if (dice.chance(0.1))
-          bank.transferLeadership(dice.pick(members.filter(({ voting }) => voting)).id);
+          bank
+            .transferLeadership(dice.pick(members.filter(({ voting }) => voting)).peer)
+            .catch((error) => isMosaikError(error, "REJECTED") || tolerate(error));
       }
       if (process.isClosing || !dice.chance(0.5)) return;
       sim.count("slowRuns");

@@ -24,6 +24,7 @@ import {
   type Paid,
   type Release,
 } from "./releases.ts";
+import { Successors } from "./successors.ts";
 
 /**
  * Three members keep the books of a bank, while an operator deploys releases and callers change all that they touch.
@@ -45,6 +46,7 @@ class Banks implements WorkloadRun {
   readonly #readers: Readers;
   readonly #machines: Machine[];
   readonly #guests: Machine[];
+  readonly #successors: Successors;
   /** The release that each machine starts next, and the last release that has joined there. */
   readonly #installed = new Map<Machine, Release>();
   readonly #lastJoined = new Map<Machine, Release>();
@@ -69,6 +71,9 @@ class Banks implements WorkloadRun {
       const services = () => ({ groups: groups(kind === "spare" ? { storage: "memory" } : {}) });
       return sim.addMachine({ name: `${kind} ${slot}`, services, program });
     });
+    this.#successors = new Successors(sim, plan, this.#machines, ({ process }) =>
+      this.#banks.get(process),
+    );
     // Observers do not hold the switch back, so they are upgraded first.
     if (plan.deploys === "correct")
       for (const guest of this.#guests) this.#installed.set(guest, "versioned");
@@ -119,6 +124,7 @@ class Banks implements WorkloadRun {
       for (const books of answers) this.#model.audit(books);
       if (answers.some(({ version }) => version === 2)) sim.count("switches");
       if (!this.#model.hasDiffered) await this.#readers.settle(this.#all);
+      if (!this.#model.hasDiffered) await this.#successors.settle();
       return;
     }
     sim.violation("after a minute, the members neither agree nor report a difference");
@@ -254,6 +260,7 @@ class Banks implements WorkloadRun {
       const bank = await node.groups.join(definition, {
         key: GroupKey.of(new Uint8Array(16).fill(1)),
         founders: 3,
+        ...this.#successors.optionsOf(machine),
         tuning: { snapshotEntries: this.#plan.snapshotEntries, snapshotTrailing: 10 },
       });
       if (!process.isAlive || process.isClosing) return undefined;

@@ -363,7 +363,9 @@ export class RunningDataNode implements DataNode {
         if (successor === undefined) continue;
         // The health checks must not take the next term for a sign of an unstable group.
         this.#init.context.diagnostics.emit("data.hand-over", { group: group.id, term });
-        group.transferLeadership(successor.id);
+        group.transferLeadership(successor.peer).catch((error: unknown) => {
+          this.#init.context.log.debug("the leadership of a space was not handed over", { error });
+        });
       } else if (order.kind === "resize") {
         // A group that allows a single voter would never give a vote to the second of two.
         const minVoters =

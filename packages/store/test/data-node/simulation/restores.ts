@@ -130,9 +130,9 @@ class RestoresRun implements WorkloadRun {
   /** Makes a data node the leader, so that its own copy answers, and reads all pages there. */
   async #pagesOf(machine: Machine): Promise<string[]> {
     const sim = this.#sim;
-    const { node, group } = running(machine);
+    const { node } = running(machine);
     const leader = sim.leaderOf("default");
-    if (leader !== machine) leader?.group?.transferLeadership(group.me);
+    if (leader !== machine) leader?.group?.transferLeadership(machine.peer).catch(() => {}); // checked below
     await sim.expect(
       `${machine.name} leads`,
       () => sim.leaderOf("default") === machine && sim.isSettled,

@@ -322,8 +322,11 @@ class PlacementRun implements WorkloadRun {
       await sim.sleep(2_000);
       const planner = sim.leaderOf("default");
       const next = this.#dice.pick(model.membersOf("default").filter((one) => one !== planner));
-      const successor = next.groupOf("default")?.me;
-      if (successor !== undefined) planner?.groupOf("default")?.transferLeadership(successor);
+      // The absences must add up whether or not the planner changes.
+      planner
+        ?.groupOf("default")
+        ?.transferLeadership(next.peer)
+        .catch(() => {});
       await sim.sleep(2_000);
     }
   }
