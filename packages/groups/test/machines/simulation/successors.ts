@@ -87,7 +87,7 @@ export class Successors {
     }
     for (const machine of this.#normal) {
       const problems = machine.process?.node.status.value.problems ?? [];
-      if (!turns.slice(0, length).some((turn) => turn.machine === machine))
+      if (!turns.slice(1).some((turn) => turn.machine === machine))
         sim.violation(`${machine.name} did not get its turn`);
       else if (!problems.some(({ name }) => name === "handler.failing"))
         sim.violation(`${machine.name} does not report its failing work`);
