@@ -9,7 +9,7 @@ const reportAfterMs = 30_000;
 const forgetAfterMs = 300_000;
 
 /** What a handler works on. */
-export type HandlerFacts = {
+type HandlerFacts = {
   /** A phrase for the title, such as `the function checkout` or `the consumer group alerts of quotes`. */
   readonly subject: string;
   /** The name of its queue, if it has one. */
