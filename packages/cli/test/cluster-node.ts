@@ -33,13 +33,10 @@ const node = await createNode({
   tuning: { data: { timings } },
 });
 const key = parseGroupKey(groupKey);
-// the others lead only if the first cannot, so that the leader is always the same
-const participation = name === "member-1" ? "normal" : "reluctant";
 const joined = {
   key,
   storage: memoryStorage(),
   founders: 3,
-  participation,
   timings,
 } as const;
 const group = await node.groups.join(Counter, joined);
@@ -70,6 +67,7 @@ await group.when.online();
 const prices = await node.open(Prices);
 for await (const { version } of group.status.changes()) if (version > 0) break; // an entry of the log
 if (isProducer) {
+  await group.transferLeadership(node.peer); // so that the leader is always the same
   await group.executeMany([
     ["add", 1],
     ["add", 2],
