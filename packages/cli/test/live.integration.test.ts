@@ -241,7 +241,7 @@ describe("groups", () => {
       { args: [...backUp, "counter.state"], cwd },
       { args: [...backUp, "nowhere/counter.state"], cwd },
       { args: ["groups", "backup", "x", "x.state"], cwd },
-      { args: [...backUp, "again.state", "--json"], cwd },
+      { args: [...backUp, "again.state", "--json", "--from", cluster.nodes[1]?.peer ?? ""], cwd },
     );
     expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);
     const backup = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);

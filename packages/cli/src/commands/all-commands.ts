@@ -400,6 +400,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("backup", inspecting, "save a group's state to a file")
         .argument("<group>", groupText)
         .argument("<file>", "file to create; must not exist yet")
+        .option("--from <peer>", "member whose state to save (default: the leader)")
         .action(run(async () => (await import("./groups/snapshot.ts")).backUpGroup)),
       command(
         "keep",

@@ -9,6 +9,7 @@ import { abortable, formatBytes } from "@mosaik/primitives/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, systemCodeOf, unwritable } from "../../errors.ts";
+import { findPeer } from "../../network/names.ts";
 import { inspectToRead } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
@@ -24,13 +25,24 @@ export async function backUpGroup(
   environment: Environment,
   nameOrId: string,
   path: string,
-  options: InspectFlags,
+  options: InspectFlags & { readonly from?: string },
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const file = resolve(environment.cwd, path);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
-    const { head, size, peer } = await saveSnapshot(environment, options, session, group, file);
+    const from =
+      options.from === undefined
+        ? undefined
+        : await findPeer(environment, options, session, options.from);
+    const { head, size, peer } = await saveSnapshot(
+      environment,
+      options,
+      session,
+      group,
+      file,
+      from,
+    );
     const { machine, position } = head;
     const facts = { file, bytes: size, group: group.id, machine, position, peer };
     const what = `state of '${machine}' at position ${position}, from ${peerLabel(peer)}`;
@@ -52,7 +64,7 @@ export async function backUpGroup(
 /**
  * Writes a group's current state to a new file, and returns its header, its size in bytes and the
  * member that it came from. If a member fails, for example because its files are damaged, the other
- * members are tried. No file is left after an error.
+ * members are tried, unless `from` names the member. No file is left after an error.
  */
 export async function saveSnapshot(
   environment: Environment,
@@ -60,6 +72,7 @@ export async function saveSnapshot(
   session: NodeSession<CliNode>,
   group: GroupView,
   file: string,
+  from?: PeerId,
 ): Promise<{ readonly head: SnapshotHead; readonly size: number; readonly peer: PeerId }> {
   const saveFrom = async (peer: PeerId) => {
     await using inspection = await inspectToRead(environment, options, session, peer);
@@ -67,6 +80,7 @@ export async function saveSnapshot(
     const { result: head, size } = await saveFile(environment, options, file, download, session);
     return { head, size, peer };
   };
+  if (from !== undefined) return saveFrom(from);
   let peer = keeperOf(group);
   for (const next of substitutesFor(peer, group)) {
     try {
