@@ -42,9 +42,18 @@ export interface GroupsOptions {
    * @internal
    */
   readonly adaptMachine?: (definition: RawDefinition) => RawDefinition;
+  /**
+   * Is called when a function of `lead` has thrown. The test kit then skips no time, or its retry would not come.
+   * @internal
+   */
+  readonly onLeadFailure?: () => void;
 }
 
-const optionNames: OptionNames<GroupsOptions> = { storage: true, adaptMachine: true };
+const optionNames: OptionNames<GroupsOptions> = {
+  storage: true,
+  adaptMachine: true,
+  onLeadFailure: true,
+};
 
 /**
  * Creates the groups service, for a node that you assemble with `composeNode`. It needs the
@@ -61,7 +70,7 @@ const optionNames: OptionNames<GroupsOptions> = { storage: true, adaptMachine: t
 export function groups(
   options: GroupsOptions = {},
 ): ServiceFactory<Groups, { discovery: Discovery }> {
-  checkOptions("groups()", options, hideOptions(optionNames, ["adaptMachine"]));
+  checkOptions("groups()", options, hideOptions(optionNames, ["adaptMachine", "onLeadFailure"]));
   checkStorage(options.storage);
   return groupsSpeaking(GroupProtocol, options);
 }
@@ -98,7 +107,7 @@ class GroupsService implements Groups {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #protocol: GroupProtocol;
-  readonly #adaptMachine: GroupsOptions["adaptMachine"];
+  readonly #options: GroupsOptions;
   readonly #memberships = new Map<GroupId, JoinedGroup>();
   readonly #announced = new Map<string, JoinedGroup>();
   readonly #serving: Disposable;
@@ -116,7 +125,7 @@ class GroupsService implements Groups {
     this.#context = context;
     this.#discovery = discovery;
     this.#protocol = protocol;
-    this.#adaptMachine = options.adaptMachine;
+    this.#options = options;
     const reception = new HelloAcceptor(context.clock, (link, hello) => {
       const membership = this.#announced.get(encodeHex(hello.announced));
       if (membership?.bonds) return membership.bonds.accept(link, hello);
@@ -257,7 +266,7 @@ class GroupsService implements Groups {
     { givesWay, placed, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine, allow, prefer } = options;
-    const definition: RawDefinition = this.#adaptMachine?.(machine) ?? machine;
+    const definition: RawDefinition = this.#options.adaptMachine?.(machine) ?? machine;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
     const read = allRules(definition.allow?.read, allow);
     const context = withFacts(this.#context, logFacts);
@@ -323,6 +332,7 @@ class GroupsService implements Groups {
       const member = await membership.opened;
       await member.machine.startup.done;
       return new code.GroupHandle({
+        onLeadFailure: this.#options.onLeadFailure,
         id: identity.id,
         definition: machine,
         commandBytesMax: limits.commandBytesMax,

@@ -77,6 +77,7 @@ export interface GroupHandleInit {
   readonly group: JoinedGroup;
   /** Releases the member when the handle closes. */
   readonly release: () => Promise<void>;
+  readonly onLeadFailure: (() => void) | undefined;
   /** Closes the handle when it aborts. */
   readonly signal: AbortSignal | undefined;
 }
@@ -255,6 +256,7 @@ export class GroupHandle implements UntypedGroup {
       group: this,
       machineName: this.#init.definition.name,
       run,
+      onFailure: this.#init.onLeadFailure,
       link: (stop) => this.#link(stop, options.signal),
     });
     done.catch(ignore); // most callers never wait for it, and closing must not end their process

@@ -10,6 +10,7 @@ interface LeadInit<Value> {
   readonly group: Pick<Group, "id" | "overview" | "when" | "transferLeadership">;
   readonly machineName: string;
   readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
+  readonly onFailure: (() => void) | undefined;
   /** Makes a controller abort when the caller gives up or the group closes. */
   readonly link: (stop: AbortController) => Disposable;
 }
@@ -39,7 +40,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
 
 /** Calls the function until it returns or the present leadership ends. */
 async function leadTerm<Value>(
-  { context, group, run }: LeadInit<Value>,
+  { context, group, run, onFailure }: LeadInit<Value>,
   throws: LeadFailures,
   signal: AbortSignal,
 ): Promise<{ readonly value: Value } | "interrupted"> {
@@ -67,6 +68,7 @@ async function leadTerm<Value>(
     } finally {
       attempt.abort(); // what the run has left behind must not overlap with the next run
     }
+    if (!leadership.signal.aborted) onFailure?.();
     if (givesWay) {
       log.warn("this leader tries to hand over, because lead() keeps failing", { group: group.id });
       await group.transferLeadership(undefined, { signal: leadership.signal }).catch((error) => {

@@ -159,6 +159,7 @@ export class Machine {
       diagnostics: diagnostics({ localKey: async () => localKey }),
       views: adaptedViews((definition) => viewChecks.adapt(definition)),
       groups: groups({
+        onLeadFailure: () => driver.disturbed(),
         adaptMachine: (definition) => {
           if (!definition.isBuiltIn) driver.groupJoined();
           return stateChecks.adapt(definition);

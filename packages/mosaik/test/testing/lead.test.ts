@@ -1,4 +1,4 @@
-import { createGroupKey, defineMachine } from "mosaik";
+import { createGroupKey, defineMachine, silentLogger } from "mosaik";
 import { createTestNode } from "mosaik/testing";
 import { expect, it } from "vitest";
 
@@ -35,4 +35,13 @@ it("advances time while the function of a leader is still running", async () => 
   });
   await node.advance(25_000);
   expect((await ticks.query("count")).value).toBe(1);
+});
+
+it("does not skip the retries of a leader that keeps failing", async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const ticks = await node.groups.join(Ticks, { key: createGroupKey(), founders: [node.peer] });
+  await ticks.when.isLeader();
+  void ticks.lead(() => Promise.reject(new Error("down")));
+  await node.advance(60_000);
+  expect(node.status.value.problems).toMatchObject([{ name: "handler.failing" }]);
 });
