@@ -1,7 +1,6 @@
 import {
   type Clock,
   condition,
-  isMosaikError,
   type Logger,
   MosaikError,
   type PeerId,
@@ -35,13 +34,11 @@ interface SuccessionInit {
  *
  * 1. A reluctant member, or a member that is known to be unreachable, is never asked to take over.
  * 2. Voters take turns in the order of their ids, so two failing members cannot keep the lead from a third.
- * 3. A transfer asks each leader once, because a request that fails stops writes for an election timeout.
+ * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
  * 4. A reluctant leader hands over once a normal voter has caught up.
  */
 export class Succession {
   readonly #init: SuccessionInit;
-  /** The last voter that did not take over in time. For the rest of that term, the turns continue after it. */
-  #missed: { readonly term: number; readonly id: MemberId } | undefined;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -60,12 +57,11 @@ export class Succession {
 
   /** The voters that can take over from the leader, in the order of their turns. */
   get candidates(): GroupMember[] {
-    const { members, leader, term } = this.#init.status.value;
-    const last = this.#missed?.term === term ? this.#missed.id : (leader ?? "");
+    const { members, leader = "" } = this.#init.status.value;
     const able = members
       .filter((member) => member.id !== leader && this.refusalOf(member) === undefined)
       .sort((one, other) => (one.id < other.id ? -1 : 1));
-    return [...able.filter(({ id }) => id > last), ...able.filter(({ id }) => id <= last)];
+    return [...able.filter(({ id }) => id > leader), ...able.filter(({ id }) => id <= leader)];
   }
 
   /** Says why a member cannot take over, as far as this node knows. */
@@ -99,48 +95,51 @@ export class Succession {
       throw new MosaikError("NOT_FOUND", `${peer} is not a member of the group, so it cannot lead`);
     const refusal = this.refusalOf(target);
     if (refusal !== undefined) throw refusal;
-    await this.#transfer(target.id, (leader) => peerOf(leader) === peer, signal);
+    await this.#transfer([target], (leader) => peerOf(leader) === peer, signal);
   }
 
   /** Hands over to the next voter, if this member leads. It throws the errors of `Group.transferLeadership`. */
   async giveWay(signal: AbortSignal): Promise<void> {
     const { id, driver } = this.#init;
     if (driver.leader !== id) return;
-    const [next] = this.candidates;
-    if (next === undefined) {
+    const { candidates } = this;
+    if (candidates.length === 0) {
       const message = "this member keeps leading, because no other normal voter is connected";
       throw new MosaikError("UNAVAILABLE", message);
     }
-    await this.#transfer(next.id, (leader) => leader !== id, signal);
+    await this.#transfer(candidates, (leader) => leader !== id, signal);
   }
 
+  /** Tries the targets in their order, until a wanted member leads. */
   async #transfer(
-    to: MemberId,
+    targets: readonly GroupMember[],
     isWanted: (leader: MemberId) => boolean,
     signal?: AbortSignal,
   ): Promise<void> {
-    const { clock, driver, leaderClient, status, failure } = this.#init;
-    const { limits, term } = driver.status;
-    const isDone = ({ leader }: GroupStatus): boolean => leader !== undefined && isWanted(leader);
+    const { id: me, clock, driver, leaderClient, status, failure } = this.#init;
+    const { limits } = driver.status;
+    const isDone = ({ leader, isLeader }: GroupStatus): boolean =>
+      leader !== undefined && isWanted(leader) && (leader !== me || isLeader);
     if (isDone(status.value)) return;
     let askedTerm: number | undefined;
+    let untried: GroupMember[] = [];
     let timer: Timer | undefined;
     const ask = (): void => {
-      timer = clock.after(limits.heartbeatMs, ask);
-      if (!leaderClient.isOpen || askedTerm === driver.status.term) return;
+      if (askedTerm !== driver.status.term) untried = [...targets];
       askedTerm = driver.status.term;
-      leaderClient.transfer(to);
+      const target = leaderClient.isOpen ? untried.shift() : undefined;
+      // The leader gives a target an election timeout, and ignores further requests meanwhile.
+      timer = clock.after(limits.heartbeatMs + (target ? limits.minElectionMs : 0), ask);
+      if (target !== undefined) leaderClient.transfer(target.id);
     };
     const timeoutMs = requestTimeoutMsOf(limits);
-    const message = `${peerOf(to)} has not taken over the leadership within ${timeoutMs} ms: check that it is connected and has caught up`;
+    const names = targets.map(({ peer }) => peer).join(" or ");
+    const message = `${names} has not taken over the leadership within ${timeoutMs} ms: check that it is connected and has caught up`;
     const reason = () => new MosaikError("TIMEOUT", message);
     using deadline = new Deadline(clock, timeoutMs, { signal, reason });
     try {
       ask();
       await condition(status, (now) => isDone(now) || hasStopped(now), { signal: deadline.signal });
-    } catch (error) {
-      if (isMosaikError(error, "TIMEOUT")) this.#missed = { term, id: to };
-      throw error;
     } finally {
       timer?.cancel();
     }
@@ -162,12 +161,12 @@ export class Succession {
     let delayMs = driver.status.limits.heartbeatMs;
     if (due === undefined) return this.#reviewAfter(delayMs);
     // A starved voter would only hand the leadership back.
-    const next = this.candidates.find(
+    const fit = this.candidates.filter(
       ({ id }) => driver.fitnessOf(id) === "fit" && (driver.positionOf(id) ?? 0) >= due,
     );
-    if (next === undefined) return this.#reviewAfter(delayMs);
+    if (fit.length === 0) return this.#reviewAfter(delayMs);
     try {
-      await this.#transfer(next.id, (leader) => leader !== me);
+      await this.#transfer(fit, (leader) => leader !== me);
     } catch (error) {
       log.debug("a reluctant leader could not hand over", { error });
       delayMs = reluctantRetryMs;

@@ -217,8 +217,9 @@ export function onLaterTerm(core: Core, from: MemberId, term: number): void {
   // A removed member may have raised its term since, and must not be able to depose the leader.
   if (led && !core.membership.find(from)) return;
   const hasHandedOver = led && role.transfer?.sent === true;
+  const wasPaused = led && core.now - role.pausedAtMs < core.limits.minElectionMs;
   core.follow(term, undefined);
   // A healthy leader runs again at once, which spares the group an election timeout. After a
-  // handover it does not, because the later term is its successor's election.
-  if (led && !hasHandedOver && core.isPromotable) campaign(core, true);
+  // handover or a pause it does not, because the later term is probably its successor's.
+  if (led && !hasHandedOver && !wasPaused && core.isPromotable) campaign(core, true);
 }

@@ -93,3 +93,31 @@ it("a failing leader without a successor keeps trying, and reports a problem unt
     });
     await network.until(() => !isReported());
   }));
+
+it.each([1, 2])(
+  "a leader that names no target passes over a voter that has just frozen (%i)",
+  (frozen) =>
+    withHosts(async (network) => {
+      const members = await network.startAll(() => account());
+      const [leader] = members;
+      await leader.transferLeadership(peerOfMember(leader));
+      expect(leader.status.value.isLeader).toBe(true);
+      const { node } = at(network.hosts, frozen);
+      network.pause(node);
+      await network.within(4_000, leader.transferLeadership());
+      expect(leader.status.value.leader).toBe(at(members, 3 - frozen).me);
+      network.resume(node);
+    }),
+);
+
+it("a leader that was frozen does not depose its successor", () =>
+  withHosts(async (network) => {
+    const members = await network.startAll(() => account());
+    for (const _ of members) {
+      const leads = members.findIndex(({ status }) => status.value.isLeader);
+      await network.block(at(network.hosts, leads).node, 9_000);
+      const { term } = at(members, (leads + 1) % 3).status.value;
+      await network.sleep(5_000);
+      expect(members.map(({ status }) => status.value.term)).toEqual([term, term, term]);
+    }
+  }));

@@ -85,7 +85,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "two failing leaders pass the lead between them",
     patches: [
       {
-        from: "[...able.filter(({ id }) => id > last), ...able.filter(({ id }) => id <= last)]",
+        from: "[...able.filter(({ id }) => id > leader), ...able.filter(({ id }) => id <= leader)]",
         to: "able",
       },
     ],
