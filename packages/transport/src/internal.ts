@@ -31,6 +31,7 @@ export type { OpenTransfer } from "./diagnostics/client.ts";
 export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/delta.ts";
 export type { EventFact, Transfer } from "./diagnostics/diagnostics.ts";
 export { FailureWatch } from "./diagnostics/failure-watch.ts";
+export { OverloadWatch } from "./diagnostics/overload-watch.ts";
 export { hasFacts, severities } from "./diagnostics/problem.ts";
 export { describeProblems, ProblemRegistry } from "./diagnostics/problem-registry.ts";
 export {

@@ -1,0 +1,61 @@
+import type { Clock, Timer } from "@mosaik/primitives";
+import { defineProblem, type ProblemReporter } from "./problem.ts";
+
+/** An overload is over after this long without a refusal. */
+const calmMs = 10_000;
+
+/** How long an overload lasts before it is reported. A spike needs no operator. */
+const reportAfterMs = 60_000;
+
+const Overloaded = defineProblem<{ subject: string }>("overload.lasting", {
+  severity: "warning",
+  title: ({ subject }) => `The ${subject} is overloaded`,
+  remedy: "add capacity, make its work cheaper, or let its callers send less",
+});
+
+/** Reports a function or group that has refused requests in every ten seconds of a minute. */
+export class OverloadWatch implements Disposable {
+  readonly #clock: Clock;
+  readonly #problems: ProblemReporter;
+  readonly #subject: string;
+  #firstRefusalMs = 0;
+  #lastRefusalMs = Number.NEGATIVE_INFINITY;
+  /** It is set while the problem is reported. */
+  #expiry: Timer | undefined;
+
+  /** @param subject - A phrase for the title, such as `function checkout`. */
+  constructor(clock: Clock, problems: ProblemReporter, subject: string) {
+    this.#clock = clock;
+    this.#problems = problems;
+    this.#subject = subject;
+  }
+
+  /** Records that a request was refused for lack of capacity. */
+  refuse(): void {
+    const nowMs = this.#clock.monotonic();
+    if (nowMs - this.#lastRefusalMs >= calmMs) this.#firstRefusalMs = nowMs;
+    this.#lastRefusalMs = nowMs;
+    if (this.#expiry !== undefined || nowMs - this.#firstRefusalMs < reportAfterMs) return;
+    const subject = this.#subject;
+    const message = `the ${subject} has been refusing requests for a minute, because it gets more than it can handle`;
+    this.#expireWhenCalm();
+    this.#problems.set(Overloaded, { subject }, message);
+  }
+
+  [Symbol.dispose](): void {
+    this.#end();
+  }
+
+  #expireWhenCalm(): void {
+    const leftMs = Math.ceil(this.#lastRefusalMs + calmMs - this.#clock.monotonic());
+    if (leftMs > 0) this.#expiry = this.#clock.after(leftMs, () => this.#expireWhenCalm());
+    else this.#end();
+  }
+
+  #end(): void {
+    this.#expiry?.cancel();
+    this.#expiry = undefined;
+    this.#lastRefusalMs = Number.NEGATIVE_INFINITY;
+    this.#problems.clear(Overloaded, { subject: this.#subject });
+  }
+}
