@@ -12,11 +12,16 @@ const node = await createNode({ network: "shop", seeds });
 
 if (sku === undefined) {
   const prices = new Map([["nail", 3]]);
-  node.functions.serve(Quote, (wanted) => {
-    const cents = prices.get(wanted.sku);
-    if (cents === undefined) throw Quote.error("UnknownSku", wanted);
-    return { cents };
-  });
+  // With a database behind it, allow as many calls as its pool completes in two seconds.
+  node.functions.serve(
+    Quote,
+    (wanted) => {
+      const cents = prices.get(wanted.sku);
+      if (cents === undefined) throw Quote.error("UnknownSku", wanted);
+      return { cents };
+    },
+    { maxConcurrent: 100 },
+  );
   console.log(`now run: node prices.mts nail ${node.invite()}`);
 } else {
   try {

@@ -71,6 +71,12 @@ export const pendingCallsMax = 65_536;
  */
 export const inputBytesMax = 256 * 1024 * 1024;
 
+/**
+ * How long a function sheds old calls after the last call that expired or was shed, in milliseconds.
+ * It is the default timeout, so it outlasts the work that was accepted in between.
+ */
+export const sheddingMs = 10_000;
+
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
 export const maxConcurrentDefault = 16_384;
 

@@ -1,13 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
-import { FailureWatch } from "@mosaik/transport/internal";
+import { FailureWatch, OverloadWatch } from "@mosaik/transport/internal";
 import type { FunctionsEnvironment } from "../config.ts";
 import type { AnyFunction } from "../define-function.ts";
 
-/** Reports the handler of a served function in the status of its node, while it keeps failing. */
+/** Reports the handler of a served function in the status of its node, while it keeps failing or is overloaded. */
 export class HandlerHealth implements Disposable {
   readonly #definition: AnyFunction;
   readonly #problems: Disposable;
   readonly #watch: FailureWatch;
+  readonly #overload: OverloadWatch;
   /** The `shardBy` key of the last call, if that call has failed. */
   #failedKey: string | undefined;
 
@@ -20,7 +21,10 @@ export class HandlerHealth implements Disposable {
       problems,
       facts: { subject: `the function ${definition.name}` },
       threshold: circuit.failures,
+      advice:
+        "if its calls time out while they wait for a pool, set maxConcurrent to what the pool completes in two seconds",
     });
+    this.#overload = new OverloadWatch(context.clock, problems, `function ${definition.name}`);
   }
 
   /** The `shardBy` key of an input, if the function has keys. */
@@ -49,7 +53,13 @@ export class HandlerHealth implements Disposable {
     this.fail(key, new MosaikError("TIMEOUT", "the handler did not answer before the deadline"));
   }
 
+  /** Records that a call was refused for lack of capacity. */
+  refuse(): void {
+    this.#overload.refuse();
+  }
+
   [Symbol.dispose](): void {
+    this.#overload[Symbol.dispose]();
     this.#watch[Symbol.dispose]();
     this.#problems[Symbol.dispose]();
   }

@@ -56,6 +56,8 @@ export class RunningCall implements CallContext {
   /** What the handler threw, or why its output cannot be sent. */
   failure: unknown;
   readonly startedAt: number;
+  /** The time that was left when it was sent, or `Infinity` if it has no deadline. */
+  readonly timeoutMs: number;
   /** The size of its encoded input, once it runs. For a streamed input it is the window, or the unread items if they are larger. */
   inputBytes = 0;
   /** The items of a streamed input and output. */
@@ -98,6 +100,7 @@ export class RunningCall implements CallContext {
     this.#clock = init.clock;
     this.#nested = init.nested;
     this.startedAt = init.clock.monotonic();
+    this.timeoutMs = init.timeoutMs;
     this.latestEnd = this.startedAt + init.timeoutMs;
     this.#earliestEnd = Math.min(init.deadline, this.latestEnd);
   }

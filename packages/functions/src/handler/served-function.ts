@@ -47,6 +47,7 @@ import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { HandlerHealth } from "./handler-health.ts";
+import { LoadShedder } from "./load-shedder.ts";
 import { Occupancy } from "./occupancy.ts";
 import type { CallContext, RunningCall } from "./running-call.ts";
 
@@ -60,7 +61,8 @@ export interface ServeOptions {
   /**
    * The maximum number of calls that run at the same time. Further calls are refused immediately
    * and go to another handler. Calls are also refused while the running calls have 256 MiB of
-   * inputs. Default: 16,384.
+   * inputs. If the handler waits for a pool, such as that of a database, set this to the number of
+   * calls that the pool completes in about two seconds. Default: 16,384.
    */
   readonly maxConcurrent?: number;
   /**
@@ -129,6 +131,8 @@ export class FunctionServer implements ServedFunction {
   readonly #reviews: Disposable;
   readonly #occupancy: Occupancy;
   readonly #health: HandlerHealth;
+  readonly #shedder: LoadShedder;
+  readonly #isStreaming: boolean;
   readonly #maxConcurrent: number;
   readonly #log: Logger;
   readonly #logLimit: TokenBucket;
@@ -164,6 +168,9 @@ export class FunctionServer implements ServedFunction {
     this.definition = definition;
     this.#environment = environment;
     this.#handler = handler;
+    this.#shedder = new LoadShedder(environment.context.clock);
+    this.#isStreaming =
+      (itemSchemaOf(definition.input) ?? itemSchemaOf(definition.output)) !== undefined;
     this.#maxConcurrent = maxConcurrent;
     this.#occupancy = new Occupancy(
       {
@@ -222,13 +229,11 @@ export class FunctionServer implements ServedFunction {
    */
   async drain(withinMs: number): Promise<void> {
     const { closeTimeoutMs, withdrawn } = this.#environment;
-    const { id, input, output } = this.definition;
     this.#isDraining = true;
-    withdrawn.add(id);
+    withdrawn.add(this.definition.id);
     this.#offer[Symbol.dispose]();
     // A streaming call may be a subscription that never ends, and would make every shutdown take its whole time.
-    const isStreaming = (itemSchemaOf(input) ?? itemSchemaOf(output)) !== undefined;
-    await this.#finish(isStreaming ? Math.min(withinMs, closeTimeoutMs) : withinMs);
+    await this.#finish(this.#isStreaming ? Math.min(withinMs, closeTimeoutMs) : withinMs);
   }
 
   /**
@@ -246,7 +251,14 @@ export class FunctionServer implements ServedFunction {
       const pending = gate.pending(call.caller, this.#right);
       return pending === undefined ? this.#refuse("not-allowed") : this.#hold(call, pending);
     }
-    if (call.remainingMs === 0) return this.#refuse("expired");
+    const { timeoutMs, remainingMs } = call;
+    if (remainingMs === 0) {
+      this.#shedder.expire(timeoutMs);
+      return this.#refuse("expired");
+    }
+    // The reason is not "expired", after which a caller that has time left sends the call again.
+    if (!this.#isStreaming && this.#shedder.shed(timeoutMs, remainingMs))
+      return this.#refuse("no-capacity");
     call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
     // Calls of many requests arrive together, so each call gets its own empty context.
@@ -363,6 +375,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   #refuse(reason: CallRefusal): CallRefusal {
+    if (reason === "no-capacity") this.#health.refuse();
     this.#figures.refused++;
     this.#environment.context.meter.counter(functionMetrics.refused, reason).add();
     return reason;

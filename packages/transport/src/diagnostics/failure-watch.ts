@@ -30,6 +30,8 @@ export interface FailureWatchInit {
   readonly facts: HandlerFacts;
   /** The number of consecutive failures from which the handler may be reported. */
   readonly threshold: number;
+  /** A clause that is added to the remedy for this kind of handler. */
+  readonly advice?: string;
 }
 
 /**
@@ -42,6 +44,7 @@ export interface FailureWatchInit {
  */
 export class FailureWatch implements Disposable {
   readonly #init: FailureWatchInit;
+  readonly #problem: typeof HandlerFailing;
   #failures = 0;
   #firstFailureMs = 0;
   /** Ends the problem. It is set while the problem is reported. */
@@ -50,6 +53,8 @@ export class FailureWatch implements Disposable {
 
   constructor(init: FailureWatchInit) {
     this.#init = init;
+    const remedy = HandlerFailing.remedy + (init.advice === undefined ? "" : `; ${init.advice}`);
+    this.#problem = { ...HandlerFailing, remedy };
   }
 
   succeed(): void {
@@ -69,7 +74,7 @@ export class FailureWatch implements Disposable {
     if (this.#isDisposed || this.#failures < threshold) return;
     if (clock.monotonic() - this.#firstFailureMs < reportAfterMs) return;
     const message = `the handler of ${facts.subject} keeps failing, most recently with ${kindOf(error)}`;
-    problems.set(HandlerFailing, facts, message, { error: inspectable(error) });
+    problems.set(this.#problem, facts, message, { error: inspectable(error) });
     this.#expiry?.cancel();
     this.#expiry = clock.after(forgetAfterMs, () => this.#clear());
   }
@@ -83,7 +88,7 @@ export class FailureWatch implements Disposable {
     if (this.#expiry === undefined) return;
     this.#expiry.cancel();
     this.#expiry = undefined;
-    this.#init.problems.clear(HandlerFailing, this.#init.facts);
+    this.#init.problems.clear(this.#problem, this.#init.facts);
   }
 }
 

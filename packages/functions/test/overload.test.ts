@@ -1,0 +1,221 @@
+import { isMosaikError } from "@mosaik/primitives";
+import { describe, expect, it } from "vitest";
+import { defineFunction, itemsOf, type ServeOptions } from "../src/index.ts";
+import { type Cluster, inCluster, type Node } from "./cluster.ts";
+
+/** Its input is how long the work takes, in milliseconds. */
+const Work = defineFunction<number, void>("work");
+
+type CreateHandler = (cluster: Cluster, server: Node) => (ms: number) => Promise<void>;
+
+const waiting: CreateHandler = (cluster) => (ms) => cluster.sleep(ms);
+
+/** A pool of one connection, which does not drop the work of callers that have given up. */
+const pooled: CreateHandler = (cluster) => {
+  let last = Promise.resolve();
+  return (ms) => {
+    last = last.then(() => cluster.sleep(ms));
+    return last;
+  };
+};
+
+/** Virtual time cannot pass within a turn, so the server's clock runs ahead, and it pauses until the world has caught up. */
+const blocking: CreateHandler = (cluster, server) => {
+  const now = server.clock.monotonic.bind(server.clock);
+  let busyUntil = 0;
+  let running = 0;
+  server.clock.monotonic = () => Math.max(now(), busyUntil);
+  return async (ms) => {
+    busyUntil = server.clock.monotonic() + ms;
+    if (running++ === 0) cluster.pause(server);
+    await cluster.sleep(busyUntil - now());
+    if (--running === 0) cluster.resume(server);
+  };
+};
+
+/** Resolves to `ok`, the reason of a refusal, or the code of another error. */
+async function outcomeOf(call: Promise<unknown>): Promise<string> {
+  try {
+    await call;
+    return "ok";
+  } catch (error) {
+    if (!isMosaikError(error)) throw error;
+    return /no-capacity/.exec(JSON.stringify(error.data))?.[0] ?? error.code;
+  }
+}
+
+async function start(cluster: Cluster, create: CreateHandler, options: ServeOptions = {}) {
+  const server = await cluster.node();
+  const served = server.functions.serve(Work, create(cluster, server), options);
+  const addCaller = async () => {
+    const { functions } = await cluster.node();
+    await functions.call(Work, 0);
+    return (ms: number, timeoutMs = 10_000) => outcomeOf(functions.call(Work, ms, { timeoutMs }));
+  };
+  const call = await addCaller();
+  /** Makes calls with these timeouts while the server pauses for a second. */
+  const callInPause = async (...timeoutsMs: number[]): Promise<string[]> => {
+    const pause = cluster.block(server, 1_000);
+    const outcomes = await Promise.all(timeoutsMs.map((timeoutMs) => call(0, timeoutMs)));
+    await pause;
+    await cluster.sleep(100);
+    return outcomes;
+  };
+  /** Begins requests at a fixed rate, whether or not the earlier requests have ended. */
+  const offer = async <Outcome>(
+    perSecond: number,
+    seconds: number,
+    request: () => Promise<Outcome>,
+  ) => {
+    const outcomes: Promise<Outcome>[] = [];
+    while (outcomes.length < perSecond * seconds) {
+      outcomes.push(request());
+      await cluster.sleep(1_000 / perSecond);
+    }
+    return outcomes;
+  };
+  const problems = () => server.status.value.problems;
+  return { server, served, addCaller, call, callInPause, offer, problems };
+}
+
+async function expectAllOk(outcomes: readonly Promise<string>[]): Promise<void> {
+  expect(new Set(await Promise.all(outcomes))).toEqual(new Set(["ok"]));
+}
+
+describe("a function refuses nothing of", () => {
+  it.each([
+    ["a burst that ends within half of its timeout", blocking, 100, 45],
+    ["a burst in which no call expires", blocking, 100, 95],
+    ["1,000 calls at once that each take 80 % of their timeout", waiting, 1_000, 8_000],
+  ])("%s", (_, handler, length, ms) =>
+    inCluster(async (cluster) => {
+      const { call } = await start(cluster, handler);
+      await expectAllOk(Array.from({ length }, () => call(ms)));
+    }),
+  );
+
+  it("a closed loop whose calls end within half of their timeout, even after a call has expired", () =>
+    inCluster(async (cluster) => {
+      const { call, server } = await start(cluster, blocking);
+      await Promise.all([cluster.block(server, 2_100), call(0, 2_000)]);
+      const loop = async (): Promise<void> => {
+        for (let round = 0; round < 10; round++) expect(await call(80, 4_000)).toBe("ok");
+      };
+      await Promise.all(Array.from({ length: 20 }, loop));
+    }));
+
+  it("the calls that wait for a pause in which none expires", () =>
+    inCluster(async (cluster) => {
+      const { callInPause } = await start(cluster, waiting);
+      expect(await callInPause(1_100, 1_100)).toEqual(["ok", "ok"]);
+    }));
+
+  it("a patient caller beside a caller whose timeout is always too short", () =>
+    inCluster(async (cluster) => {
+      const { call, addCaller, offer, problems } = await start(cluster, blocking);
+      const callHastily = await addCaller();
+      const outcomes = await offer(1, 70, async () => {
+        const patient = call(500);
+        await cluster.sleep(100);
+        expect(await callHastily(500, 50)).not.toBe("ok");
+        return patient;
+      });
+      await expectAllOk(outcomes);
+      expect(problems()).toEqual([]);
+    }));
+
+  it("streaming calls, even after a call has expired", () =>
+    inCluster(async (cluster) => {
+      const Lines = defineFunction("lines", { output: itemsOf<string>() });
+      const [{ functions }, server] = [await cluster.node(), await cluster.node()];
+      server.functions.serve(Lines, async function* () {});
+      const call = (timeoutMs: number) =>
+        outcomeOf(functions.call(Lines, undefined, { timeoutMs }));
+      await call(10_000);
+      void cluster.block(server, 1_000);
+      expect(await Promise.all([900, 1_500].map(call))).toEqual(["UNKNOWN_OUTCOME", "ok"]);
+    }));
+});
+
+describe("once a call has expired before it could start", () => {
+  it("calls that have used half of their timeout are refused", () =>
+    inCluster(async (cluster) => {
+      const { callInPause } = await start(cluster, waiting);
+      const outcomes = await callInPause(900, 1_700, 2_200, Number.POSITIVE_INFINITY);
+      expect(outcomes).toEqual(["UNKNOWN_OUTCOME", "no-capacity", "ok", "ok"]);
+    }));
+
+  it("much shorter timeouts neither prolong the shedding nor begin it again", () =>
+    inCluster(async (cluster) => {
+      const { callInPause } = await start(cluster, waiting);
+      await callInPause(900);
+      for (let left = 10; left > 0; left--) await callInPause(100);
+      expect(await callInPause(100, 1_500)).toEqual(["UNKNOWN_OUTCOME", "ok"]);
+    }));
+
+  it("the shedding ends after ten seconds without an expired or a shed call", () =>
+    inCluster(async (cluster) => {
+      const { callInPause } = await start(cluster, waiting);
+      await callInPause(900);
+      const outcomes: string[] = [];
+      for (const restMs of [8_500, 8_500, 9_000]) {
+        await cluster.sleep(restMs);
+        outcomes.push(...(await callInPause(1_500)));
+      }
+      expect(outcomes).toEqual(["no-capacity", "no-capacity", "ok"]);
+    }));
+});
+
+/** Calls per second. */
+const capacity = 5;
+const workMs = 1_000 / capacity;
+
+describe.each([
+  ["a handler that blocks", 1, blocking, {}],
+  ["a handler that blocks", 20, blocking, {}],
+  ["a pool with maxConcurrent", 1, pooled, { maxConcurrent: 2 * capacity }],
+  ["a pool with maxConcurrent", 20, pooled, { maxConcurrent: 2 * capacity }],
+])("%s, called by %i nodes that try three times,", (_, nodes, handler, options) => {
+  it("recovers from a spike, and keeps working in a lasting overload, which it reports", () =>
+    inCluster(async (cluster) => {
+      const { call, addCaller, offer, problems, served } = await start(cluster, handler, options);
+      const callers = [call];
+      while (callers.length < nodes) callers.push(await addCaller());
+      let [begun, answered] = [0, 0];
+      const request = async (): Promise<boolean> => {
+        const caller = callers[begun++ % nodes] ?? call;
+        for (const backoffMs of [500, 1_000, 0]) {
+          if ((await caller(workMs)) === "ok") {
+            answered++;
+            return true;
+          }
+          await cluster.sleep(backoffMs);
+        }
+        return false;
+      };
+      await offer(3 * capacity, 15, request);
+      await offer(0.7 * capacity, 30, request);
+      const after = await offer(0.7 * capacity, 10, request);
+      await offer(0.7 * capacity, 32, request);
+      const successes = (await Promise.all(after)).filter(Boolean);
+      expect(successes.length / after.length).toBeGreaterThanOrEqual(0.9);
+      expect(problems()).toEqual([]);
+
+      await offer(3 * capacity, 60, request);
+      answered = 0;
+      await offer(3 * capacity, 60, request);
+      expect(answered / 60 / capacity).toBeGreaterThanOrEqual(0.7);
+      const overload = { name: "overload.lasting", facts: { subject: "function work" } };
+      expect(problems()).toMatchObject([overload]);
+      await served.close();
+      expect(problems()).toEqual([]);
+    }));
+});
+
+it("a pool whose calls keep timing out is told to set maxConcurrent", () =>
+  inCluster(async (cluster) => {
+    const { call, offer, problems } = await start(cluster, pooled);
+    await offer(3, 60, () => call(1_000));
+    const remedy = expect.stringContaining("maxConcurrent");
+    expect(problems()).toMatchObject([{ name: "handler.failing", remedy }]);
+  }));
