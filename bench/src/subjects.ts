@@ -8,6 +8,7 @@ import { benchCases as linkCases } from "./links/bench.ts";
 import { benchCases as machineCases } from "./machines/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { benchCases as outboxCases } from "./outbox/bench.ts";
+import { benchOverload, benchCases as overloadCases } from "./overload/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchCases as spaceCases } from "./spaces/bench.ts";
@@ -248,6 +249,20 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: {},
     packages: [],
+  },
+  overload: {
+    summary: "Groups and functions after a spike, and in a lasting overload",
+    cases: overloadCases,
+    run: benchOverload,
+    quick: ["group-1", "blocking-1", "pool-1"],
+    titles: {
+      "group-N": "A group, with callers on N of the nodes",
+      "blocking-N": "A handler that blocks its process, with callers on N of the nodes",
+      "pool-N": "A pool with `maxConcurrent`, with callers on N of the nodes",
+    },
+    sides: {},
+    packages: [],
+    publishedRuns: 1, // a collapse is far larger than the differences between runs
   },
   workflows: {
     summary: "Durable workflows, compared with DBOS on PostgreSQL",

@@ -132,6 +132,12 @@ export const labels: Readonly<Record<string, string>> = {
   longestTurnMs: "CPU time of the data node's longest turn (ms)",
   peakMegabytes: "Peak memory of the data node (MB)",
 
+  // overload
+  recoveredShare: "Share of requests that succeed 30 to 40 s after the spike",
+  goodputShare: "Goodput in the second minute of overload ÷ capacity",
+  spikeUnknown: "Unknown outcomes among the tries of the spike",
+  lastingUnknown: "Unknown outcomes among the tries of the second minute",
+
   // workflows
   jobsPerSecond: "Jobs per second",
   backlog: "Jobs already in the queue",

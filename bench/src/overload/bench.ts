@@ -1,0 +1,64 @@
+import { randomBytes } from "node:crypto";
+import { join } from "node:path";
+import { createGroupKey } from "mosaik";
+import { bundleProgram, root } from "../build.ts";
+import type { BenchOptions } from "../options.ts";
+import { endWithSignals } from "../processes/signals.ts";
+import { type Figures, type OnOutcome, Seats } from "../run-cases.ts";
+import { selectNamed } from "../select.ts";
+import { type Calls, capacity, type Phase, targets } from "./calls.ts";
+
+/** One case for each target and number of calling nodes. */
+export const benchCases = targets.flatMap((target) =>
+  [1, 20].map((nodes) => ({ name: `${target}-${nodes}`, target, nodes })),
+);
+
+const phases: readonly Phase[] = [
+  { load: 3, seconds: 15 },
+  { load: 0.7, seconds: 30 },
+  { load: 0.7, seconds: 10 },
+  { load: 0.7, seconds: 32 }, // until the last tries of the phase before have ended
+  { load: 3, seconds: 60 },
+  { load: 3, seconds: 60 },
+];
+const offerTimeoutMs = 300_000;
+
+/** Measures the chosen cases side by side, because they take minutes and mostly wait. Returns `false` if one failed. */
+export async function benchOverload(options: BenchOptions, onOutcome: OnOutcome): Promise<boolean> {
+  endWithSignals();
+  const folder = join(root, "node_modules/.cache/overload");
+  const program = bundleProgram(join(import.meta.dirname, "worker.ts"), folder);
+  const seats = new Seats(options.profile);
+  const runs = selectNamed(benchCases, options.cases).map(async (one) => {
+    try {
+      onOutcome({ case: one.name, figures: await measure(one, program, seats) });
+      return true;
+    } catch (error) {
+      console.error(`${one.name} failed:`, error);
+      return false;
+    }
+  });
+  const passed = await Promise.all(runs);
+  await seats.stop();
+  return passed.every(Boolean);
+}
+
+async function measure(
+  { name, target, nodes }: (typeof benchCases)[number],
+  program: URL,
+  seats: Seats,
+): Promise<Figures> {
+  const server = seats.start<Calls>(program, `${name}-server`);
+  const callers = seats.start<Calls>(program, `${name}-callers`);
+  const setup = { target, secret: randomBytes(32).toString("hex"), groupKey: createGroupKey() };
+  const seeds = [await server.call("serve", { ...setup, seeds: [] })];
+  for (let left = nodes; left > 0; left--) await callers.call("addCaller", { ...setup, seeds });
+  const [spike, , after, , , lasting] = await callers.call("offer", phases, offerTimeoutMs);
+  if (!spike || !after || !lasting) throw new Error("a phase has no tally");
+  return {
+    recoveredShare: after.succeeded / after.begun,
+    goodputShare: lasting.answered / 60 / capacity,
+    spikeUnknown: spike.unknown,
+    lastingUnknown: lasting.unknown,
+  };
+}
