@@ -466,8 +466,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * retry.
    * @throws `UNKNOWN_OUTCOME` if the command was sent but not confirmed. It is applied at most
    * once, so read the state before you retry.
-   * @throws `OVERLOADED` if this handle has more than 4,096 commands or 16 MiB in flight. You can
-   * retry.
+   * @throws `OVERLOADED` if the group was too far behind to send the command in time, or if this
+   * handle has more than 4,096 calls or 16 MiB pending. The command was not applied, and you can retry.
    * @throws `INVALID_VALUE` if the command does not match the schema or codec, or `TOO_LARGE` if it
    * is larger than about 512 KiB.
    * @throws `INCOMPATIBLE` with the detail `rollout` if the version in force lacks the command, which was not applied.

@@ -6,10 +6,12 @@ import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied, Outcome } from "../replica/replica.ts";
 import { CommandQueue, type QueuedFrame } from "./command-queue.ts";
 import { Proposer } from "./proposer.ts";
+import { SendWindow } from "./send-window.ts";
 import {
   type AppliedLookup,
   closedInFlight,
   noQuorum,
+  notSentInTime,
   type Sender,
   type SenderInit,
   tooManyPending,
@@ -50,12 +52,16 @@ export class ClientSession<Result> implements Sender<Result> {
   #vainRetries = 0;
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
   #resendTimer: { readonly timer: Timer; readonly soon: boolean } | undefined;
-  #expiry: Timer | undefined;
+  readonly #window: SendWindow;
+  /** When it last found no leader, in monotonic milliseconds. */
+  #leaderlessMs = Number.NEGATIVE_INFINITY;
+  #reviewTimer: Timer | undefined;
   #closed: MosaikError | undefined;
 
   constructor(init: SenderInit<Result>) {
     this.#nextFlush = new OncePerTurn(init.clock, () => this.#flush());
     this.#init = init;
+    this.#window = new SendWindow(init.timeoutMs);
     this.#key = sessionKey(init.peer, init.random);
   }
 
@@ -85,8 +91,8 @@ export class ClientSession<Result> implements Sender<Result> {
       signal,
       callbacks,
     });
-    if (!isAdded) throw tooManyPending("execute()");
-    this.#expiry ??= clock.after(timeoutMs, () => this.#expire());
+    if (!isAdded) throw this.#refusal(tooManyPending("execute()"));
+    this.#reviewTimer ??= this.#reviewWithin(timeoutMs);
     this.#nextFlush.schedule();
   }
 
@@ -121,7 +127,7 @@ export class ClientSession<Result> implements Sender<Result> {
     if (this.#closed) return;
     this.#closed = error;
     this.#resendTimer?.timer.cancel();
-    this.#expiry?.cancel();
+    this.#reviewTimer?.cancel();
     // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
     const inFlight = this.#queue.settle(Number.POSITIVE_INFINITY);
     fail(inFlight, () => (error.code === "CLOSED" ? closedInFlight(error) : error));
@@ -142,20 +148,27 @@ export class ClientSession<Result> implements Sender<Result> {
       if (sequence !== pending.sequence) callbacks.failed(unknownOutcome());
       else {
         this.#confirmed = sequence;
-        recordDuration(clock.monotonic() - pending.calledMs);
+        const nowMs = clock.monotonic();
+        this.#window.confirm(nowMs);
+        recordDuration(nowMs - pending.calledMs);
         callbacks.accepted(position);
         callbacks.applied(outcomes);
       }
     }
+    if (this.#queue.oldestUnsent !== undefined) this.#nextFlush.schedule();
   }
 
   #flush(): void {
-    const { isOpen, submit } = this.#init;
+    const { clock, isOpen, submit } = this.#init;
+    const nowMs = clock.monotonic();
+    this.#refuseLate(nowMs);
+    const oldest = this.#queue.oldestInFlight ?? this.#queue.oldestUnsent;
+    const inFlightMax = this.#window.limit(nowMs, oldest?.calledMs ?? nowMs);
     // After a refusal, later commands wait for the next attempt. They would leave a gap, and only take room in the log.
     const isWaiting = (): boolean => this.#refusedRoute === this.#route;
     while (!this.#closed && isOpen() && !isWaiting()) {
       const { settled } = this.#queue;
-      const pending = this.#queue.take(submitBytesMax);
+      const pending = this.#queue.take(submitBytesMax, inFlightMax);
       if (pending.length === 0) break;
       const session = this.#key;
       const entries = encodeCommandFrames(
@@ -217,16 +230,40 @@ export class ClientSession<Result> implements Sender<Result> {
     if (!this.#closed && this.#queue.size > 0) this.routeChanged();
   }
 
-  #expire(): void {
-    const { clock, timeoutMs, whyNoGroup } = this.#init;
+  /** Ends the commands whose time is up. It also looks at the window, which changes with time alone. */
+  #review(): void {
+    const { clock, timeoutMs } = this.#init;
     const queue = this.#queue;
     const expiredMs = clock.monotonic() - timeoutMs;
     while (queue.oldestInFlight !== undefined && queue.oldestInFlight.calledMs <= expiredMs)
       fail(queue.settle(queue.oldestInFlight.sequence), unknownOutcome);
-    fail(queue.dropUnsent(expiredMs), () => noQuorum(whyNoGroup?.()));
+    if (queue.oldestUnsent !== undefined) this.#flush();
     const oldest = queue.oldestInFlight ?? queue.oldestUnsent;
-    this.#expiry =
-      oldest && clock.after(Math.ceil(oldest.calledMs - expiredMs), () => this.#expire());
+    this.#reviewTimer = oldest && this.#reviewWithin(Math.ceil(oldest.calledMs - expiredMs));
+  }
+
+  #reviewWithin(ms: number): Timer {
+    const { clock, timeoutMs } = this.#init;
+    return clock.after(Math.min(ms, timeoutMs / reviewsPerTimeout), () => this.#review());
+  }
+
+  /** Fails the commands that can no longer be sent in time. */
+  #refuseLate(nowMs: number): void {
+    const { isOpen, timeoutMs, whyNoGroup } = this.#init;
+    const queue = this.#queue;
+    if (!isOpen()) {
+      this.#leaderlessMs = nowMs;
+      return fail(queue.dropUnsent(nowMs - timeoutMs), () => noQuorum(whyNoGroup?.()));
+    }
+    // A long election is no overload, so the commands that have waited for it keep their whole time.
+    const hasAwaitedLeader = (queue.oldestUnsent?.calledMs ?? nowMs) <= this.#leaderlessMs;
+    const ageMs = hasAwaitedLeader ? timeoutMs : this.#window.refuseAfterMs;
+    fail(queue.dropUnsent(nowMs - ageMs), () => this.#refusal(notSentInTime()));
+  }
+
+  #refusal(error: MosaikError): MosaikError {
+    this.#init.recordRefusal();
+    return error;
   }
 
   /**
@@ -261,6 +298,9 @@ function fail<Result>(
   for (const { callbacks } of frames) callbacks.failed(error());
 }
 
+/** How often a session with open commands looks at their ages during one time limit. */
+const reviewsPerTimeout = 20;
+
 /** The longest wait before a retry, as a multiple of the first wait. */
 const retryGrowthMax = 32;
 
@@ -275,7 +315,10 @@ type MemberPort<Result> = Pick<
 type ClientSessionsInit<Result> = Pick<
   SenderInit<Result>,
   "clock" | "random" | "peer" | "timeoutMs" | "retryMs" | "recordDuration"
->;
+> & {
+  /** Counts and reports the refusals. It ends with the sessions. */
+  readonly overload?: Disposable & { refuse(): void };
+};
 
 /**
  * The client sessions of all handles to a group, and the proposer that they share. They continue when
@@ -285,12 +328,15 @@ export class ClientSessions<Result> {
   readonly #init: SenderInit<Result>;
   /** By key. */
   readonly #sessions = new Map<string, Sender<Result>>();
+  readonly #overload: Disposable | undefined;
   #proposer: Proposer<Result> | undefined;
   #member: MemberPort<Result> | undefined;
 
   constructor(init: ClientSessionsInit<Result>) {
+    this.#overload = init.overload;
     this.#init = {
       ...init,
+      recordRefusal: () => init.overload?.refuse(),
       position: () => this.#member?.position() ?? 0,
       isOpen: () => this.#member?.isOpen() === true,
       whyNoGroup: () => this.#member?.whyNoGroup?.(),
@@ -350,6 +396,7 @@ export class ClientSessions<Result> {
   /** Closes all sessions. */
   close(error: MosaikError): void {
     for (const session of [...this.#sessions.values()]) this.end(session, error);
+    this.#overload?.[Symbol.dispose]();
   }
 
   /** Continues with the state of a member that has replaced another one. */

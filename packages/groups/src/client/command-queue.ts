@@ -45,6 +45,7 @@ export class CommandQueue<Callbacks> {
   }
 
   get oldestUnsent(): QueuedFrame<Callbacks> | undefined {
+    this.#dropAborted();
     return this.#unsent.peek();
   }
 
@@ -58,14 +59,17 @@ export class CommandQueue<Callbacks> {
     return true;
   }
 
-  /** The next frames to send, which are in flight from now on. Only a single frame may exceed `bytesMax`. */
-  take(bytesMax: number): QueuedFrame<Callbacks>[] {
+  /**
+   * The next frames to send, which are in flight from now on. Only a single frame may exceed `bytesMax`, and only frames
+   * that are sent again may exceed `inFlightMax`.
+   */
+  take(bytesMax: number, inFlightMax: number = commandsMax): QueuedFrame<Callbacks>[] {
     const taken: QueuedFrame<Callbacks>[] = [];
     for (let bytes = 0; ; ) {
-      this.#dropAborted();
       const next = this.find(this.#taken + 1) ?? this.oldestUnsent;
       if (next === undefined || (taken.length > 0 && bytes + next.bytes > bytesMax)) return taken;
       if (next.sequence === 0) {
+        if (this.#inFlight.length >= inFlightMax) return taken;
         this.#unsent.shift();
         this.#inFlight.push(next);
       }
@@ -92,13 +96,15 @@ export class CommandQueue<Callbacks> {
     return removed;
   }
 
-  /** Removes the unsent frames that were created up to a time, and returns them. */
+  /** Removes the unsent frames that were created up to a time, and returns those that were not aborted. */
   dropUnsent(untilMs: number): QueuedFrame<Callbacks>[] {
-    return this.#removeWhile(this.#unsent, ({ calledMs }) => calledMs <= untilMs);
+    return this.#removeWhile(this.#unsent, ({ calledMs }) => calledMs <= untilMs).filter(
+      (frame) => !isAborted(frame),
+    );
   }
 
   #dropAborted(): void {
-    if (isAborted(this.oldestUnsent)) this.#removeWhile(this.#unsent, isAborted);
+    if (isAborted(this.#unsent.peek())) this.#removeWhile(this.#unsent, isAborted);
   }
 
   #removeWhile(

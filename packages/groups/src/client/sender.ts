@@ -52,6 +52,8 @@ export interface SenderInit<Result> {
   readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
   /** Records the duration of applied commands, ms. */
   readonly recordDuration: (ms: number) => void;
+  /** Is called for each call of a session that fails with `OVERLOADED`. */
+  readonly recordRefusal: () => void;
   /** Called when the sender has a new key. */
   readonly renamed: (sender: Sender<Result>, before: string) => void;
 }
@@ -74,6 +76,12 @@ export function noQuorum(whyNoGroup?: string): MosaikError {
     "NO_QUORUM",
     "the group has no leader, so the command or query was not sent: more than half of its members must run",
   );
+}
+
+export function notSentInTime(): MosaikError {
+  const message =
+    "the group is behind with earlier commands, so this command was not sent and will not be applied: retry later, or send fewer commands";
+  return new MosaikError("OVERLOADED", message);
 }
 
 export function tooManyPending(method: string): MosaikError {

@@ -1,4 +1,5 @@
 import type { Logger, MosaikError } from "@mosaik/primitives";
+import { OverloadWatch } from "@mosaik/transport/internal";
 import { Carryover } from "../client/carryover.ts";
 import { ClientSessions } from "../client/client-sessions.ts";
 import { type LeaderClient, ReadIndexQueue } from "../client/leader-client.ts";
@@ -9,6 +10,7 @@ import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied } from "../replica/replica.ts";
 import type { Predecessor } from "./departure.ts";
 import type { MemberInit } from "./member-init.ts";
+import { groupsMetrics } from "./metrics.ts";
 import type { RaftDriver } from "./raft-driver.ts";
 import { commandTime, type GroupStatusSource } from "./status.ts";
 
@@ -55,7 +57,8 @@ export class MemberRequests<Result> {
     } else {
       const timing = { clock, retryMs, timeoutMs: requestTimeoutMsOf(limits) };
       const recordDuration = commandTime(meter, identity.id);
-      this.commands = new ClientSessions({ ...timing, peer, random, recordDuration });
+      const overload = watchOverload(init);
+      this.commands = new ClientSessions({ ...timing, peer, random, recordDuration, overload });
       this.reads = new ReadIndexQueue(timing);
       this.#phase = { state: "serving" };
       this.#serving.resolve();
@@ -190,4 +193,17 @@ export class MemberRequests<Result> {
     log.warn(loss);
     statusSource.raiseAlarm(context.peer, "data-loss", loss);
   }
+}
+
+function watchOverload<Result>({ context, identity, definition }: MemberRequestsInit<Result>) {
+  const subject = `group ${definition.name} (${identity.id.slice(0, 8)})`;
+  const watch = new OverloadWatch(context.clock, context.diagnostics.problems(), subject);
+  const refused = context.meter.counter(groupsMetrics.refused, identity.id);
+  return {
+    refuse(): void {
+      refused.add();
+      watch.refuse();
+    },
+    [Symbol.dispose]: () => watch[Symbol.dispose](),
+  };
 }

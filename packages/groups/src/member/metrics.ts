@@ -40,6 +40,11 @@ export const groupsMetrics = {
     "changes",
     "Changes of the leader, including its loss.",
   ),
+  refused: counter(
+    "mosaik_group_refused_total",
+    "calls",
+    "Calls of execute or feed that failed with OVERLOADED. They were not applied.",
+  ),
   commandTime: defineMetric("mosaik_group_command_seconds", {
     kind: "histogram",
     help: "Time from a call of execute to its result.",

@@ -534,6 +534,7 @@ function groupCounts(meter: Meter, group: GroupId) {
 /** Creates the owner of a group's series. It also owns the histograms, which one member hands on to the next. */
 export function groupMeter(meter: MeterRegistry, group: GroupId): MeterScope {
   const scope = meter.scope();
+  scope.counter(groupsMetrics.refused, group);
   scope.histogram(groupsMetrics.commandTime, group);
   scope.histogram(groupsMetrics.logWriteTime, group);
   return scope;

@@ -32,7 +32,7 @@ it("a member stops when its disk is full, the others continue, and it returns as
       const change = { operation, key: 1, kind: "write", expected: 0, value: operation } as const;
       const reply = await others[0].ask({ kind: "change", change });
       if (reply.kind === "answer") acknowledged.push(operation);
-      else expect(["UNKNOWN_OUTCOME", "NO_QUORUM"]).toContain(codeOf(reply));
+      else expect(["UNKNOWN_OUTCOME", "NO_QUORUM", "OVERLOADED"]).toContain(codeOf(reply));
     };
     while (full.status?.state !== "halted") await Promise.all(Array.from({ length: 16 }, change));
     expect(full.status.reason).toMatch(/^the storage failed: no space is left for .*mosaik-full-/);

@@ -17,6 +17,7 @@ export function tolerate(error: unknown): undefined {
     "HALTED",
     "INCOMPATIBLE",
     "NO_QUORUM",
+    "OVERLOADED",
     "UNKNOWN_OUTCOME",
     "TIMEOUT",
     "UNAVAILABLE",

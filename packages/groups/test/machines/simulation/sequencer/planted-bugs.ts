@@ -10,6 +10,18 @@ export const plantedBugs: readonly PlantedBug<unknown>[] = [
     seed: 1,
   },
   {
+    name: "refused-in-flight",
+    bug: "a command that times out in the log is reported as not applied",
+    patches: [
+      {
+        from: "oldestInFlight.sequence), unknownOutcome)",
+        to: "oldestInFlight.sequence), notSentInTime)",
+      },
+    ],
+    violation: /the refused command/,
+    seed: 2,
+  },
+  {
     name: "lagging-source",
     bug: "a member that is catching up names its leader to observers",
     patches: [{ from: "logLag.isBehind ? undefined : leader", to: "leader" }],

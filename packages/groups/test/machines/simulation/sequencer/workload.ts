@@ -46,31 +46,39 @@ const faults: readonly FaultName[] = [
 ];
 
 /**
- * Three members build a chain, from their runs of `lead` and beside them. When the storm is over, a member that has been
- * away catches up over a slow link while web servers start.
+ * Three members build a chain, from their runs of `lead` and beside them. When the storm is over, the group may be
+ * overloaded. Then a member that has been away catches up over a slow link while web servers start.
  *
  * 1. A command with the signal of a run is in the log with the run's term, or not at all.
  * 2. The commands of a process are applied at most once and in their order, whichever of them are aborted.
  * 3. A command gets its own result. One that was refused, or aborted before it could be sent, is never applied.
  * 4. A new observer that is online has all that was acknowledged some seconds before it started.
  */
-export const sequencer: Workload<{ readonly faults: readonly FaultName[] }> = {
+export const sequencer: Workload<{
+  readonly faults: readonly FaultName[];
+  readonly hasOverload: boolean;
+}> = {
   name: "sequencer",
-  plan: (dice) => ({ faults: dice.sample(faults, dice.between(0, 3)) }),
+  plan: (dice, seed) => ({
+    faults: dice.sample(faults, dice.between(0, 3)),
+    hasOverload: seed % 3 === 2,
+  }),
   conditions: ({ faults }) => ({ dataNodes: 0, faults, faultEveryMs: 4_000, stormMs: 12_000 }),
   plantedBugs,
-  create: (sim, _, dice) => new Sequencer(sim, dice),
+  create: (sim, { hasOverload }, dice) => new Sequencer(sim, dice, hasOverload),
 };
 
 class Sequencer implements WorkloadRun {
   readonly #sim: Simulation;
   readonly #dice: Dice;
+  readonly #hasOverload: boolean;
   readonly #members: Machine[];
   readonly #chains = new Map<Process | undefined, ChainGroup>();
   readonly #calls: SealCall[] = [];
   #blocks: readonly { id: number; term: number }[] = [];
 
-  constructor(sim: Simulation, dice: Dice) {
+  constructor(sim: Simulation, dice: Dice, hasOverload: boolean) {
+    this.#hasOverload = hasOverload;
     this.#sim = sim;
     this.#dice = dice;
     const program = (process: Process) => {
@@ -102,6 +110,7 @@ class Sequencer implements WorkloadRun {
     const [away, writer] = this.#dice.sample(this.#members, 2);
     const chain = this.#chains.get(writer?.process);
     if (!away || !writer?.process || !chain) throw new Error("the members are not running");
+    if (this.#hasOverload) await this.#overload(writer.process, chain);
     await this.#catchUpBesideObservers(away, writer.process, chain);
     this.#blocks = (await chain.query("blocks", undefined, { consistency: "strong" })).value;
   }
@@ -121,6 +130,17 @@ class Sequencer implements WorkloadRun {
       if (typeof outcome === "number" && this.#blocks[outcome - 1]?.id !== id)
         yield `the command ${id} is not at the height ${outcome} that it has returned`;
     }
+  }
+
+  /** Sends three times as much as the links can carry, and waits until the group has recovered. */
+  async #overload(writer: Process, chain: ChainGroup): Promise<void> {
+    const slow = this.#sim.degradeNetwork({ bytesPerSecond: 50_000 });
+    const calls: Promise<void>[] = [];
+    for (; calls.length < 150; await this.#sim.sleep(100))
+      calls.push(this.#seal(writer, chain, { padding: "x".repeat(15_000) }));
+    await Promise.all(calls);
+    slow[Symbol.dispose]();
+    await this.#untilSettled();
   }
 
   async #catchUpBesideObservers(away: Machine, writer: Process, chain: ChainGroup): Promise<void> {
@@ -185,8 +205,10 @@ class Sequencer implements WorkloadRun {
       else call.outcome = await chain.execute("seal", block, options);
     } catch (error) {
       if (error === options.signal?.reason) this.#sim.count(token ? "abortedByLead" : "aborted");
-      else if (isMosaikError(error, "NO_QUORUM")) call.outcome = "refused";
-      else if (process.isAlive) tolerate(error);
+      else if (isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED")) {
+        call.outcome = "refused";
+        this.#sim.count(error.code);
+      } else if (process.isAlive) tolerate(error);
     }
   }
 
