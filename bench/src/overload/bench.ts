@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { createGroupKey } from "mosaik";
+import { createGroupKey, formatGroupKey } from "mosaik";
 import { bundleProgram, root } from "../build.ts";
 import type { BenchOptions } from "../options.ts";
 import { endWithSignals } from "../processes/signals.ts";
@@ -50,7 +50,11 @@ async function measure(
 ): Promise<Figures> {
   const server = seats.start<Calls>(program, `${name}-server`);
   const callers = seats.start<Calls>(program, `${name}-callers`);
-  const setup = { target, secret: randomBytes(32).toString("hex"), groupKey: createGroupKey() };
+  const setup = {
+    target,
+    secret: randomBytes(32).toString("hex"),
+    groupKey: formatGroupKey(createGroupKey()),
+  };
   const seeds = [await server.call("serve", { ...setup, seeds: [] })];
   for (let left = nodes; left > 0; left--) await callers.call("addCaller", { ...setup, seeds });
   const [spike, , after, , , lasting] = await callers.call("offer", phases, offerTimeoutMs);
