@@ -506,7 +506,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
   /**
    * Sends a command without waiting for its result. Resolves with its log position once a leader
    * has appended it, which is before it is committed. If that leader is lost, the command is sent
-   * again and gets another position.
+   * again and gets another position. It may be lost if the handle closes, or if it is not committed
+   * within its time limit. The node then logs a warning.
    *
    * @throws The errors of {@link Group.execute}, except `REJECTED`.
    * @example

@@ -105,6 +105,8 @@ export class GroupHandle implements UntypedGroup {
   readonly #running = new Set<() => void>();
   readonly #machineUpgrade = new MachineUpgrade();
   #isBeginning = false;
+  /** Whether a fed command has failed since the last one was applied. An outage then logs only one warning. */
+  #hasLostFeed = false;
 
   constructor(init: GroupHandleInit) {
     const member = init.group.present;
@@ -152,11 +154,34 @@ export class GroupHandle implements UntypedGroup {
   }
 
   feed(name: string, input?: unknown, options?: Wait): Promise<number> {
-    return this.#send("feed()", [[name, input]], options, awaitPosition);
+    return this.#send("feed()", [[name, input]], options, this.#awaitPosition(options?.signal));
   }
 
   feedMany(commands: Batch, options?: Wait): Promise<number> {
-    return this.#send("feedMany()", commands, options, awaitPosition);
+    return this.#send("feedMany()", commands, options, this.#awaitPosition(options?.signal));
+  }
+
+  /** A feed resolves before its commit, so only the log can tell of a later failure. */
+  #awaitPosition(signal: AbortSignal | undefined): Awaits<unknown, number> {
+    return (resolve, reject) => {
+      let isAccepted = false;
+      return {
+        accepted: (position) => {
+          isAccepted = true;
+          resolve(position);
+        },
+        applied: () => {
+          this.#hasLostFeed = false;
+        },
+        failed: (error) => {
+          if (!isAccepted || signal?.aborted || this.#hasLostFeed) return reject(error);
+          this.#hasLostFeed = true;
+          const message =
+            "commands that feed() has accepted were not confirmed, and may be lost; use execute() to learn the outcome of each";
+          this.#init.context.log.warn(message, { group: this.id, error });
+        },
+      };
+    };
   }
 
   propose(command: unknown, options?: { readonly startsEntry?: boolean }): Promise<unknown> {
@@ -532,12 +557,6 @@ function awaitOutcomes<Result>(
 ): PendingCommand<Result> {
   return { accepted: ignore, applied, failed };
 }
-
-const awaitPosition: Awaits<unknown, number> = (accepted, failed) => ({
-  accepted,
-  applied: ignore,
-  failed,
-});
 
 function conditions(
   status: Watch<GroupStatus>,
