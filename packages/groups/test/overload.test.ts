@@ -1,4 +1,4 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, type Logger, silentLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { runnerFor } from "../../discovery/test/simulated-network.ts";
 import { defineMachine, type Group } from "../src/index.ts";
@@ -94,6 +94,12 @@ describe("no command is refused", () => {
       await Promise.all(Array.from({ length: 4.5 * capacity }, loop));
     }));
 
+  it("if its own caller blocks an idle group's process", () =>
+    inCluster(async (cluster) => {
+      const { member, book } = await start(cluster);
+      await Promise.all([book.execute("match", 1), cluster.block(member, 8_000)]);
+    }));
+
   it("after a pause of the leader, as for a snapshot", () =>
     inCluster(async (cluster) => {
       const [member, web] = [await cluster.node(), await cluster.node()];
@@ -113,7 +119,7 @@ describe("no command is refused", () => {
   it.each([
     ["an election", 0, 1],
     ["an election over distant links", 0, 150],
-    ["most of the time limit without a leader", 7_000, 1],
+    ["most of the time limit without a leader", 6_500, 75],
   ])("after %s", (_, awayMs, latencyMs) =>
     inCluster(
       async (cluster) => {
@@ -128,12 +134,27 @@ describe("no command is refused", () => {
         cluster.pause(other);
         cluster.kill(at(nodes, leads));
         await cluster.sleep(500);
-        await Promise.all([burst(book, 300), cluster.block(other, awayMs)]);
+        await Promise.all([burst(book, 2_000), cluster.block(other, awayMs)]);
       },
       { latencyMs: [latencyMs, latencyMs] },
     ),
   );
 });
+
+it("commands that were fed, but not confirmed in time, are logged once", () =>
+  inCluster(async (cluster) => {
+    const warnings: string[] = [];
+    const log: Logger = { ...silentLogger, warn: (text) => warnings.push(text), child: () => log };
+    const node = await cluster.node({ log });
+    const book = await node.groups.join(defineBook(processorOf(cluster, node)), {
+      key: testKey(),
+      founders: 1,
+    });
+    await book.when.online();
+    await Promise.all(Array.from({ length: 15 * capacity }, (_, id) => book.feed("match", id)));
+    await cluster.sleep(16_000);
+    expect(warnings.filter((text) => text.includes("may be lost"))).toHaveLength(1);
+  }));
 
 describe.each([1, 20])("with %i senders that try three times", { tags: "slow" }, (senders) => {
   it("nine of ten requests succeed 30 seconds after a spike, and no refused command is applied", () =>

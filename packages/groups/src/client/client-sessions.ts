@@ -53,8 +53,8 @@ export class ClientSession<Result> implements Sender<Result> {
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
   #resendTimer: { readonly timer: Timer; readonly soon: boolean } | undefined;
   readonly #window: SendWindow;
-  /** When it last found no leader, in monotonic milliseconds. */
-  #leaderlessMs = Number.NEGATIVE_INFINITY;
+  /** Whether the last flush has left commands unsent, although there was a leader. */
+  #isHoldingBack = false;
   #reviewTimer: Timer | undefined;
   #closed: MosaikError | undefined;
 
@@ -81,13 +81,15 @@ export class ClientSession<Result> implements Sender<Result> {
     signal?: AbortSignal,
   ): void {
     if (this.#closed) throw this.#closed;
-    const { clock, timeoutMs, position } = this.#init;
+    const { clock, timeoutMs, position, isOpen } = this.#init;
+    const calledMs = clock.monotonic();
     const isAdded = this.#queue.add({
       sequence: 0,
       commands,
       bytes: commandFrameSize(commands),
       sentAfterPosition: position(),
-      calledMs: clock.monotonic(),
+      calledMs,
+      windowMs: this.#window.time(calledMs, isOpen()),
       signal,
       callbacks,
     });
@@ -131,7 +133,7 @@ export class ClientSession<Result> implements Sender<Result> {
     // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
     const inFlight = this.#queue.settle(Number.POSITIVE_INFINITY);
     fail(inFlight, () => (error.code === "CLOSED" ? closedInFlight(error) : error));
-    fail(this.#queue.dropUnsent(Number.POSITIVE_INFINITY), () => error);
+    fail(this.#queue.dropUnsent(), () => error);
   }
 
   #settle(pending: QueuedFrame<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
@@ -143,13 +145,13 @@ export class ClientSession<Result> implements Sender<Result> {
     pending: QueuedFrame<PendingCommand<Result>>,
     { position, outcomes }: Applied<Result>,
   ): void {
-    const { clock, recordDuration } = this.#init;
+    const { clock, isOpen, recordDuration } = this.#init;
     for (const { callbacks, sequence } of this.#queue.settle(pending.sequence)) {
       if (sequence !== pending.sequence) callbacks.failed(unknownOutcome());
       else {
         this.#confirmed = sequence;
         const nowMs = clock.monotonic();
-        this.#window.confirm(nowMs);
+        this.#window.confirm(this.#window.time(nowMs, isOpen()));
         recordDuration(nowMs - pending.calledMs);
         callbacks.accepted(position);
         callbacks.applied(outcomes);
@@ -161,9 +163,10 @@ export class ClientSession<Result> implements Sender<Result> {
   #flush(): void {
     const { clock, isOpen, submit } = this.#init;
     const nowMs = clock.monotonic();
-    this.#refuseLate(nowMs);
+    const windowMs = this.#window.time(nowMs, isOpen());
+    this.#refuseLate(nowMs, windowMs);
     const oldest = this.#queue.oldestInFlight ?? this.#queue.oldestUnsent;
-    const inFlightMax = this.#window.limit(nowMs, oldest?.calledMs ?? nowMs);
+    const inFlightMax = this.#window.limit(windowMs, oldest?.windowMs ?? windowMs);
     // After a refusal, later commands wait for the next attempt. They would leave a gap, and only take room in the log.
     const isWaiting = (): boolean => this.#refusedRoute === this.#route;
     while (!this.#closed && isOpen() && !isWaiting()) {
@@ -190,6 +193,7 @@ export class ClientSession<Result> implements Sender<Result> {
         for (const [at, { callbacks }] of pending.entries()) callbacks.accepted(index + at);
       });
     }
+    this.#isHoldingBack = isOpen() && this.#queue.oldestUnsent !== undefined;
     if (this.#queue.size > 0) this.#scheduleRetry();
   }
 
@@ -248,17 +252,15 @@ export class ClientSession<Result> implements Sender<Result> {
   }
 
   /** Fails the commands that can no longer be sent in time. */
-  #refuseLate(nowMs: number): void {
+  #refuseLate(nowMs: number, windowMs: number): void {
     const { isOpen, timeoutMs, whyNoGroup } = this.#init;
-    const queue = this.#queue;
-    if (!isOpen()) {
-      this.#leaderlessMs = nowMs;
-      return fail(queue.dropUnsent(nowMs - timeoutMs), () => noQuorum(whyNoGroup?.()));
-    }
-    // A long election is no overload, so the commands that have waited for it keep their whole time.
-    const hasAwaitedLeader = (queue.oldestUnsent?.calledMs ?? nowMs) <= this.#leaderlessMs;
-    const ageMs = hasAwaitedLeader ? timeoutMs : this.#window.refuseAfterMs;
-    fail(queue.dropUnsent(nowMs - ageMs), () => this.#refusal(notSentInTime()));
+    const isOverloaded = this.#isHoldingBack && isOpen();
+    const late = this.#queue.dropUnsent(
+      (frame) =>
+        frame.calledMs <= nowMs - timeoutMs ||
+        (isOverloaded && windowMs - frame.windowMs >= this.#window.refuseAfterMs),
+    );
+    fail(late, () => (isOverloaded ? this.#refusal(notSentInTime()) : noQuorum(whyNoGroup?.())));
   }
 
   #refusal(error: MosaikError): MosaikError {
@@ -274,7 +276,7 @@ export class ClientSession<Result> implements Sender<Result> {
   abandon(error?: MosaikError): void {
     this.#route++;
     fail(this.#queue.settle(Number.POSITIVE_INFINITY), () => error ?? unknownOutcome());
-    fail(this.#queue.dropUnsent(Number.POSITIVE_INFINITY), () => error ?? noQuorum());
+    fail(this.#queue.dropUnsent(), () => error ?? noQuorum());
   }
 
   /**

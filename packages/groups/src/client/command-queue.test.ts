@@ -3,7 +3,7 @@ import { commandsMax } from "../config.ts";
 import { CommandQueue } from "./command-queue.ts";
 
 function frame(callbacks: string) {
-  const times = { sentAfterPosition: 0, calledMs: 0 };
+  const times = { sentAfterPosition: 0, calledMs: 0, windowMs: 0 };
   return { sequence: 0, commands: [], bytes: 10, ...times, signal: undefined, callbacks };
 }
 

@@ -11,6 +11,8 @@ export interface QueuedFrame<Callbacks> {
   readonly sentAfterPosition: number;
   /** When it was created, in monotonic milliseconds. */
   readonly calledMs: number;
+  /** The same moment on the clock of the `SendWindow`. */
+  readonly windowMs: number;
   readonly signal: AbortSignal | undefined;
   readonly callbacks: Callbacks;
 }
@@ -96,11 +98,11 @@ export class CommandQueue<Callbacks> {
     return removed;
   }
 
-  /** Removes the unsent frames that were created up to a time, and returns those that were not aborted. */
-  dropUnsent(untilMs: number): QueuedFrame<Callbacks>[] {
-    return this.#removeWhile(this.#unsent, ({ calledMs }) => calledMs <= untilMs).filter(
-      (frame) => !isAborted(frame),
-    );
+  /** Removes the oldest unsent frames while they match, and returns those that were not aborted. */
+  dropUnsent(
+    isOver: (frame: QueuedFrame<Callbacks>) => boolean = () => true,
+  ): QueuedFrame<Callbacks>[] {
+    return this.#removeWhile(this.#unsent, isOver).filter((frame) => !isAborted(frame));
   }
 
   #dropAborted(): void {

@@ -17,6 +17,7 @@ const steps = 8;
  * 2. Then as many may be in flight as were confirmed in the last fifth of the time limit, and at least two. By Little's
  *    law, a command that is sent then needs about that fifth.
  * 3. A command that is unsent after 0.7 of its time is refused, while it is still certain that it was not applied.
+ * 4. Time without a leader does not count, because an election is no overload.
  */
 export class SendWindow {
   /** The age at which an unsent command is refused, in milliseconds. */
@@ -24,10 +25,19 @@ export class SendWindow {
   readonly #timeoutMs: number;
   /** The oldest first. */
   readonly #confirmed: { readonly sinceMs: number; count: number }[] = [];
+  #stoppedAtMs: number | undefined;
+  #stoppedForMs = 0;
 
   constructor(timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
     this.refuseAfterMs = hopeless * timeoutMs;
+  }
+
+  /** Converts the present monotonic time to the window's own time, which the other methods take. */
+  time(monotonicMs: number, hasLeader: boolean): number {
+    this.#stoppedForMs += monotonicMs - (this.#stoppedAtMs ?? monotonicMs);
+    this.#stoppedAtMs = hasLeader ? undefined : monotonicMs;
+    return monotonicMs - this.#stoppedForMs;
   }
 
   /** Records that a command has got its result. */
