@@ -1,3 +1,4 @@
+import { every } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
 import type { Transport, TransportListener } from "@mosaik/transport";
@@ -155,3 +156,61 @@ it.each(["its seeds", "an invite", "a remembered peer"])(
     await world.runUntil(() => node.connections.value.has(living.peer), { withinMs: 500 });
   },
 );
+
+/** Lets a seed leave, asks for redials for two minutes, and returns the times between the dials of the second minute. */
+async function redialGapsMs(seedIs: "silent" | "down"): Promise<number[]> {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const dialsAtMs: number[] = [];
+  let isSilent = false;
+  const start = (address: string, seeds: readonly string[]) =>
+    composeNode({
+      network: "shop",
+      seeds,
+      transport: async (context) => {
+        const transport = await memory.transport({ address })(context);
+        const dial = transport.dial.bind(transport);
+        return Object.assign(transport, {
+          dial: (target, options) => {
+            if (target.peer === undefined) dialsAtMs.push(clock.monotonic());
+            if (!isSilent) return dial(target, options);
+            return new Promise((_resolve, reject) => {
+              options.signal.addEventListener("abort", () => reject(options.signal.reason));
+            });
+          },
+        } satisfies Partial<Transport>);
+      },
+      services: { discovery: discovery({ catalog: seeds.length > 0 ? "partial" : "full" }) },
+      tuning: { system: { clock, random: world.random(address), ed25519 } },
+    });
+  const seed = await world.settle(start("/memory/1", []));
+  const client = await world.settle(start("/memory/2", ["/memory/1"]));
+  await world.run(5_000);
+  await world.settle(seed.close());
+  await world.runUntil(() => !client.discovery.catalog.value.peers.has(seed.peer), {
+    withinMs: 120_000,
+  });
+  isSilent = seedIs === "silent";
+  const stop = every(clock, 250, () => client.discovery.redialSeeds());
+  await world.run(60_000);
+  dialsAtMs.length = 0;
+  await world.run(60_000);
+  stop();
+  await world.settle(client.close());
+  expect(dialsAtMs.length).toBeGreaterThan(2);
+  return dialsAtMs.slice(1).map((atMs, index) => atMs - (dialsAtMs[index] ?? 0));
+}
+
+it("a seed that has left and is now too busy to answer gets one dial at a time, and keeps its backoff", async () => {
+  const dialTimeoutMs = 10_000;
+  expect(Math.min(...(await redialGapsMs("silent")))).toBeGreaterThanOrEqual(
+    dialTimeoutMs + bootstrapLimits.backoff.longestMs / 2,
+  );
+});
+
+it("a seed at which nothing listens is dialled in every round of redials", async () => {
+  expect(Math.max(...(await redialGapsMs("down")))).toBeLessThanOrEqual(
+    bootstrapLimits.redialBackoff.longestMs + 250,
+  );
+});

@@ -56,6 +56,8 @@ interface SeedFailures {
   error?: unknown;
   /** The same error, if the seed has answered and refused this node. */
   refusal?: MosaikError | undefined;
+  /** True if the last dial has taken at least `slowDialMs` to fail. */
+  hasTimedOut?: boolean;
 }
 
 /** The callbacks of {@link Bootstrap}. */
@@ -205,9 +207,10 @@ export class Bootstrap {
     for (const contact of this.#contacts.values()) {
       const { peer, addresses, failures } = contact;
       if (!isSeed(contact) || failures?.refusal) continue;
+      this.#checkDirect(contact);
+      // The seed may be too busy for its handshakes, and more dials would keep it so.
+      if (contact.isDirect && failures?.hasTimedOut) continue;
       contact.nextAtMs = 0;
-      const announced = peer && this.#listener.addressesOf(peer);
-      if (announced) contact.isDirect = areAmong(addresses, announced);
       // A load balancer may lead to another node this time, even while an earlier dial still hangs.
       if (peer !== undefined && !contact.isDirect && !this.#isOwn(addresses))
         void this.#dial(contact, "anew");
@@ -223,6 +226,12 @@ export class Bootstrap {
     this.#discovered[Symbol.dispose]();
     for (const contact of this.#contacts.values()) answered(contact);
     this.#contacts.clear();
+  }
+
+  /** The result outlasts the peer's entry, so that a seed which has left is not taken for a load balancer. */
+  #checkDirect(contact: Contact): void {
+    const announced = contact.peer && this.#listener.addressesOf(contact.peer);
+    if (announced) contact.isDirect = areAmong(contact.addresses, announced);
   }
 
   #search(step: number): void {
@@ -319,6 +328,7 @@ export class Bootstrap {
     const nowMs = this.#context.clock.monotonic();
     let pauseMs = Number.POSITIVE_INFINITY;
     for (const [key, contact] of this.#contacts) {
+      if (isSeed(contact)) this.#checkDirect(contact);
       if (contact.isDialling) continue;
       // A peer may be found in another way while its contact backs off.
       const isFound = contact.peer !== undefined && this.#isFound(contact.peer, contact.origin);
@@ -459,7 +469,15 @@ export class Bootstrap {
       }
     };
     const { addresses } = contact;
-    return await raceDials({ addresses, clock, signal, attempt }).catch(() => undefined);
+    const startedAtMs = clock.monotonic();
+    try {
+      return await raceDials({ addresses, clock, signal, attempt });
+    } catch {
+      if (contact.failures !== undefined)
+        contact.failures.hasTimedOut =
+          clock.monotonic() - startedAtMs >= bootstrapLimits.slowDialMs;
+      return undefined;
+    }
   }
 
   /**

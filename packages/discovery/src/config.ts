@@ -329,6 +329,11 @@ export const bootstrapLimits = {
   /** That backoff starts anew after this many milliseconds without a call. */
   redialQuietMs: 1_000,
   /**
+   * A dial that fails after this many milliseconds counts as timed out. Its error does not tell, because a seed that
+   * gives up on a handshake, which it does after this time, just closes the socket.
+   */
+  slowDialMs: 5_000,
+  /**
    * How long a seed may be silent before a node without connections reports it, in milliseconds. If
    * this is too short, nodes that start together report each other.
    */

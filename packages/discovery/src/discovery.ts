@@ -213,7 +213,8 @@ export interface Discovery {
   /**
    * Resolves the names among the seeds and dials the seeds now, because the known peers are of no use. A seed that may
    * be a load balancer is dialled even while it is connected. Call it a few times a second for as long as the need
-   * lasts: it backs off by itself, to one round every one or two seconds. Data nodes and their clients call it.
+   * lasts: it backs off by itself, to one round every one or two seconds. A seed that is no load balancer keeps its
+   * own backoff if its last dial has timed out. Data nodes and their clients call it.
    * @internal
    */
   redialSeeds(): void;
