@@ -87,7 +87,7 @@ export function requestTimeoutMsOf({ maxElectionMs }: GroupTimings): number {
 }
 
 /**
- * In-flight commands per handle. Too small: throughput is limited to this many per round trip; too
+ * Pending calls per handle. Too small: throughput is limited to this many per round trip; too
  * large: memory, and results remembered in every member's state.
  */
 export const commandsMax = 4_096;
@@ -96,7 +96,7 @@ export const commandsBytesMax: number = 16 * 1_024 * 1_024;
 /** Commands per batch. */
 export const batchCommandsMax = 1_024;
 /**
- * Commands and bytes of a log entry in which proposals of one turn of the event loop share a position. More would save
+ * Commands and bytes of a log entry in which calls of one turn of the event loop share a position. More would save
  * little.
  */
 export const sharedFrameCommandsMax = 16;

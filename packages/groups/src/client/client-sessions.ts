@@ -4,7 +4,7 @@ import { submitBytesMax } from "../config.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
 import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied, Outcome } from "../replica/replica.ts";
-import { CommandQueue, type QueuedFrame } from "./command-queue.ts";
+import { CommandQueue, type QueuedCall, type SentFrame } from "./command-queue.ts";
 import { Proposer } from "./proposer.ts";
 import { SendWindow } from "./send-window.ts";
 import {
@@ -48,6 +48,7 @@ export class ClientSession<Result> implements Sender<Result> {
   #refusedRoute: number | undefined;
   /** Sends the commands of one turn of the event loop together, with one append and one sync. */
   readonly #nextFlush: OncePerTurn;
+  #turn = 0;
   /** How often all pending commands were resent without the oldest command getting a result. */
   #vainRetries = 0;
   /** Timer for sending all pending commands again; `soon`: without the usual wait. */
@@ -59,7 +60,10 @@ export class ClientSession<Result> implements Sender<Result> {
   #closed: MosaikError | undefined;
 
   constructor(init: SenderInit<Result>) {
-    this.#nextFlush = new OncePerTurn(init.clock, () => this.#flush());
+    this.#nextFlush = new OncePerTurn(init.clock, () => {
+      this.#turn++;
+      this.#flush();
+    });
     this.#init = init;
     this.#window = new SendWindow(init.timeoutMs);
     this.#key = sessionKey(init.peer, init.random);
@@ -71,7 +75,7 @@ export class ClientSession<Result> implements Sender<Result> {
   }
 
   /**
-   * Sends commands as one frame. Once the signal has aborted, the callbacks mean nothing.
+   * Sends commands in one log entry. Once the signal has aborted, the callbacks mean nothing.
    *
    * @throws `OVERLOADED`, or the reason why the session is closed.
    */
@@ -84,7 +88,7 @@ export class ClientSession<Result> implements Sender<Result> {
     const { clock, timeoutMs, position, isOpen } = this.#init;
     const calledMs = clock.monotonic();
     const isAdded = this.#queue.add({
-      sequence: 0,
+      turn: this.#turn,
       commands,
       bytes: commandFrameSize(commands),
       sentAfterPosition: position(),
@@ -136,26 +140,23 @@ export class ClientSession<Result> implements Sender<Result> {
     fail(this.#queue.dropUnsent(), () => error);
   }
 
-  #settle(pending: QueuedFrame<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
+  #settle(pending: SentFrame<PendingCommand<Result>>, known: AppliedLookup<Result>): void {
     if (typeof known === "object") return this.#done(pending, known);
     fail(this.#queue.settle(pending.sequence), unknownOutcome);
   }
 
-  #done(
-    pending: QueuedFrame<PendingCommand<Result>>,
-    { position, outcomes }: Applied<Result>,
-  ): void {
+  #done(pending: SentFrame<PendingCommand<Result>>, { position, outcomes }: Applied<Result>): void {
     const { clock, isOpen, recordDuration } = this.#init;
-    for (const { callbacks, sequence } of this.#queue.settle(pending.sequence)) {
-      if (sequence !== pending.sequence) callbacks.failed(unknownOutcome());
-      else {
-        this.#confirmed = sequence;
-        const nowMs = clock.monotonic();
-        this.#window.confirm(this.#window.time(nowMs, isOpen()));
-        recordDuration(nowMs - pending.calledMs);
-        callbacks.accepted(position);
-        callbacks.applied(outcomes);
-      }
+    const nowMs = clock.monotonic();
+    fail(this.#queue.settle(pending.sequence - 1), unknownOutcome);
+    this.#confirmed = pending.sequence;
+    this.#window.confirm(this.#window.time(nowMs, isOpen()), pending.calls.length);
+    let start = 0;
+    for (const { callbacks, commands, calledMs } of this.#queue.settle(pending.sequence)) {
+      recordDuration(nowMs - calledMs);
+      callbacks.accepted(position);
+      callbacks.applied(outcomes.slice(start, start + commands.length));
+      start += commands.length;
     }
     if (this.#queue.oldestUnsent !== undefined) this.#nextFlush.schedule();
   }
@@ -190,7 +191,8 @@ export class ClientSession<Result> implements Sender<Result> {
           this.#refusedRoute = route;
           return this.#scheduleResend();
         }
-        for (const [at, { callbacks }] of pending.entries()) callbacks.accepted(index + at);
+        for (const [at, { calls }] of pending.entries())
+          for (const { callbacks } of calls) callbacks.accepted(index + at);
       });
     }
     this.#isHoldingBack = isOpen() && this.#queue.oldestUnsent !== undefined;
@@ -256,9 +258,9 @@ export class ClientSession<Result> implements Sender<Result> {
     const { isOpen, timeoutMs, whyNoGroup } = this.#init;
     const isOverloaded = this.#isHoldingBack && isOpen();
     const late = this.#queue.dropUnsent(
-      (frame) =>
-        frame.calledMs <= nowMs - timeoutMs ||
-        (isOverloaded && windowMs - frame.windowMs >= this.#window.refuseAfterMs),
+      (call) =>
+        call.calledMs <= nowMs - timeoutMs ||
+        (isOverloaded && windowMs - call.windowMs >= this.#window.refuseAfterMs),
     );
     fail(late, () => (isOverloaded ? this.#refusal(notSentInTime()) : noQuorum(whyNoGroup?.())));
   }
@@ -294,10 +296,10 @@ export class ClientSession<Result> implements Sender<Result> {
 }
 
 function fail<Result>(
-  frames: readonly QueuedFrame<PendingCommand<Result>>[],
+  calls: readonly QueuedCall<PendingCommand<Result>>[],
   error: () => MosaikError,
 ): void {
-  for (const { callbacks } of frames) callbacks.failed(error());
+  for (const { callbacks } of calls) callbacks.failed(error());
 }
 
 /** How often a session with open commands looks at their ages during one time limit. */

@@ -2,9 +2,12 @@ import { describe, expect, it } from "vitest";
 import { commandsMax } from "../config.ts";
 import { CommandQueue } from "./command-queue.ts";
 
+let turns = 0;
+
+/** A call in a turn of its own, which therefore gets a frame of its own. */
 function frame(callbacks: string) {
   const times = { sentAfterPosition: 0, calledMs: 0, windowMs: 0 };
-  return { sequence: 0, commands: [], bytes: 10, ...times, signal: undefined, callbacks };
+  return { turn: turns++, commands: [], bytes: 10, ...times, signal: undefined, callbacks };
 }
 
 function filled(count: number): CommandQueue<string> {
@@ -34,14 +37,14 @@ describe("in-flight commands", () => {
     expect(queue.settled).toBe(2);
     queue.rewind();
     expect(sequences(queue.take(100))).toEqual([3, 4]);
-    expect(queue.find(3)?.callbacks).toBe("t3");
+    expect(queue.find(3)?.calls[0]?.callbacks).toBe("t3");
     expect(queue.find(2)).toBeUndefined();
   });
 
   it("are empty when all have a result, and their numbers continue", () => {
     const queue = filled(200);
     queue.take(2_000);
-    expect(sequences(queue.settle(200)).length).toBe(200);
+    expect(queue.settle(200).length).toBe(200);
     expect(queue.settled).toBe(200);
     queue.add(frame("next"));
     expect(sequences(queue.take(100))).toEqual([201]);

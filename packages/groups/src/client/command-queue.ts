@@ -1,40 +1,53 @@
 import { BoundedQueue } from "@mosaik/primitives/internal";
-import { commandsBytesMax, commandsMax } from "../config.ts";
+import {
+  commandsBytesMax,
+  commandsMax,
+  sharedFrameBytesMax,
+  sharedFrameCommandsMax,
+} from "../config.ts";
 
-/** A frame of commands whose outcome is open. */
-export interface QueuedFrame<Callbacks> {
-  /** It is 0 until the frame is first sent. */
-  sequence: number;
+/** A call of `execute`, `feed` or their batch forms, whose outcome is open. */
+export interface QueuedCall<Callbacks> {
   readonly commands: readonly Uint8Array[];
+  /** The size of a frame with only these commands. */
   readonly bytes: number;
-  /** A position that was applied here when the frame was created. */
+  /** A position that was applied here when the call was made. */
   readonly sentAfterPosition: number;
-  /** When it was created, in monotonic milliseconds. */
+  /** When it was made, in monotonic milliseconds, and on the clock of the `SendWindow`. */
   readonly calledMs: number;
-  /** The same moment on the clock of the `SendWindow`. */
   readonly windowMs: number;
+  /** It is equal for the calls of one turn of the event loop. */
+  readonly turn: number;
   readonly signal: AbortSignal | undefined;
   readonly callbacks: Callbacks;
 }
 
+/** The calls that share a log entry. The frame has the times and the signal of the first, and the commands of all. */
+export interface SentFrame<Callbacks> extends Omit<QueuedCall<Callbacks>, "turn" | "callbacks"> {
+  readonly sequence: number;
+  readonly calls: readonly QueuedCall<Callbacks>[];
+}
+
 /**
- * The open frames of one session, in the order of their calls: first those in flight, and then those that were never
- * sent.
+ * The open calls of one session, in their order: first those in flight, and then those that were never sent.
  *
- * 1. A frame gets its number when it is first sent, so an unsent frame can be dropped without leaving a gap.
- * 2. An unsent frame whose signal has aborted is dropped.
- * 3. After `rewind`, the frames in flight are taken again, before any other.
+ * 1. A frame is made and numbered when it is first sent, so an unsent call can be dropped without leaving a gap.
+ * 2. Consecutive calls of one turn share a frame if they have the same signal, so they time out and abort together.
+ * 3. An unsent call whose signal has aborted is dropped.
+ * 4. After `rewind`, the frames in flight are taken again as they are, before any other.
  */
 export class CommandQueue<Callbacks> {
-  readonly #inFlight = new BoundedQueue<QueuedFrame<Callbacks>>(commandsMax);
-  readonly #unsent = new BoundedQueue<QueuedFrame<Callbacks>>(commandsMax);
+  readonly #inFlight = new BoundedQueue<SentFrame<Callbacks>>(commandsMax);
+  readonly #unsent = new BoundedQueue<QueuedCall<Callbacks>>(commandsMax);
+  #callsInFlight = 0;
   #settled = 0;
   /** The sequence up to which frames were taken since the last rewind. */
   #taken = 0;
   #bytes = 0;
 
+  /** The number of open calls. */
   get size(): number {
-    return this.#inFlight.length + this.#unsent.length;
+    return this.#callsInFlight + this.#unsent.length;
   }
 
   /** The sequence up to which no result is needed any more. */
@@ -42,42 +55,39 @@ export class CommandQueue<Callbacks> {
     return this.#settled;
   }
 
-  get oldestInFlight(): QueuedFrame<Callbacks> | undefined {
+  get oldestInFlight(): SentFrame<Callbacks> | undefined {
     return this.#inFlight.peek();
   }
 
-  get oldestUnsent(): QueuedFrame<Callbacks> | undefined {
+  get oldestUnsent(): QueuedCall<Callbacks> | undefined {
     this.#dropAborted();
     return this.#unsent.peek();
   }
 
-  /** Adds a frame, and returns false if there is no room for it. */
-  add(frame: QueuedFrame<Callbacks>): boolean {
+  /** Adds a call, and returns false if there is no room for it. */
+  add(call: QueuedCall<Callbacks>): boolean {
     this.#dropAborted();
-    const hasRoom = this.size < commandsMax && this.#bytes + frame.bytes <= commandsBytesMax;
+    const hasRoom = this.size < commandsMax && this.#bytes + call.bytes <= commandsBytesMax;
     if (!hasRoom && this.size > 0) return false;
-    this.#unsent.push(frame);
-    this.#bytes += frame.bytes;
+    this.#unsent.push(call);
+    this.#bytes += call.bytes;
     return true;
   }
 
   /**
-   * The next frames to send, which are in flight from now on. Only a single frame may exceed `bytesMax`, and only frames
-   * that are sent again may exceed `inFlightMax`.
+   * The next frames to send. Only a single frame may exceed `bytesMax`. No further call is sent while `inFlightMax` calls
+   * are in flight.
    */
-  take(bytesMax: number, inFlightMax: number = commandsMax): QueuedFrame<Callbacks>[] {
-    const taken: QueuedFrame<Callbacks>[] = [];
-    for (let bytes = 0; ; ) {
-      const next = this.find(this.#taken + 1) ?? this.oldestUnsent;
-      if (next === undefined || (taken.length > 0 && bytes + next.bytes > bytesMax)) return taken;
-      if (next.sequence === 0) {
-        if (this.#inFlight.length >= inFlightMax) return taken;
-        this.#unsent.shift();
-        this.#inFlight.push(next);
-      }
-      next.sequence = ++this.#taken;
-      bytes += next.bytes;
-      taken.push(next);
+  take(bytesMax: number, inFlightMax: number = commandsMax): SentFrame<Callbacks>[] {
+    const taken: SentFrame<Callbacks>[] = [];
+    for (let bytesLeft = bytesMax; ; ) {
+      const repeated = this.find(this.#taken + 1);
+      const next = repeated ?? (this.#callsInFlight < inFlightMax ? this.oldestUnsent : undefined);
+      if (next === undefined || (taken.length > 0 && next.bytes > bytesLeft)) return taken;
+      const frame = "sequence" in next ? next : this.#beginFrame(next, bytesLeft, inFlightMax);
+      this.#taken++;
+      bytesLeft -= frame.bytes;
+      taken.push(frame);
     }
   }
 
@@ -86,43 +96,87 @@ export class CommandQueue<Callbacks> {
   }
 
   /** A frame in flight. */
-  find(sequence: number): QueuedFrame<Callbacks> | undefined {
+  find(sequence: number): SentFrame<Callbacks> | undefined {
     return sequence > this.#settled ? this.#inFlight.peek(sequence - this.#settled - 1) : undefined;
   }
 
-  /** Removes the frames in flight up to a sequence, and returns them. */
-  settle(upTo: number): QueuedFrame<Callbacks>[] {
-    const removed = this.#removeWhile(this.#inFlight, ({ sequence }) => sequence <= upTo);
-    this.#settled += removed.length;
+  /** Removes the frames in flight up to a sequence, and returns their calls. */
+  settle(upTo: number): QueuedCall<Callbacks>[] {
+    const calls: QueuedCall<Callbacks>[] = [];
+    for (
+      let next = this.oldestInFlight;
+      next && next.sequence <= upTo;
+      next = this.oldestInFlight
+    ) {
+      this.#inFlight.shift();
+      this.#settled = next.sequence;
+      this.#bytes -= next.bytes;
+      calls.push(...next.calls);
+    }
+    this.#callsInFlight -= calls.length;
     this.#taken = Math.max(this.#taken, this.#settled);
-    return removed;
+    return calls;
   }
 
-  /** Removes the oldest unsent frames while they match, and returns those that were not aborted. */
+  /** Removes the oldest unsent calls while they match, and returns them. */
   dropUnsent(
-    isOver: (frame: QueuedFrame<Callbacks>) => boolean = () => true,
-  ): QueuedFrame<Callbacks>[] {
-    return this.#removeWhile(this.#unsent, isOver).filter((frame) => !isAborted(frame));
+    isOver: (call: QueuedCall<Callbacks>) => boolean = () => true,
+  ): QueuedCall<Callbacks>[] {
+    const calls: QueuedCall<Callbacks>[] = [];
+    for (let next = this.oldestUnsent; next && isOver(next); next = this.oldestUnsent) {
+      this.#dropOldest(next);
+      calls.push(next);
+    }
+    return calls;
+  }
+
+  /** Moves the oldest unsent call into a new frame, with the calls that can share it. */
+  #beginFrame(
+    first: QueuedCall<Callbacks>,
+    bytesLeft: number,
+    inFlightMax: number,
+  ): SentFrame<Callbacks> {
+    const { sentAfterPosition, calledMs, windowMs, turn, signal } = first;
+    const calls: QueuedCall<Callbacks>[] = [];
+    const commands: Uint8Array[] = [];
+    let bytes = 0;
+    const mayJoin = (call: QueuedCall<Callbacks>): boolean =>
+      call.turn === turn &&
+      call.signal === signal &&
+      this.#callsInFlight < inFlightMax &&
+      commands.length + call.commands.length <= sharedFrameCommandsMax &&
+      bytes + call.bytes <= Math.min(bytesLeft, sharedFrameBytesMax);
+    let next: QueuedCall<Callbacks> | undefined = first;
+    do {
+      this.#unsent.shift();
+      this.#callsInFlight++;
+      calls.push(next);
+      commands.push(...next.commands);
+      bytes += next.bytes;
+      next = this.oldestUnsent;
+    } while (next !== undefined && mayJoin(next));
+    const sequence = this.#taken + 1;
+    const frame = {
+      sequence,
+      calls,
+      commands,
+      bytes,
+      sentAfterPosition,
+      calledMs,
+      windowMs,
+      signal,
+    };
+    this.#inFlight.push(frame);
+    return frame;
   }
 
   #dropAborted(): void {
-    if (isAborted(this.#unsent.peek())) this.#removeWhile(this.#unsent, isAborted);
+    for (let next = this.#unsent.peek(); next?.signal?.aborted; next = this.#unsent.peek())
+      this.#dropOldest(next);
   }
 
-  #removeWhile(
-    frames: BoundedQueue<QueuedFrame<Callbacks>>,
-    isOver: (frame: QueuedFrame<Callbacks>) => boolean,
-  ): QueuedFrame<Callbacks>[] {
-    const removed: QueuedFrame<Callbacks>[] = [];
-    for (let next = frames.peek(); next !== undefined && isOver(next); next = frames.peek()) {
-      frames.shift();
-      this.#bytes -= next.bytes;
-      removed.push(next);
-    }
-    return removed;
+  #dropOldest({ bytes }: QueuedCall<Callbacks>): void {
+    this.#unsent.shift();
+    this.#bytes -= bytes;
   }
-}
-
-function isAborted(frame: QueuedFrame<unknown> | undefined): boolean {
-  return frame?.signal?.aborted === true;
 }

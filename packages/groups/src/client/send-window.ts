@@ -40,12 +40,12 @@ export class SendWindow {
     return monotonicMs - this.#stoppedForMs;
   }
 
-  /** Records that a command has got its result. */
-  confirm(nowMs: number): void {
+  /** Records that a number of calls have got their results. */
+  confirm(nowMs: number, count: number): void {
     const last = this.#confirmed.at(-1);
     if (last !== undefined && nowMs - last.sinceMs < (recent * this.#timeoutMs) / steps)
-      last.count++;
-    else if (this.#confirmed.push({ sinceMs: nowMs, count: 1 }) > steps) this.#confirmed.shift();
+      last.count += count;
+    else if (this.#confirmed.push({ sinceMs: nowMs, count }) > steps) this.#confirmed.shift();
   }
 
   /** How many commands may be in flight, given when the oldest open command was called. */

@@ -22,6 +22,13 @@ export const plantedBugs: readonly PlantedBug<unknown>[] = [
     seed: 2,
   },
   {
+    name: "shared-result",
+    bug: "all calls of a shared log entry get the result of the first",
+    patches: [{ from: "start += commands.length;", to: "" }],
+    violation: /is not at the height/,
+    seed: 1,
+  },
+  {
     name: "lagging-source",
     bug: "a member that is catching up names its leader to observers",
     patches: [{ from: "logLag.isBehind ? undefined : leader", to: "leader" }],
