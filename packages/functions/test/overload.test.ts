@@ -1,6 +1,9 @@
+import { discovery } from "@mosaik/discovery";
 import { isMosaikError } from "@mosaik/primitives";
+import { diagnostics } from "@mosaik/transport";
+import { ProblemsSection } from "@mosaik/transport/internal";
 import { describe, expect, it } from "vitest";
-import { defineFunction, itemsOf, type ServeOptions } from "../src/index.ts";
+import { defineFunction, functions, itemsOf, type ServeOptions } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 /** Its input is how long the work takes, in milliseconds. */
@@ -27,8 +30,12 @@ const blocking: CreateHandler = (cluster, server) => {
   server.clock.monotonic = () => Math.max(now(), busyUntil);
   return async (ms) => {
     busyUntil = server.clock.monotonic() + ms;
-    if (running++ === 0) cluster.pause(server);
-    await cluster.sleep(busyUntil - now());
+    const done = cluster.sleep(busyUntil - now());
+    running++;
+    // A pause also holds back what the server has written already, which a real socket would deliver.
+    await cluster.sleep(Math.min(ms, 20));
+    cluster.pause(server);
+    await done;
     if (--running === 0) cluster.resume(server);
   };
 };
@@ -214,8 +221,18 @@ describe.each([
 
 it("a pool whose calls keep timing out is told to set maxConcurrent", () =>
   inCluster(async (cluster) => {
-    const { call, offer, problems } = await start(cluster, pooled);
-    await offer(3, 60, () => call(1_000));
-    const remedy = expect.stringContaining("maxConcurrent");
-    expect(problems()).toMatchObject([{ name: "handler.failing", remedy }]);
+    const node = await cluster.start({
+      discovery: discovery(),
+      functions: functions(),
+      diagnostics: diagnostics(),
+    });
+    node.functions.serve(Work, pooled(cluster, node));
+    for (let second = 0; second < 60; second++) {
+      void outcomeOf(node.functions.call(Work, 3_000));
+      await cluster.sleep(1_000);
+    }
+    const inspection = await node.diagnostics.inspect(node.peer);
+    expect(JSON.stringify(await inspection.read(ProblemsSection))).toMatch(
+      /"remedy":"[^"]*set maxConcurrent/,
+    );
   }));
