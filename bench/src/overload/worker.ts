@@ -18,7 +18,6 @@ const workMs = 1_000 / capacity;
 const poolSize = 5;
 const cell = new Int32Array(new SharedArrayBuffer(4));
 const senders: Send[] = [];
-let isServer = false;
 let answered = 0;
 
 const Work = defineFunction("work");
@@ -26,14 +25,15 @@ const Book = defineMachine("book", {
   initial: () => ({ orders: 0 }),
   apply: {
     match(state) {
-      if (isServer) block(); // the observers share a process, and would block each other
+      // The observers share a process, so each of them does its share of the work.
+      block(workMs / Math.max(1, senders.length));
       return ++state.orders;
     },
   },
 });
 
-function block(): void {
-  Atomics.wait(cell, 0, 0, workMs);
+function block(ms: number): void {
+  Atomics.wait(cell, 0, 0, ms);
 }
 
 /** A pool that does not drop the work of callers who have given up. */
@@ -102,12 +102,11 @@ async function runPhase({ load, seconds }: Phase): Promise<Tally> {
 
 const answers: Answers<Calls> = {
   async serve(setup) {
-    isServer = true;
     const node = await startNode(setup);
     if (setup.target === "group") {
       const key = parseGroupKey(setup.groupKey);
       await node.groups.join(Book, { key, founders: 1, storage: "memory" });
-    } else if (setup.target === "blocking") node.functions.serve(Work, block);
+    } else if (setup.target === "blocking") node.functions.serve(Work, () => block(workMs));
     else node.functions.serve(Work, createPool(), { maxConcurrent: 2 * capacity });
     return node.invite();
   },
