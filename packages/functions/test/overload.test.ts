@@ -179,7 +179,7 @@ const workMs = 1_000 / capacity;
 
 describe.each([
   ["a handler that blocks", 1, blocking, {}],
-  ["a handler that blocks", 20, blocking, {}],
+  // Virtual time has no turn that reads many sockets, so `pnpm bench overload` covers 20 callers of this handler.
   ["a pool with maxConcurrent", 1, pooled, { maxConcurrent: 2 * capacity }],
   ["a pool with maxConcurrent", 20, pooled, { maxConcurrent: 2 * capacity }],
 ])("%s, called by %i nodes that try three times,", (_, nodes, handler, options) => {

@@ -1,4 +1,5 @@
 import type { Clock } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
 import { sheddingMs } from "../config.ts";
 
 /**
@@ -9,6 +10,9 @@ import { sheddingMs } from "../config.ts";
  *    is no overload.
  * 2. A call says nothing about calls with more than twice its timeout. Otherwise, one hasty caller
  *    would take half of their time from all the patient callers.
+ * 3. Answers leave at the end of a turn of the event loop, so no further call starts once a call of
+ *    this turn has used half of its timeout. With many callers, each socket that is read has young
+ *    calls, and the turn would otherwise outlast every deadline.
  */
 export class LoadShedder {
   readonly #clock: Clock;
@@ -16,9 +20,15 @@ export class LoadShedder {
   #behindUntil = Number.NEGATIVE_INFINITY;
   /** The longest timeout that has expired since the function fell behind. */
   #expiredMs = 0;
+  /** The monotonic time after which no call starts in this turn. */
+  #turnDeadline = Number.POSITIVE_INFINITY;
+  readonly #turnEnd: OncePerTurn;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    this.#turnEnd = new OncePerTurn(clock, () => {
+      this.#turnDeadline = Number.POSITIVE_INFINITY;
+    });
   }
 
   /** Records that a call has expired before it could start. */
@@ -30,16 +40,29 @@ export class LoadShedder {
   /** Returns true if a call must be refused, which prolongs the shedding. */
   shed(timeoutMs: number, remainingMs: number): boolean {
     const halfMs = timeoutMs / 2;
-    if (remainingMs >= halfMs || halfMs > this.#expiredMs || !this.#isBehind) return false;
-    this.#prolong(timeoutMs);
-    return true;
+    if (halfMs > this.#expiredMs || !this.#isBehind) return false;
+    const now = this.#clock.monotonic();
+    const deadline = Math.min(this.#turnDeadline, now + remainingMs - halfMs);
+    if (now > deadline) {
+      this.#prolong(timeoutMs);
+      return true;
+    }
+    if (!this.#isHasty(timeoutMs)) {
+      this.#turnDeadline = deadline;
+      this.#turnEnd.schedule();
+    }
+    return false;
   }
 
   get #isBehind(): boolean {
     return this.#clock.monotonic() < this.#behindUntil;
   }
 
+  #isHasty(timeoutMs: number): boolean {
+    return 2 * timeoutMs < this.#expiredMs;
+  }
+
   #prolong(timeoutMs: number): void {
-    if (2 * timeoutMs >= this.#expiredMs) this.#behindUntil = this.#clock.monotonic() + sheddingMs;
+    if (!this.#isHasty(timeoutMs)) this.#behindUntil = this.#clock.monotonic() + sheddingMs;
   }
 }
