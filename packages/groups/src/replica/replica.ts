@@ -15,7 +15,7 @@ import {
   VersionCommand,
   VersionedMachine,
 } from "../machine/machine-versions.ts";
-import { copyPlain } from "../machine/plain-state/copy.ts";
+import { copyAnswer } from "../machine/plain-state/copy.ts";
 import { asynchronousApply, Rejection, type StateMachine } from "../machine/state-machine.ts";
 import { decodeVersionedCommand } from "../machine/versioned-command.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
@@ -145,9 +145,15 @@ export class Replica<Command, Result, Query, Answer> {
 
   /** Queries the machine. @throws errors of the machine. */
   query(query: Query): Answer {
+    const answer = this.liveAnswer(query);
+    return this.#definition.isBuiltIn ? answer : copyAnswer(answer);
+  }
+
+  /** Like {@link query}, but the answer may be a part of the state. */
+  liveAnswer(query: Query): Answer {
     const answer = detached(() => this.#machine.query(query));
     this.#files?.check();
-    return this.#definition.isBuiltIn ? answer : copyPlain(answer, "answer");
+    return answer;
   }
 
   /** Applies the next entry. Returns the result if it holds commands. */

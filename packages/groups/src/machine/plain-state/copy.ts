@@ -1,6 +1,7 @@
 import { Builder } from "./builder.ts";
 import { Cursor, end, hasUnsupportedType, isObject } from "./cursor.ts";
 import { LargeMap } from "./large-map.ts";
+import { copyTree, isSmallTree } from "./tree.ts";
 import { integrityLevels, integrityOf, kindOf, UnsupportedValueError } from "./values.ts";
 
 /**
@@ -38,4 +39,9 @@ export function copyPlain<T>(
     } else builder.add(item);
   }
   return root as T; // it has the kind and the items of the value
+}
+
+/** Like {@link copyPlain}, but faster, because an object that occurs twice may arrive as two objects. */
+export function copyAnswer<T>(value: T): T {
+  return isSmallTree(value) ? copyTree(value) : copyPlain(value, "answer");
 }

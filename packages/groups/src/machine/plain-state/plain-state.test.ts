@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { copyPlain } from "./copy.ts";
+import { copyAnswer, copyPlain } from "./copy.ts";
 import { StateDecoder } from "./decode.ts";
 import { findDifference } from "./difference.ts";
 import { encodeState } from "./encode.ts";
@@ -71,13 +71,14 @@ function build(graph: number[][], copies: number) {
   return nodes.slice(0, graph.length);
 }
 
-test.each([restore, copy])("values, orders and hashes survive (%o)", (clone) => {
+test.each([restore, copy, copyAnswer])("values, orders and hashes survive (%o)", (clone) => {
   fc.assert(
     fc.property(trees, (state) => {
       const cloned = clone(state);
       if (isNode) expect(show(cloned)).toBe(show(state));
       expect(hash(cloned)).toBe(hash(state));
       expect(findDifference(state, cloned)).toBeUndefined();
+      if (clone === copyAnswer) return; // the bytes also show which objects are shared
       expect([...encodeState(cloned)]).toEqual([...encodeState(state)]);
     }),
   );
@@ -94,7 +95,7 @@ test.each([restore, copy])("shared objects and cycles survive (%o)", (clone) => 
   );
 });
 
-test.runIf(isNode).each([restore, copy])(
+test.runIf(isNode).each([restore, copy, copyAnswer])(
   "buffers, frozen objects and vast arrays survive (%o)",
   (clone) => {
     const state = Object.freeze({ bytes: Buffer.from("ab"), ids: Object.assign([], { 4e9: 1 }) });
@@ -188,6 +189,21 @@ test.each<[string, unknown]>([
     expect(() => run({ value })).toThrow(UnsupportedValueError);
     expect(() => run({ value })).toThrow(`state.value${message}`);
   }
+  expect(() => copyAnswer({ value })).toThrow(`answer.value${message}`);
+});
+
+test("the copy of an answer shares no object with it", () => {
+  const row = { at: new Date(1), ["__proto__"]: [1] };
+  const [copied] = copyAnswer([row] as const);
+  expect(findDifference(row, copied)).toBeUndefined();
+  for (const item of Object.values(copied)) expect(Object.values(row)).not.toContain(item);
+});
+
+test("an answer may have a cycle, or exponentially many paths", () => {
+  const ring: unknown[] = [];
+  ring.push(ring);
+  const paths = range(10).reduce<unknown[]>((next) => range(50).map(() => next), []);
+  for (const answer of [ring, paths]) expect(hash(copyAnswer(answer))).toBe(hash(answer));
 });
 
 const entries = range(20_000).map((at) => [`key ${at}`, at] as const);
