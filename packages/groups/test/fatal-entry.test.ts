@@ -57,7 +57,7 @@ test("a member halts before an entry that keeps killing it, and tries it again a
     const member = at(await startNotes(cluster, 1), 0);
     await write(member, ["kept"]);
     const position = member.group.status.value.applied + 1;
-    expect(await poison(cluster, [member], 1)).toBe(3);
+    expect(await poison(cluster, [member], 1)).toBe(4);
     const named = `entry ${position} of the log, which peer ${member.group.me.slice(0, 16)} wrote`;
     expect(member.group.status.value.reason).toContain(named);
     expect(member.lines.join()).toContain(named);
@@ -143,6 +143,21 @@ test("kills that hit another entry of each replay halt nothing", () =>
     member.fatalNote = undefined;
     await member.start();
     expect(await member.notes()).toEqual(numbered(5));
+  }));
+
+test("a death within a block counts against no entry, and the fatal entry of a long log is found", () =>
+  inCluster(async (cluster) => {
+    const member = at(await startNotes(cluster, 1), 0);
+    for (const note of numbered(300)) await member.group.execute("add", note);
+    member.kill();
+    for (const note of ["298", "299", "20", "20", "20"]) {
+      member.fatalNote = note;
+      await member.start();
+      await cluster.until(() => member.isKilled);
+    }
+    await member.start();
+    await cluster.until(() => isHalted(member));
+    expect(await member.notes("weak")).toEqual(numbered(20));
   }));
 
 test("a member that is online notes nothing", () =>

@@ -70,6 +70,8 @@ type ApplyTask =
   | {
       readonly kind: "entries";
       readonly entries: readonly RaftEntry[];
+      /** How many of the entries earlier turns have dealt with. Default: 0. */
+      readonly done?: number;
       readonly snapshot: SnapshotMeta | undefined;
     }
   | {
@@ -180,12 +182,13 @@ export class ApplyQueue<Result> {
   }
 
   /** Applies as many entries as one turn may; puts the others back in front. */
-  #apply({ entries, snapshot }: Extract<ApplyTask, { kind: "entries" }>): void {
+  #apply({ entries, done = 0, snapshot }: Extract<ApplyTask, { kind: "entries" }>): void {
     const { replica, checkpoints, guard, listener } = this.#init;
-    for (const [number, entry] of entries.entries()) {
+    for (let number = done; number < entries.length; number++) {
+      const entry = entries[number] as RaftEntry; // it is within the array
       if (this.#closed) return;
       if (!this.#runScans() || this.#isTurnOver() || checkpoints?.backpressure) {
-        this.#waiting.unshift({ kind: "entries", entries: entries.slice(number), snapshot });
+        this.#waiting.unshift({ kind: "entries", entries, done: number, snapshot });
         break;
       }
       this.#waitingBytes -= entryBytes(entry);
@@ -201,7 +204,7 @@ export class ApplyQueue<Result> {
       const { index, term, configuration } = entry;
       this.#term = term;
       if (configuration) this.#members = { configuration, configurationIndex: index };
-      const applied = this.#applyEntry(entry);
+      const applied = this.#applyEntry(entry, entries, number);
       if (applied) this.#unsavedPosition = index;
       listener.reached(applied !== undefined);
       if (this.#closed) return;
@@ -220,10 +223,15 @@ export class ApplyQueue<Result> {
     return scans.areFinished;
   }
 
-  #applyEntry(entry: RaftEntry): Applied<Result> | undefined {
+  #applyEntry(
+    entry: RaftEntry,
+    entries: readonly RaftEntry[],
+    number: number,
+  ): Applied<Result> | undefined {
     const { replica, guard } = this.#init;
-    if (guard?.note.hasSuspect || guard?.isReplaying())
+    if (guard?.note.isNearSuspect(entry))
       return guard.note.during(entry, (beforeCommand) => replica.apply(entry, beforeCommand));
+    if (guard?.note.hasSuspect || guard?.isReplaying()) guard.note.enterBlock(entries, number);
     return replica.apply(entry);
   }
 
@@ -239,7 +247,13 @@ export class ApplyQueue<Result> {
     try {
       for (let step = this.#waiting.shift(); step && !this.#closed; step = this.#waiting.shift()) {
         if (step.kind === "restore") await this.#read(step.meta, step.durable);
-        else this.#apply(step);
+        else {
+          try {
+            this.#apply(step);
+          } finally {
+            this.#init.guard?.note.leaveBlock();
+          }
+        }
         // An empty task brings the loop back to scans that need another turn.
         if (!this.#runScans())
           this.#waiting.unshift({ kind: "entries", entries: [], snapshot: undefined });

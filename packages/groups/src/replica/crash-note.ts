@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, equalBytes } from "@mosaik/primitives/internal";
+import { ByteReader, ByteWriter, equalBytes, invariant } from "@mosaik/primitives/internal";
 import type { OpenFile } from "@mosaik/primitives/storage";
 import type { RawDefinition } from "../machine/machine-definition.ts";
 import { decodeCommandFrame, writerOf } from "../peers/frames.ts";
@@ -13,7 +13,7 @@ interface SuspectEntry {
   readonly term: number;
   /** The number of the command within the entry, from 0. */
   readonly command: number;
-  /** How many processes in a row have ended at the entry. */
+  /** How many processes in a row have ended at the entry. It is 0 if the entry only marks the end of a block. */
   readonly deaths: number;
   /** True if the member was shut down after it had halted, and so tries the entry once more. */
   readonly mayRetry: boolean;
@@ -25,16 +25,22 @@ const suspectBytes = 20;
 /** One death proves nothing, because a kill during a long replay is likely to hit some entry. */
 const fatalDeaths = 2;
 
+/** One note covers up to this many entries, because a write costs more than most commands. */
+const blockEntries = 256;
+
 /**
  * Finds a log entry that ends the process, for example by exhausting its memory.
  *
- * While a member replays its log, a small file names the entry that is being applied. The file is
- * written and cleared in the same turn of the event loop, so the next process finds an entry there
- * only if this one has ended inside it. It is never synced, because it need not outlive the machine.
+ * While a member replays its log, a small file names the block of entries that is being applied. The file is
+ * written and cleared in the same turn of the event loop, so the next process finds a block there only if this
+ * one has ended inside it. That process notes each command of the block, and only such notes count against an
+ * entry. The file is never synced, because it need not outlive the machine.
  */
 export class CrashNote {
   readonly #file: OpenFile;
   #suspect: SuspectEntry;
+  /** The last index of the block that the file names, or 0. */
+  #blockEnd = 0;
 
   private constructor(file: OpenFile, suspect: SuspectEntry) {
     this.#file = file;
@@ -55,13 +61,13 @@ export class CrashNote {
     }
   }
 
-  /** True until the member has passed the entry at which the last process ended. */
+  /** True until the member has passed the entry or block in which the last process ended. */
   get hasSuspect(): boolean {
-    return this.#suspect.deaths > 0;
+    return this.#suspect.index > 0;
   }
 
   /**
-   * Raises the stored commit index to the suspect, which must have been committed because it was being
+   * Raises the stored commit index to the suspect, which must have been committed because it was to be
    * applied. The member then gets there without a leader, of which there may be none left.
    */
   withCommit(stored: StoredState | undefined): StoredState | undefined {
@@ -80,13 +86,33 @@ export class CrashNote {
     return this.isFatal(entry) && !this.#suspect.mayRetry;
   }
 
+  /** True if the last process may have ended at an entry, which must then be applied with {@link during}. */
+  isNearSuspect({ index }: RaftEntry): boolean {
+    return this.hasSuspect && index > this.#suspect.index - blockEntries;
+  }
+
+  /** Notes a block that begins with `entries[from]`, unless the present block has that entry. */
+  enterBlock(entries: readonly RaftEntry[], from: number): void {
+    const first = entries[from];
+    const last = entries[Math.min(from + blockEntries, entries.length) - 1];
+    invariant(first !== undefined && last !== undefined, "a block has entries");
+    if (first.index <= this.#blockEnd) return;
+    this.#write({ ...noSuspect, index: last.index, term: last.term });
+    this.#blockEnd = last.index;
+  }
+
+  /** Takes back the note of a block. It must be called in the same turn as {@link enterBlock}. */
+  leaveBlock(): void {
+    if (this.#blockEnd > 0) this.#write(this.#suspect);
+  }
+
   /** Runs `apply`, which must call `beforeCommand` before each command of the entry. */
   during<Value>(
     entry: RaftEntry,
     apply: (beforeCommand: (command: number) => void) => Value,
   ): Value {
     const { index, term } = entry;
-    const deaths = this.#isSuspect(entry) ? fatalDeaths : 1;
+    const deaths = this.#isSuspect(entry) ? Math.min(this.#suspect.deaths + 1, fatalDeaths) : 1;
     try {
       return apply((command) => this.#write({ index, term, command, deaths, mayRetry: false }));
     } finally {
@@ -121,6 +147,7 @@ export class CrashNote {
   }
 
   #write({ index, term, command, deaths, mayRetry }: SuspectEntry): void {
+    this.#blockEnd = 0;
     const writer = new ByteWriter(2 * suspectBytes);
     // The second copy reveals damage, and costs less than a hash.
     for (let copy = 0; copy < 2; copy++)

@@ -134,7 +134,7 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   const body = record.subarray(0, -chainBytes);
   const chain = record.slice(-chainBytes);
   if (!equalBytes(hash(body), chain)) return undefined;
-  const reader = new ByteReader(body);
+  const reader = new ByteReader(body.slice()); // its entries share this copy
   const previous = reader.raw(chainBytes).slice();
   const sequence = reader.f64();
   const { format, ...head } = JSON.parse(decodeUtf8(reader.bytes()) || "{}");
@@ -198,7 +198,7 @@ function readEntries(reader: ByteReader): RaftEntry[] {
       index,
       term: reader.position(),
       kind: reader.oneOf(kinds),
-      data: reader.bytes().slice(),
+      data: reader.bytes(),
       configuration: decodeConfiguration(reader.bytes()),
     });
   }
