@@ -554,6 +554,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Yields the answer of a weak query now, and again whenever its `value` differs. The query runs only while you wait
    * for the next answer, and at most once for each batch of applied commands, so a slow reader skips to the latest answer.
    *
+   * Watches on one member share a query if their names and plain inputs are equal, so its answer must depend only on the
+   * state and the input. Each reader gets a copy of its own, and a slow reader delays no other.
+   *
    * The loop continues through elections. It ends without an error when `signal` aborts, or the handle or node closes.
    *
    * @throws The errors of a weak {@link Group.query}, from the loop. Only the first answer can fail with `NO_QUORUM`.

@@ -44,6 +44,7 @@ import type { GroupNode } from "./group-node.ts";
 import type { JoinedGroup } from "./joined-group.ts";
 import { lead } from "./lead.ts";
 import { MachineUpgrade } from "./machine-upgrade.ts";
+import type { QueriedReplica } from "./shared-queries.ts";
 import { watchQuery } from "./watch-query.ts";
 
 type Member = GroupNode<unknown, unknown, NamedCall, unknown>;
@@ -205,11 +206,15 @@ export class GroupHandle implements UntypedGroup {
     });
   }
 
-  async query(
+  query(name: string, input?: unknown, options: QueryOptions = {}): Promise<QueryResult<unknown>> {
+    return this.#query(name, options, (replica) => replica.query({ name, input }));
+  }
+
+  async #query<Value>(
     name: string,
-    input?: unknown,
-    options: QueryOptions = {},
-  ): Promise<QueryResult<unknown>> {
+    options: QueryOptions,
+    read: (replica: QueriedReplica) => Value,
+  ): Promise<QueryResult<Value>> {
     const member = this.#member;
     checkName(member.definition, "query", name);
     checkOptions("query()", options, queryNames);
@@ -234,7 +239,7 @@ export class GroupHandle implements UntypedGroup {
     checkName(shown.definition, "query", name, shown.version.present);
     try {
       return {
-        value: shown.machine.replica.query({ name, input }),
+        value: read(shown.machine.replica),
         position: shown.machine.position,
         staleMs,
       };
@@ -251,19 +256,18 @@ export class GroupHandle implements UntypedGroup {
   watch(name: string, input?: unknown, options: Wait = {}): ChangeStream<QueryResult<unknown>> {
     checkName(this.#member.definition, "query", name);
     checkOptions("watch()", options, waitOptions);
-    let asked = this.#shown;
-    const hasChanged = (position: number): boolean => {
-      const shown = this.#shown;
-      if (this.#member.failure !== undefined) return true; // the query reports it
-      return shown.isReadable && (shown !== asked || shown.machine.position !== position);
-    };
     return watchQuery({
-      ask: (signal) => {
-        asked = this.#shown;
-        return this.query(name, input, { signal });
+      join: (ended) => this.#init.group.queries.join({ name, input }, ended),
+      ask: (query, signal) => this.#query(name, { signal }, (replica) => query.read(replica)),
+      status: this.#status,
+      hasChanged: (query, last) => {
+        if (this.#member.failure !== undefined) return true;
+        try {
+          return this.#shown.isReadable && query.read(this.#shown.machine.replica) !== last;
+        } catch {
+          return true; // `ask` reports it
+        }
       },
-      changed: (position, signal) =>
-        condition(this.#status, () => hasChanged(position), { signal }),
       link: (stop, ended) => this.#link(stop, ended),
       signal: options.signal,
     });

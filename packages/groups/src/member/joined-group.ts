@@ -14,6 +14,7 @@ import type { VersionOutline } from "../raft/log.ts";
 import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
+import { SharedQueries } from "./shared-queries.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import type { OpenMachine } from "../replica/machine-folder.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
@@ -93,6 +94,7 @@ export interface JoinedGroupInit {
  * it. Its member is replaced when its instance of the group gives way to another instance.
  */
 export class JoinedGroup {
+  readonly queries: SharedQueries = new SharedQueries();
   readonly storage: LogStorage;
   readonly participation: Participation;
   readonly machineName: string;

@@ -106,3 +106,64 @@ it("it throws when its member halts", () =>
     await member.execute("withdraw", 10);
     await expect(collect(wrong.watch("all"))).rejects.toMatchObject({ code: "HALTED" });
   }));
+
+const cell = (asked: () => void = () => {}) =>
+  defineMachine("cell", {
+    initial: () => ({ value: 0 }),
+    apply: { set: (state, value: number) => void Object.assign(state, { value }) },
+    query: {
+      plus: ({ value }, { more }: { more: number }) => {
+        asked();
+        return value < 0 ? [Symbol()] : [value + more];
+      },
+    },
+  });
+
+it("watches with equal plain inputs share a query, but neither inputs nor answers", () =>
+  withHosts(async ({ host }) => {
+    class Input {
+      more = 1;
+    }
+    let asked = 0;
+    const member = await host.start(cell(() => asked++));
+    const first = { more: 1 };
+    const inputs = [first, { more: 1 }, { more: 2 }, new Input(), new Input()];
+    const watches = inputs.map((input) => member.watch("plus", input));
+    const take = () =>
+      Promise.all(watches.map(async (one) => (await one.next()).value.value.pop()));
+    expect(await take()).toEqual([1, 1, 2, 1, 1]);
+    first.more = 7;
+    await member.execute("set", 10);
+    expect(await take()).toEqual([11, 11, 12, 11, 11]);
+    expect(asked).toBe(8);
+
+    // The answer is forgotten with its last watch.
+    for (const watch of watches) await watch.return();
+    await member.watch("plus", { more: 1 }).next();
+    expect(asked).toBe(9);
+  }));
+
+it("a slow reader delays no other, and misses an answer that has changed back", () =>
+  withHosts(async ({ host }) => {
+    const member = await host.start(cell());
+    using slow = member.watch("plus", { more: 0 });
+    using quick = member.watch("plus", { more: 0 });
+    await Promise.all([slow.next(), quick.next()]);
+    for (const value of [1, 0]) {
+      await member.execute("set", value);
+      expect((await quick.next()).value.value).toEqual([value]);
+    }
+    await quick.return();
+    const next = slow.next();
+    await member.execute("set", 2);
+    expect((await next).value.value).toEqual([2]);
+  }));
+
+it("every watch of a shared query throws when its answer cannot be copied", () =>
+  withHosts(async ({ host }) => {
+    const member = await host.start(cell());
+    await member.when.online();
+    const ends = [1, 2].map(() => collect(member.watch("plus", { more: 0 })).catch(String));
+    await member.execute("set", -1);
+    for (const end of ends) expect(await end).toContain("answer[0] is a symbol");
+  }));

@@ -112,8 +112,16 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "repeating-watch",
     bug: "a watch yields an answer that has not changed",
-    patches: [{ from: "findDifference(last, { value }) !== undefined", to: "true" }],
+    patches: [{ from: "!this.#answer?.equals(live)", to: "true" }],
     violation: /watches .* after/,
+    needs: ({ deploys }) => deploys === "correct",
+    seed: 2,
+  },
+  {
+    name: "shared-answer",
+    bug: "the watches of one query get the same object",
+    patches: [{ from: "this.#isTree ? copyTree(this.#value)", to: "this.#isTree ? this.#value" }],
+    violation: /reads a balance/,
     needs: ({ deploys }) => deploys === "correct",
     seed: 2,
   },
@@ -122,8 +130,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a watch misses what was applied while its reader was busy",
     patches: [
       {
-        from: "await changed(position, signal);",
-        to: "await changed((await ask(signal)).position, signal);",
+        from: "await changed(answer);",
+        to: "await changed((await ask(query, signal)).value);",
       },
     ],
     violation: /latest answer/,

@@ -11,6 +11,7 @@ import type { Bank, Paid, Summary } from "./releases.ts";
  *
  * 1. A process without stored state first reads all that was acknowledged before it joined.
  * 2. A watch yields states that have existed, in their order and once each, and ends at the latest state.
+ *    That also holds for a second watch of the same query, which is never slow. Both overwrite their answers.
  * 3. A run of `lead` sees all payments of earlier terms. Its token belongs to one process, and never falls on a machine.
  * 4. The runs of a process never overlap, and are aborted when the leadership ends. In the end, one run is at work.
  */
@@ -21,6 +22,7 @@ export class Readers {
   readonly #history = [{ balance: 0, term: 0 }];
   /** The number of payments in the last answer of each watch. */
   readonly #watched = new Map<Process | undefined, number>();
+  readonly #watchedQuickly = new Map<Process | undefined, number>();
   readonly #leaders = new Map<number, Process>();
   readonly #runs = new Map<Process | undefined, AbortSignal>();
   /** What each run has read when it began. */
@@ -43,7 +45,8 @@ export class Readers {
   run(process: Process, bank: Bank, { isFresh }: { readonly isFresh: boolean }): void {
     const least = isFresh ? this.#acknowledged : 0;
     void bank.query("summary").then(({ value }) => this.#read(process, value, least), tolerate);
-    void this.#watch(process, bank, least);
+    void this.#watch(process, bank, least, "slow");
+    void this.#watch(process, bank, least, "quick");
     bank
       .lead((leadership) => this.#lead(process, bank, leadership))
       .then(() => {
@@ -54,7 +57,9 @@ export class Readers {
 
   async settle(machines: readonly Machine[]): Promise<void> {
     await this.#sim.expect("every watch has yielded the latest answer", () =>
-      machines.every(({ process }) => this.#watched.get(process) === this.#history.length - 1),
+      [this.#watched, this.#watchedQuickly].every((watched) =>
+        machines.every(({ process }) => watched.get(process) === this.#history.length - 1),
+      ),
     );
     const isAtWork = ({ process }: Machine) => this.#runs.get(process)?.aborted === false;
     await this.#sim.expect("one leader is at work", () => machines.filter(isAtWork).length === 1);
@@ -78,19 +83,20 @@ export class Readers {
   }
 
   /** Begins again only until the first answer, because a watch must outlast every fault from then on. */
-  async #watch(process: Process, bank: Bank, least: number): Promise<void> {
+  async #watch(process: Process, bank: Bank, least: number, pace: "slow" | "quick"): Promise<void> {
+    const watched = pace === "slow" ? this.#watched : this.#watchedQuickly;
     const { clock, dice } = process;
-    for (; !this.#watched.has(process) && !process.isClosing; await sleep(clock, 500)) {
+    for (; !watched.has(process) && !process.isClosing; await sleep(clock, 500)) {
       try {
         for await (const { value } of bank.watch("summary")) {
           this.#read(process, value, least);
-          const last = this.#watched.get(process) ?? -1;
+          const last = watched.get(process) ?? -1;
           if (value.payments <= last && !this.#model.hasDiffered)
             this.#blame(process, `watches payment ${value.payments} after payment ${last}`);
-          this.#watched.set(process, value.payments);
+          watched.set(process, value.payments);
           this.#sim.count("watchedAnswers");
           spoil(value);
-          if (dice.chance(0.2)) await sleep(clock, dice.between(10, 2_000));
+          if (pace === "slow" && dice.chance(0.2)) await sleep(clock, dice.between(10, 2_000));
         }
       } catch (error) {
         tolerate(error);
