@@ -14,7 +14,6 @@ import type { VersionOutline } from "../raft/log.ts";
 import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
-import { SharedQueries } from "./shared-queries.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import type { OpenMachine } from "../replica/machine-folder.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
@@ -25,6 +24,7 @@ import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
 import type { MemberListener } from "./member-init.ts";
+import { SharedQueries } from "./shared-queries.ts";
 import { countStorageError, groupMeter, removeMetrics, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
