@@ -24,6 +24,7 @@ import type { GroupNode } from "./group-node.ts";
 import { GroupProblems } from "./group-problems.ts";
 import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
 import type { MemberListener } from "./member-init.ts";
+import { SharedQueries } from "./shared-queries.ts";
 import { countStorageError, groupMeter, removeMetrics, reportChanges } from "./status.ts";
 
 /** A member with any state machine. */
@@ -93,6 +94,7 @@ export interface JoinedGroupInit {
  * it. Its member is replaced when its instance of the group gives way to another instance.
  */
 export class JoinedGroup {
+  readonly queries: SharedQueries = new SharedQueries();
   readonly storage: LogStorage;
   readonly participation: Participation;
   readonly machineName: string;
