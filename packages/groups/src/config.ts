@@ -180,7 +180,7 @@ export const writesPerDurableLogByte = 0.5;
 export const stateHashing = {
   /** The least number of entries between two hashes. It must be a power of two. */
   intervalMin: 64,
-  /** How many words (about two characters each) may be hashed for each entry. Commands wait meanwhile. */
+  /** How many words (about two characters each) may be hashed for each entry. */
   wordsPerEntry: 16,
   /** The number of entries that each step of a failed hash adds to the interval. */
   entriesPerFailedStep: 2_048,

@@ -167,7 +167,11 @@ export class VersionedMachine<Command, Result, Query, Answer>
   }
 
   snapshot(): Iterable<Uint8Array> {
-    const chunks = this.#machine.snapshot();
+    return this.withVersion(this.#machine.snapshot());
+  }
+
+  /** Puts the mark of the present version before the chunks of its state. */
+  withVersion<Chunk>(chunks: Iterable<Chunk>): Iterable<Chunk | Uint8Array> {
     const { version, isPlain, outline } = this.rules;
     if (this.#at === 0 && !isPlain) return chunks;
     return inTurn(marked(version, isPlain, outline?.fields ?? null), chunks);
@@ -278,7 +282,7 @@ export function copyChunk(chunk: Uint8Array): Uint8Array {
   return new Uint8Array(chunk); // `slice` would not copy a `Buffer`
 }
 
-function* inTurn(head: Uint8Array, chunks: Iterable<Uint8Array>): Generator<Uint8Array> {
+function* inTurn<Chunk>(head: Uint8Array, chunks: Iterable<Chunk>): Generator<Chunk | Uint8Array> {
   yield head;
   yield* chunks;
 }

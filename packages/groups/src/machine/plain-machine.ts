@@ -32,7 +32,7 @@ export class PlainMachine<Call> implements StateMachine<Call, unknown, Call, unk
     return this.#rules.query(this.#state, query);
   }
 
-  /** The chunks are encoded as they are read, so the caller must read them all before the next command. */
+  /** The chunks show the state as it is when the first of them is read. */
   snapshot(): Iterable<Uint8Array> {
     return encodeState(this.#state);
   }

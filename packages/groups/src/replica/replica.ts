@@ -16,6 +16,8 @@ import {
   VersionedMachine,
 } from "../machine/machine-versions.ts";
 import { copyAnswer } from "../machine/plain-state/copy.ts";
+import { encodeRecording } from "../machine/plain-state/encode.ts";
+import { recordState } from "../machine/plain-state/recording.ts";
 import { asynchronousApply, Rejection, type StateMachine } from "../machine/state-machine.ts";
 import { decodeVersionedCommand } from "../machine/versioned-command.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
@@ -221,7 +223,7 @@ export class Replica<Command, Result, Query, Answer> {
    * @throws errors of the machine.
    */
   snapshot(
-    chunks: Iterable<Uint8Array> = this.#capture(),
+    chunks: Iterable<Uint8Array | undefined> = this.#capture(),
     takeBuffer?: () => Uint8Array,
   ): Iterable<Uint8Array | undefined> {
     const records = inTurn(ownRecords(this.state), chunks);
@@ -258,9 +260,11 @@ export class Replica<Command, Result, Query, Answer> {
   }
 
   /** The machine's chunks, safe from the commands that are applied while they are read. */
-  #capture(): Iterable<Uint8Array> {
+  #capture(): Iterable<Uint8Array | undefined> {
+    const { versions, plainState } = this;
+    if (versions && plainState)
+      return versions.withVersion(this.scans.capture(recordState(plainState), encodeRecording));
     const chunks = this.#machine.snapshot();
-    if (this.plainState !== undefined) return this.scans.capture(chunks);
     if (this.#definition.isBuiltIn) return chunks;
     return Array.from(chunks, copyChunk);
   }
@@ -411,7 +415,7 @@ export function ownRecords(state: ReplicatedState<unknown>): Iterable<Uint8Array
   return inTurn([head.finish()], records);
 }
 
-function* inTurn(...all: readonly Iterable<Uint8Array>[]): Generator<Uint8Array> {
+function* inTurn<Item>(...all: readonly Iterable<Item>[]): Generator<Item> {
   for (const records of all) yield* records;
 }
 

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { fingerprintInterval, stateHashing } from "../config.ts";
-import { hashState } from "../machine/plain-state/hash.ts";
+import { hashRecording } from "../machine/plain-state/hash.ts";
+import { type Recording, recordState } from "../machine/plain-state/recording.ts";
 import type { HashRecord } from "../raft/log.ts";
 import type { Replica } from "./replica.ts";
 
@@ -23,12 +24,15 @@ interface StateHasherInit {
  * Hashes the state at positions where the other members do so too. A hand-written machine is asked for its fingerprint
  * at a fixed interval. A plain state is read as a whole, so its interval grows with it. That interval is a power of two,
  * which gives members common positions even if their states differ in size. It is also hashed where an idle log ends.
+ * Commands wait only while the state is recorded. One recording is hashed at a time, which bounds the memory.
  */
 export class StateHasher implements Disposable {
   readonly #init: StateHasherInit;
   /** The number of entries between two hashes of a plain state. */
   #interval: number = stateHashing.intervalMin;
   #idle: Timer | undefined;
+  /** The next step of the hash that runs beside the commands. */
+  #nextStep: Timer | undefined;
 
   constructor(init: StateHasherInit) {
     this.#init = init;
@@ -49,13 +53,14 @@ export class StateHasher implements Disposable {
 
   [Symbol.dispose](): void {
     this.#idle?.cancel();
+    this.#nextStep?.cancel();
   }
 
   #awaitIdle(): Timer {
     const { replica, clock, isBusy, runScans } = this.#init;
     const { position } = replica;
     return clock.after(stateHashing.idleMs + this.#interval * stateHashing.idleMsPerEntry, () => {
-      const isIdle = replica.position === position;
+      const isIdle = replica.position === position && !this.#nextStep;
       this.#idle = isIdle ? undefined : this.#awaitIdle();
       if (!isIdle || replica.plainState === undefined) return;
       // A new command need not wait for this hash, because the log then ends elsewhere.
@@ -65,24 +70,45 @@ export class StateHasher implements Disposable {
   }
 
   *#scan(state: object, isObsolete: () => boolean): Generator<void> {
-    const { replica, hashed, failed } = this.#init;
-    const { intervalMin, wordsPerEntry, entriesPerFailedStep } = stateHashing;
+    if (this.#nextStep) return;
+    const { failed } = this.#init;
+    const { entriesPerFailedStep } = stateHashing;
     let steps = 0;
     try {
-      const hashing = hashState(state);
-      let step = hashing.next();
-      for (; !step.done; step = hashing.next(), steps++) {
+      const recording = recordState(state);
+      let step = recording.next();
+      for (; !step.done; step = recording.next(), steps++) {
         yield;
         if (isObsolete()) return;
       }
-      const { hash, words } = step.value;
-      this.#interval = Math.max(intervalMin, powerOfTwoFrom(words / wordsPerEntry));
-      hashed({ position: replica.position, hash });
+      this.#hash(step.value);
     } catch (error) {
       // The size of the state is unknown, so the work up to the failure decides when to try again.
       this.#interval = powerOfTwoFrom(fingerprintInterval + steps * entriesPerFailedStep);
       failed(error);
     }
+  }
+
+  /** Hashes a recording of the present state, with one step in each turn of the event loop. */
+  #hash(recording: Recording): void {
+    const { replica, clock, hashed } = this.#init;
+    const { intervalMin, wordsPerEntry } = stateHashing;
+    const { position, plainState } = replica;
+    const hashing = hashRecording(recording);
+    const proceed = (): void => {
+      this.#nextStep = undefined;
+      // A restored state may belong to another history, in which the position has another hash.
+      if (replica.plainState !== plainState) return;
+      const step = hashing.next();
+      if (!step.done) {
+        this.#nextStep = clock.after(0, proceed);
+        return;
+      }
+      const { hash, words } = step.value;
+      this.#interval = Math.max(intervalMin, powerOfTwoFrom(words / wordsPerEntry));
+      hashed({ position, hash });
+    };
+    proceed();
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * The passes over a state that are under way, such as its encoding for a snapshot. A pass over a large state takes many
+ * The passes over a state that are under way, such as its recording for a snapshot. A pass over a large state takes many
  * steps, between which the member answers heartbeats and queries. Each must end before the next command changes the state.
  */
 export class StateScans {
@@ -24,26 +24,27 @@ export class StateScans {
   }
 
   /**
-   * Turns chunks that are read from the live state into chunks of the state as it is now. Those that the caller has not
-   * read before the next command are kept in memory. An error of `chunks` reaches the caller when it reads that far.
+   * Adds a pass that copies the state, and returns the chunks of that copy. Until the copy is complete, reading takes a
+   * step of the pass and gives `undefined`. An error of the pass reaches the caller when it reads that far.
    */
-  capture(chunks: Iterable<Uint8Array>): Iterable<Uint8Array> {
-    const unread: Uint8Array[] = [];
+  capture<Copy>(
+    pass: Generator<void, Copy>,
+    encode: (copy: Copy) => Iterable<Uint8Array>,
+  ): Iterable<Uint8Array | undefined> {
+    let chunks: Iterable<Uint8Array> = [];
     let failure: { readonly error: unknown } | undefined;
     function* produce(): Generator<void> {
       try {
-        for (const chunk of chunks) {
-          unread.push(chunk);
-          yield;
-        }
+        chunks = encode(yield* pass);
       } catch (error) {
         failure = { error };
       }
     }
     const steps = produce();
-    function* consume(): Generator<Uint8Array> {
-      while (unread.length > 0 || !steps.next().done) yield* unread.splice(0, 1);
+    function* consume(): Generator<Uint8Array | undefined> {
+      while (!steps.next().done) yield undefined;
       if (failure) throw failure.error;
+      yield* chunks;
     }
     this.add(steps);
     return consume();

@@ -85,13 +85,17 @@ export function framed(bytes: Uint8Array): Uint8Array {
  * @throws RangeError at a record of 4 GiB or more, whose length does not fit.
  */
 export function* cutRecords(
-  records: Iterable<Uint8Array>,
+  records: Iterable<Uint8Array | undefined>,
   chunkBytes: number,
   takeBuffer: () => Uint8Array = () => new Uint8Array(chunkBytes),
 ): Generator<Uint8Array | undefined> {
   let chunk = takeBuffer();
   let at = 0;
   for (const record of records) {
+    if (record === undefined) {
+      yield undefined; // the next record is not ready yet
+      continue;
+    }
     if (record.byteLength >= 2 ** 32)
       throw new RangeError("a chunk of a machine's snapshot must be smaller than 4 GiB");
     for (const part of [lengthOf(record), record]) {

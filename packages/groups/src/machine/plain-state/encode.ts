@@ -4,10 +4,10 @@
 // and browsers have no `v8.serialize`.
 
 import { ByteWriter, encodeUtf8 } from "@mosaik/primitives/internal";
-import { Cursor, end, holes, isObject } from "./cursor.ts";
+import { end, holes, isObject } from "./cursor.ts";
 import { continueChecksum, formatMark, Tag } from "./format.ts";
 import { LargeMap } from "./large-map.ts";
-import { integrityOf } from "./values.ts";
+import { RecordedCursor, type Recording, recordState } from "./recording.ts";
 
 /** A chunk ends with the item that reaches this size, which takes a few milliseconds. */
 const chunkBytes = 64 * 1_024;
@@ -15,13 +15,20 @@ const chunkBytes = 64 * 1_024;
 const namesMax = 4_096;
 
 /**
- * Encodes a state lazily, in chunks that the caller may keep. A string or a byte array is never split.
- * If the state changes between two steps, the chunks still decode, to a mixture of old and new.
+ * Records a state in the first step, and then encodes it.
  *
- * @throws `UnsupportedValueError` from the step that reaches such a value.
+ * @throws `UnsupportedValueError` from the first step.
  */
 export function* encodeState(state: object): Generator<Uint8Array> {
-  const encoder = new StateEncoder(state);
+  const steps = recordState(state);
+  let step = steps.next();
+  while (!step.done) step = steps.next();
+  yield* encodeRecording(step.value);
+}
+
+/** Encodes a recorded state lazily, in chunks that the caller may keep. A string or a byte array is never split. */
+export function* encodeRecording(recording: Recording): Generator<Uint8Array> {
+  const encoder = new StateEncoder(recording);
   while (!encoder.isDone) yield encoder.nextChunk();
 }
 
@@ -31,23 +38,23 @@ class StateEncoder {
   readonly #names = new Map<unknown, number>();
   #objectCount = 0;
   #checksum = 0;
-  #cursor: Cursor | string = "state";
+  #cursor: RecordedCursor | undefined;
 
-  constructor(state: object) {
-    this.#writeObject(state);
+  constructor(recording: Recording) {
+    this.#writeStart(new RecordedCursor(recording));
   }
 
   get isDone(): boolean {
-    return typeof this.#cursor === "string";
+    return this.#cursor === undefined;
   }
 
   nextChunk(): Uint8Array {
     const writer = this.#writer;
-    while (typeof this.#cursor !== "string" && writer.length < chunkBytes) {
+    while (this.#cursor && writer.length < chunkBytes) {
       const item = this.#cursor.next();
       if (this.#cursor.isAtName) this.#writeName(item);
       else if (item === end) this.#writeEnd(this.#cursor);
-      else if (isObject(item)) this.#writeObject(item);
+      else if (isObject(item)) this.#writeObject(item, this.#cursor);
       else writePrimitive(writer, item);
     }
     this.#checksum = continueChecksum(this.#checksum, writer.finish());
@@ -56,21 +63,21 @@ class StateEncoder {
     return chunk;
   }
 
-  #writeObject(value: object): void {
+  #writeObject(value: object, parent: RecordedCursor): void {
     const known = this.#numbers.get(value);
-    if (known !== undefined) {
-      this.#writer.u8(Tag.reference).varint(known);
-      return;
-    }
-    this.#numbers.set(value, this.#objectCount++);
-    this.#cursor = new Cursor(value, this.#cursor);
-    const { kind, bytes } = this.#cursor;
+    if (known === undefined) this.#writeStart(parent.enter());
+    else this.#writer.u8(Tag.reference).varint(known);
+  }
+
+  #writeStart(cursor: RecordedCursor): void {
+    const { source, kind, bytes } = cursor;
+    this.#numbers.set(source, this.#objectCount++);
+    this.#cursor = cursor;
     this.#writer.u8(kind);
     if (bytes) this.#writer.varint(bytes.length).raw(bytes);
   }
 
-  #writeEnd({ source, parent }: Cursor): void {
-    const integrity = integrityOf(source);
+  #writeEnd({ integrity, parent }: RecordedCursor): void {
     if (integrity > 0) this.#writer.u8(Tag.integrity).u8(integrity);
     this.#writer.u8(Tag.end);
     this.#cursor = parent;

@@ -3,9 +3,10 @@
 // each cyclic object takes in the hashes of its cyclic children, for a few rounds, and the distinct
 // results are summed. None of this depends on which equal objects are shared.
 
-import { Cursor, end, isObject } from "./cursor.ts";
+import { end, isObject } from "./cursor.ts";
 import { Digest } from "./digest.ts";
 import { LargeMap } from "./large-map.ts";
+import { RecordedCursor, type Recording, recordState } from "./recording.ts";
 import { comparedKind } from "./values.ts";
 
 /** A step hashes about this many words, which takes a few milliseconds. */
@@ -26,7 +27,12 @@ const cyclicMarker = -1;
  * @throws `UnsupportedValueError` from the step that reaches such a value.
  */
 export function* hashState(state: object): Generator<void, { hash: number; words: number }> {
-  const walk = new HashWalk(state);
+  return yield* hashRecording(yield* recordState(state));
+}
+
+/** The part of {@link hashState} during which the state may change. It never throws. */
+export function* hashRecording(recording: Recording): ReturnType<typeof hashState> {
+  const walk = new HashWalk(recording);
   while (!walk.step()) yield;
   const { root, cyclic, words } = walk;
   return { hash: root.links ? yield* hashCyclic(root, cyclic) : root.hash, words };
@@ -41,7 +47,7 @@ interface Vertex {
 
 /** An object that is being read. */
 interface Visit {
-  readonly cursor: Cursor;
+  readonly cursor: RecordedCursor;
   readonly digest: Digest;
   readonly parent: Visit | undefined;
   /** It is created with the first child, since no cycle can lead back before that. */
@@ -57,8 +63,8 @@ class HashWalk {
   readonly #known = new LargeMap<object, Vertex | number>();
   #visit: Visit | undefined;
 
-  constructor(state: object) {
-    this.root = this.#vertexOf(this.#enter(state));
+  constructor(recording: Recording) {
+    this.root = this.#vertexOf(this.#enter(new RecordedCursor(recording)));
   }
 
   /** Does one step, and returns true if the walk has ended. */
@@ -85,14 +91,13 @@ class HashWalk {
     if (isObject(item)) {
       this.#vertexOf(visit);
       const known = this.#known.get(item);
-      if (known === undefined) this.#enter(item);
+      if (known === undefined) this.#enter(visit.cursor.enter());
       else this.#addChild(visit, known);
     } else visit.digest.primitive(item);
   }
 
-  #enter(value: object): Visit {
+  #enter(cursor: RecordedCursor): Visit {
     const parent = this.#visit;
-    const cursor = new Cursor(value, parent?.cursor ?? "state");
     const digest = new Digest().word(comparedKind(cursor.kind));
     this.#visit = { cursor, digest, parent, vertex: undefined, unreadBytes: cursor.bytes };
     return this.#visit;

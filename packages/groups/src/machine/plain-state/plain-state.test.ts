@@ -3,9 +3,10 @@ import { expect, test } from "vitest";
 import { copyAnswer, copyPlain } from "./copy.ts";
 import { StateDecoder } from "./decode.ts";
 import { findDifference } from "./difference.ts";
-import { encodeState } from "./encode.ts";
-import { hashState } from "./hash.ts";
+import { encodeRecording, encodeState } from "./encode.ts";
+import { hashRecording, hashState } from "./hash.ts";
 import { LargeMap } from "./large-map.ts";
+import { recordState } from "./recording.ts";
 import { UnsupportedValueError } from "./values.ts";
 
 function decode(chunks: Iterable<Uint8Array>): object | undefined {
@@ -14,12 +15,15 @@ function decode(chunks: Iterable<Uint8Array>): object | undefined {
   return decoder.state;
 }
 
-function hash(state: object): number {
-  const steps = hashState(state);
+function finish<Value>(steps: Generator<void, Value>): Value {
   for (;;) {
     const step = steps.next();
-    if (step.done) return step.value.hash;
+    if (step.done) return step.value;
   }
+}
+
+function hash(state: object): number {
+  return finish(hashState(state)).hash;
 }
 
 const restore = <T extends object>(state: T) => decode(encodeState(state)) as T;
@@ -91,6 +95,39 @@ test.each([restore, copy])("shared objects and cycles survive (%o)", (clone) => 
       const order: unknown[] = nodes;
       const found = nodes.map(({ links }) => links.map((to) => order.indexOf(to)));
       expect(found).toEqual(graph.map((links) => links.map((to) => to % graph.length)));
+    }),
+  );
+});
+
+/** Changes and locks every object that a value reaches. */
+function spoil(value: unknown): void {
+  if (typeof value !== "object" || value === null || !Object.isExtensible(value)) return;
+  Object.preventExtensions(value);
+  if (value instanceof Date) value.setTime(1);
+  else if (value instanceof Uint8Array) value.fill(1);
+  else if (value instanceof Map || value instanceof Set) {
+    spoil([...value]);
+    value.clear();
+  } else
+    for (const [key, item] of Object.entries(value)) {
+      spoil(item);
+      Reflect.deleteProperty(value, key);
+    }
+}
+
+test("a recording gives the snapshot and the hash of the state as it was", () => {
+  fc.assert(
+    fc.property(trees, graphs, (tree, graph) => {
+      const before = { tree, again: [...tree], nodes: build(graph, 2) };
+      const state = copy(before);
+      const recording = finish(recordState(state));
+      spoil(state);
+      const chunks = [...encodeRecording(recording)];
+      expect(chunks).toEqual([...encodeState(before)]);
+      expect(finish(hashRecording(recording)).hash).toBe(hash(before));
+      const restored = decode(chunks) as typeof before;
+      expect(findDifference(before, restored)).toBeUndefined();
+      for (const [at, item] of restored.tree.entries()) expect(restored.again[at]).toBe(item);
     }),
   );
 });
