@@ -10,17 +10,40 @@ import { selectSides } from "../select.ts";
 import { turnFlags } from "../speed/measure.ts";
 import { Site } from "../speed/systems.ts";
 import { inTurns } from "../turns.ts";
-import type { Calls, Form, MeasureRate } from "./calls.ts";
+import { type BankCase, bankCases } from "./bank-cases.ts";
+import type { BankCalls, Calls, Form, MeasureRate } from "./calls.ts";
 import { buildHashicorp, startHashicorp } from "./hashicorp.ts";
 
 const worker = join(import.meta.dirname, "worker.ts");
+const bankWorker = join(import.meta.dirname, "bank-worker.ts");
 const sideNames = ["ours", "handWritten", "hashicorp", "baseline"];
 
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   { name: "commands", run: measureCommands },
   { name: "large-state", run: measureLargeState },
+  ...Object.entries(bankCases).map(([name, measure]) => ({ name, run: onEachCheckout(measure) })),
 ];
+
+function onEachCheckout(measure: BankCase): BenchCase["run"] {
+  return async (options, seats) => {
+    const sides = prepareSides(options).filter(({ form }) => form === "usual");
+    const found = await inTurns(sides, options.rounds ?? 1, async ({ name, checkout }) => {
+      await using site = await Site.create<BankCalls>(name, checkout, seats, bankWorker);
+      return await measure(site, options.quick ? 0.02 : 1);
+    });
+    const samples = found.map((rounds) => {
+      const byFigure: Record<string, number[]> = {};
+      for (const [figure, value] of rounds.flatMap((round) => Object.entries(round)))
+        byFigure[figure] = [...(byFigure[figure] ?? []), value];
+      return byFigure;
+    });
+    return compareSamples(
+      sides.map(({ name }) => name),
+      samples,
+    );
+  };
+}
 
 async function measureCommands(options: BenchOptions, seats: Seats): Promise<Figures> {
   const { quick, met, rounds = quick ? 3 : 7 } = options;
@@ -74,16 +97,17 @@ interface Side {
 /** Builds our packages, and returns the chosen sides that run on mosaik. */
 function prepareSides({ baseline, sides, met }: BenchOptions): Side[] {
   const wanted = selectSides(sideNames, sides);
-  buildPackages();
   const all: Side[] = [
     { name: "ours", form: "usual", checkout: root },
     { name: "handWritten", form: "handWritten", checkout: root },
   ];
   if (baseline !== undefined) {
     met(`mosaik at commit ${commitOf(baseline)} as the baseline`);
-    all.push({ name: "baseline", form: "handWritten", checkout: baseline });
+    all.push({ name: "baseline", form: "usual", checkout: baseline });
   }
-  return all.filter(({ name }) => wanted.includes(name));
+  const chosen = all.filter(({ name }) => wanted.includes(name));
+  if (chosen.some(({ checkout }) => checkout === root)) buildPackages();
+  return chosen;
 }
 
 /** Starts three members and fills their state. The leader is the caller, so that commands take the same path on all sides. */

@@ -59,6 +59,7 @@ export const labels: Readonly<Record<string, string>> = {
   fullMegabytes: "Peak memory with the full map (MB)",
 
   // machines
+  memberMegabytes: "Peak memory of the member (MB)",
   pauseMs: "Longest pause between two results (ms)",
   slowestMs: "Slowest call (ms)",
   elections: "Elections",
