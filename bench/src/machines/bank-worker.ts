@@ -31,7 +31,10 @@ const Bank = defineMachine("bank", {
   query: {
     total: ({ total }) => total,
     account: ({ accounts }, at: number) => accounts.get(`account-${at}`),
-    page: ({ accounts }) => accounts.values().take(pageSize).toArray(),
+    page: ({ accounts }) => {
+      const values = accounts.values();
+      return Array.from({ length: pageSize }, () => values.next().value);
+    },
   },
 });
 
