@@ -9,7 +9,7 @@ import { sum } from "../statistics.ts";
 import type { BankCalls } from "./calls.ts";
 
 type Member = Child<BankCalls>;
-/** Measures one side. `scale` multiplies the number of calls and the size of a large state. */
+/** Measures one side. `scale` multiplies the load and the size of a large state. */
 export type BankCase = (site: Site<BankCalls>, scale: number) => Promise<Figures>;
 
 /** A snapshot of this many accounts has 12 MB. */
@@ -56,7 +56,7 @@ export const bankCases: Readonly<Record<string, BankCase>> = {
     const again = site.start("member");
     await again.call("usage", null); // waits until the program has loaded
     const [{ commands }, seconds] = await Promise.all([
-      leader.call("execute", { pending }),
+      leader.call("execute", { pending: Math.ceil(pending * scale) }),
       rejoin(again, follower).finally(() => leader.call("stop", null)),
     ]);
     assert.equal(await again.call("total", null), accounts + seen + missed + commands);
