@@ -51,11 +51,15 @@ const machines = {
 
 let group: Group<(typeof machines)[keyof typeof machines]>;
 
-async function incrementAny(entries: number): Promise<void> {
-  const size = await group.execute("increment", {
-    first: Math.floor(Math.random() * entries),
-    count: 1,
-  });
+async function incrementAny(entries: number, options?: { signal: AbortSignal }): Promise<void> {
+  const size = await group.execute(
+    "increment",
+    {
+      first: Math.floor(Math.random() * entries),
+      count: 1,
+    },
+    options,
+  );
   if (size !== entries) throw new Error(`the state has ${size} entries instead of ${entries}`);
 }
 
@@ -88,9 +92,11 @@ const answers: Answers<Calls> = {
     const found = { pauseMs: 0, failedCalls: 0 };
     let answeredMs = performance.now();
     const run = async (): Promise<void> => {
+      // With a signal for each loop, every command takes a position, and the next comparison comes 16 times sooner.
+      const { signal } = new AbortController();
       while (group.status.value.applied < position) {
         try {
-          await incrementAny(entries);
+          await incrementAny(entries, { signal });
           const nowMs = performance.now();
           found.pauseMs = Math.max(found.pauseMs, nowMs - answeredMs);
           answeredMs = nowMs;

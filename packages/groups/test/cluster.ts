@@ -187,3 +187,8 @@ export function peersOf(groups: readonly Pick<CounterGroup, "me">[]): PeerId[] {
 export function peerOfMember({ me }: Pick<Group, "me">): PeerId {
   return peerOf(me) as PeerId; // a member id starts with its peer id
 }
+
+/** The options of a command that gets a log entry of its own, because no other command has its signal. */
+export function ownEntry(): { signal: AbortSignal } {
+  return { signal: new AbortController().signal };
+}

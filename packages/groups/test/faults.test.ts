@@ -19,6 +19,7 @@ import {
   leaderOf,
   type Node,
   nodeOf,
+  ownEntry,
   testKey,
 } from "./cluster.ts";
 
@@ -347,7 +348,7 @@ describe("a group under load", () => {
         const leader = leaderOf(members);
         const others = followersOf(members);
         const given = Promise.all(
-          Array.from({ length: 100 }, () => at(others, round % 2).execute("add", 1)),
+          Array.from({ length: 100 }, () => at(others, round % 2).execute("add", 1, ownEntry())),
         );
         await cluster.sleep(round * 3);
         const cut = cluster.memory.partition([nodeOf(nodes, leader).peer]);

@@ -16,7 +16,7 @@ import {
 } from "../src/index.ts";
 import { GroupsSection } from "../src/internal.ts";
 import type { CrashOutcome, DiskCall, MemoryDisk } from "../src/storage/memory/index.ts";
-import { at, type Cluster, counterRules, inCluster } from "./cluster.ts";
+import { at, type Cluster, counterRules, inCluster, ownEntry } from "./cluster.ts";
 import {
   dayMs,
   type NotesMember,
@@ -86,7 +86,9 @@ describe("a persistent machine", () => {
       const [firstSegment] = member.files("log-");
       const notes = numbered(40).map((note) => note.padEnd(200));
       await write(member, notes.slice(0, 20));
-      const rest = Promise.all(notes.slice(20).map((note) => member.group.execute("add", note)));
+      const rest = Promise.all(
+        notes.slice(20).map((note) => member.group.execute("add", note, ownEntry())),
+      );
       await cluster.sleep(1_000);
       expect(member.calls.apply).toBe(20); // ten are being written, and ten fill the buffer again
       expect(member.files("log-")).toContain(firstSegment);

@@ -10,6 +10,7 @@ import {
   leaderOf,
   type Node,
   nodeOf,
+  ownEntry,
   peerOfMember,
 } from "./cluster.ts";
 
@@ -109,12 +110,16 @@ describe("a member that is behind", () => {
       const nodes = await cluster.nodes(3);
       const leader = await cluster.join(at(nodes, 0), { tuning });
       await cluster.within(11_000, leader.when.isLeader());
-      await Promise.all(Array.from({ length: 200 }, (_, add) => leader.execute("add", add)));
+      await Promise.all(
+        Array.from({ length: 200 }, (_, add) => leader.execute("add", add, ownEntry())),
+      );
       const one = await cluster.join(at(nodes, 1), { tuning });
       await cluster.within(20_000, one.when.committed(leader.status.value.committed));
       expect(await total(one)).toBe(19_900);
       await cluster.within(20_000, one.when.online());
-      await Promise.all(Array.from({ length: 200 }, (_, add) => one.execute("add", add)));
+      await Promise.all(
+        Array.from({ length: 200 }, (_, add) => one.execute("add", add, ownEntry())),
+      );
       const two = await cluster.join(at(nodes, 2), { tuning });
       await cluster.within(20_000, two.when.committed(leader.status.value.committed));
       for (const member of [leader, one, two]) {
@@ -137,7 +142,9 @@ describe("a member that is behind", () => {
         );
         await cluster.until(() => old.every(({ status: { value } }) => value.online), 20_000);
         const leader = leaderOf(old);
-        await Promise.all(Array.from({ length: 1_000 }, () => leader.execute("add", 1)));
+        await Promise.all(
+          Array.from({ length: 1_000 }, () => leader.execute("add", 1, ownEntry())),
+        );
         let sum = 1_000;
         let isOver = false;
         const load = (async () => {

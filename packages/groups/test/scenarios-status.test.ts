@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { defineMachine, type GroupStatus, lanTimings } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
-import { followersOf, inCluster, leaderOf, nodeOf, peersOf, testKey } from "./cluster.ts";
+import { followersOf, inCluster, leaderOf, nodeOf, ownEntry, peersOf, testKey } from "./cluster.ts";
 
 describe("a condition of a group", () => {
   it("resolves when it holds, and at once if it holds already", () =>
@@ -128,7 +128,7 @@ describe("the status", () => {
       const tuning = { maxAppendEntries: 10, inflightMessagesMax: 1 };
       const leader = await cluster.join(a, { tuning });
       await cluster.within(11_000, leader.when.isLeader());
-      await Promise.all(Array.from({ length: 300 }, () => leader.execute("add", 1)));
+      await Promise.all(Array.from({ length: 300 }, () => leader.execute("add", 1, ownEntry())));
       const joiner = await cluster.join(b);
       let most = 0;
       joiner.status.subscribe(({ lag }) => {

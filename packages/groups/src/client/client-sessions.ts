@@ -1,6 +1,6 @@
 import type { MosaikError, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
-import { submitBytesMax } from "../config.ts";
+import { sharedFrameCommandsMax, submitBytesMax } from "../config.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
 import type { AnyReplica } from "../replica/apply-queue.ts";
 import type { Applied, Outcome } from "../replica/replica.ts";
@@ -56,6 +56,8 @@ export class ClientSession<Result> implements Sender<Result> {
   readonly #window: SendWindow;
   /** Whether the last flush has left commands unsent, although there was a leader. */
   #isHoldingBack = false;
+  /** While the leader slows writes down, this has the size that frames had before. */
+  #throttled = { untilMs: Number.NEGATIVE_INFINITY, sharedMax: 0 };
   #reviewTimer: Timer | undefined;
   #closed: MosaikError | undefined;
 
@@ -172,7 +174,10 @@ export class ClientSession<Result> implements Sender<Result> {
     const isWaiting = (): boolean => this.#refusedRoute === this.#route;
     while (!this.#closed && isOpen() && !isWaiting()) {
       const { settled } = this.#queue;
-      const pending = this.#queue.take(submitBytesMax, inFlightMax);
+      const pending = this.#queue.take(submitBytesMax, {
+        inFlightMax,
+        sharedMax: this.#sharedMax(nowMs),
+      });
       if (pending.length === 0) break;
       const session = this.#key;
       const entries = encodeCommandFrames(
@@ -185,10 +190,11 @@ export class ClientSession<Result> implements Sender<Result> {
         })),
       );
       const route = this.#route;
-      submit(entries, (index) => {
+      submit(entries, (index, refusal) => {
         if (route !== this.#route) return;
         if (index === undefined) {
           this.#refusedRoute = route;
+          if (refusal === "overloaded") this.#noteThrottling(pending);
           return this.#scheduleResend();
         }
         for (const [at, { calls }] of pending.entries())
@@ -197,6 +203,21 @@ export class ClientSession<Result> implements Sender<Result> {
     }
     this.#isHoldingBack = isOpen() && this.#queue.oldestUnsent !== undefined;
     if (this.#queue.size > 0) this.#scheduleRetry();
+  }
+
+  #sharedMax(nowMs: number): number {
+    // An entry is applied in one turn, so a row of slow commands would hold up heartbeats.
+    if (this.#init.hasSlowCommands?.()) return 1;
+    return nowMs < this.#throttled.untilMs ? this.#throttled.sharedMax : sharedFrameCommandsMax;
+  }
+
+  /** The leader's throttle counts bytes. Its refusals bunch calls together, and larger frames would slip more of them through. */
+  #noteThrottling(refused: readonly SentFrame<unknown>[]): void {
+    const { clock, timeoutMs } = this.#init;
+    const nowMs = clock.monotonic();
+    if (nowMs >= this.#throttled.untilMs)
+      this.#throttled.sharedMax = Math.max(...refused.map(({ calls }) => calls.length));
+    this.#throttled.untilMs = nowMs + timeoutMs;
   }
 
   /** Sends all pending commands again after a while. */
@@ -311,7 +332,7 @@ const retryGrowthMax = 32;
 /** The member that the sessions send commands through. */
 type MemberPort<Result> = Pick<
   SenderInit<Result>,
-  "position" | "isOpen" | "whyNoGroup" | "isCongested" | "submit"
+  "position" | "isOpen" | "whyNoGroup" | "isCongested" | "hasSlowCommands" | "submit"
 > & {
   readonly replica: AnyReplica<Result>;
 };
@@ -345,6 +366,7 @@ export class ClientSessions<Result> {
       isOpen: () => this.#member?.isOpen() === true,
       whyNoGroup: () => this.#member?.whyNoGroup?.(),
       isCongested: () => this.#member?.isCongested?.() === true,
+      hasSlowCommands: () => this.#member?.hasSlowCommands?.() === true,
       submit: (entries, answered) => {
         const member = this.#member;
         member?.submit(entries, (index, refusal) => {

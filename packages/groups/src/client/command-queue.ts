@@ -28,6 +28,16 @@ export interface SentFrame<Callbacks> extends Omit<QueuedCall<Callbacks>, "turn"
   readonly calls: readonly QueuedCall<Callbacks>[];
 }
 
+/** The limits for calls that are sent for the first time. */
+interface SendLimits {
+  /** How many calls may be in flight. */
+  readonly inFlightMax: number;
+  /** How many commands a frame of several calls may have. */
+  readonly sharedMax: number;
+}
+
+const usualLimits: SendLimits = { inFlightMax: commandsMax, sharedMax: sharedFrameCommandsMax };
+
 /**
  * The open calls of one session, in their order: first those in flight, and then those that were never sent.
  *
@@ -74,17 +84,15 @@ export class CommandQueue<Callbacks> {
     return true;
   }
 
-  /**
-   * The next frames to send. Only a single frame may exceed `bytesMax`. No further call is sent while `inFlightMax` calls
-   * are in flight.
-   */
-  take(bytesMax: number, inFlightMax: number = commandsMax): SentFrame<Callbacks>[] {
+  /** The next frames to send. Only a single frame may exceed `bytesMax`. */
+  take(bytesMax: number, limits: SendLimits = usualLimits): SentFrame<Callbacks>[] {
     const taken: SentFrame<Callbacks>[] = [];
     for (let bytesLeft = bytesMax; ; ) {
       const repeated = this.find(this.#taken + 1);
-      const next = repeated ?? (this.#callsInFlight < inFlightMax ? this.oldestUnsent : undefined);
+      const next =
+        repeated ?? (this.#callsInFlight < limits.inFlightMax ? this.oldestUnsent : undefined);
       if (next === undefined || (taken.length > 0 && next.bytes > bytesLeft)) return taken;
-      const frame = "sequence" in next ? next : this.#beginFrame(next, bytesLeft, inFlightMax);
+      const frame = "sequence" in next ? next : this.#beginFrame(next, bytesLeft, limits);
       this.#taken++;
       bytesLeft -= frame.bytes;
       taken.push(frame);
@@ -134,7 +142,7 @@ export class CommandQueue<Callbacks> {
   #beginFrame(
     first: QueuedCall<Callbacks>,
     bytesLeft: number,
-    inFlightMax: number,
+    { inFlightMax, sharedMax }: SendLimits,
   ): SentFrame<Callbacks> {
     const { sentAfterPosition, calledMs, windowMs, turn, signal } = first;
     const calls: QueuedCall<Callbacks>[] = [];
@@ -144,7 +152,7 @@ export class CommandQueue<Callbacks> {
       call.turn === turn &&
       call.signal === signal &&
       this.#callsInFlight < inFlightMax &&
-      commands.length + call.commands.length <= sharedFrameCommandsMax &&
+      commands.length + call.commands.length <= sharedMax &&
       bytes + call.bytes <= Math.min(bytesLeft, sharedFrameBytesMax);
     let next: QueuedCall<Callbacks> | undefined = first;
     do {

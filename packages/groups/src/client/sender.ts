@@ -48,6 +48,8 @@ export interface SenderInit<Result> {
   readonly whyNoGroup?: () => string | undefined;
   /** True while commands may be waiting on a full link, where copies of them would only add to the delay. */
   readonly isCongested?: () => boolean;
+  /** True if a recent command has taken the machine longer than a turn of the event loop should, on average. */
+  readonly hasSlowCommands?: () => boolean;
   /** Sends entries to the leader. */
   readonly submit: (entries: readonly Uint8Array[], answered: LeaderAnswer) => void;
   /** Records the duration of applied commands, ms. */

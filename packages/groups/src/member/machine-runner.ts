@@ -100,6 +100,10 @@ export class MachineRunner<Command, Result, Query, Answer> {
     return this.#queue.position;
   }
 
+  get hasSlowCommands(): boolean {
+    return this.#queue.hasSlowCommands;
+  }
+
   /** True if entries wait to be applied. */
   get isBehind(): boolean {
     return this.#queue.isBehind;

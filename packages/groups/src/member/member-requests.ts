@@ -19,6 +19,7 @@ interface MemberRequestsInit<Result>
   readonly definition: RawDefinition;
   readonly machine: {
     readonly position: number;
+    readonly hasSlowCommands: boolean;
     readonly replica: AnyReplica<Result> & { begin(): void };
   };
   readonly driver: RaftDriver;
@@ -90,6 +91,7 @@ export class MemberRequests<Result> {
     this.commands.connect({
       ...route,
       isCongested: () => bonds.isCongested,
+      hasSlowCommands: () => machine.hasSlowCommands,
       replica: machine.replica,
       submit: (entries, answered) => leaderClient.submit(entries, answered),
     });

@@ -66,6 +66,9 @@ export interface ApplyQueueInit<Result> {
   readonly snapshots: SnapshotListener;
 }
 
+/** The weight of an entry in the average time of a command. One pause of the process is soon forgotten. */
+const latestEntryWeight = 1 / 8;
+
 type ApplyTask =
   | {
       readonly kind: "entries";
@@ -116,6 +119,8 @@ export class ApplyQueue<Result> {
   /** Bytes applied in this turn, and its start, monotonic ms. */
   #turnBytes = 0;
   #turnBeganMs = 0;
+  /** A moving average of the time that a command takes. */
+  #commandMs = 0;
 
   constructor(init: ApplyQueueInit<Result>) {
     this.#init = init;
@@ -133,6 +138,11 @@ export class ApplyQueue<Result> {
   /** The progress of the snapshot that is being restored. */
   get restoring(): SnapshotProgress {
     return this.#reading ? { phase: "restore", ...this.#restored } : undefined;
+  }
+
+  /** True if the recent commands have each taken more than a turn, on average. */
+  get hasSlowCommands(): boolean {
+    return this.#commandMs > applyTurnMs;
   }
 
   /** True if entries wait to be applied. */
@@ -183,7 +193,7 @@ export class ApplyQueue<Result> {
 
   /** Applies as many entries as one turn may; puts the others back in front. */
   #apply({ entries, done = 0, snapshot }: Extract<ApplyTask, { kind: "entries" }>): void {
-    const { replica, checkpoints, guard, listener } = this.#init;
+    const { replica, checkpoints, guard, listener, clock } = this.#init;
     for (let number = done; number < entries.length; number++) {
       const entry = entries[number] as RaftEntry; // it is within the array
       if (this.#closed) return;
@@ -204,7 +214,12 @@ export class ApplyQueue<Result> {
       const { index, term, configuration } = entry;
       this.#term = term;
       if (configuration) this.#members = { configuration, configurationIndex: index };
+      const beganMs = clock.monotonic();
       const applied = this.#applyEntry(entry, entries, number);
+      if (applied?.outcomes.length) {
+        const eachMs = (clock.monotonic() - beganMs) / applied.outcomes.length;
+        this.#commandMs += latestEntryWeight * (eachMs - this.#commandMs);
+      }
       if (applied) this.#unsavedPosition = index;
       listener.reached(applied !== undefined);
       if (this.#closed) return;

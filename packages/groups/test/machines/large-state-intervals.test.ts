@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { defineMachine } from "../../src/index.ts";
+import { ownEntry } from "../cluster.ts";
 import { withHosts } from "./hosts.ts";
 
 /** A machine with a text of this length, whose results do not show what it has stored. */
@@ -23,7 +24,7 @@ it("under load, states of 100,000 characters are compared every 4,096 entries", 
     /** Goes on for three seconds after the position, so that the log is not idle while hashes are exchanged. */
     const runPast = async (position: number): Promise<void> => {
       const length = position - member.status.value.applied;
-      await Promise.all(Array.from({ length }, () => member.execute("add", 1)));
+      await Promise.all(Array.from({ length }, () => member.execute("add", 1, ownEntry())));
       for (let left = 30; left > 0; left--) {
         await member.execute("add", 1);
         await network.sleep(100);
