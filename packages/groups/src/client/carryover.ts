@@ -88,10 +88,11 @@ export class Carryover {
   }
 
   get #loss(): string | undefined {
-    if (this.#different + this.#lost.size === 0) return undefined;
+    const lost = [...this.#lost].flatMap(({ outcomes }) => outcomes).length;
+    if (this.#different + lost === 0) return undefined;
     return (
       `two instances of the group merged: ${this.#different} commands of the younger one gave another ` +
-      `result than before, and ${this.#lost.size} could not be applied again`
+      `result than before, and ${lost} could not be applied again`
     );
   }
 
@@ -103,10 +104,10 @@ export class Carryover {
     );
     if (frame === undefined) return;
     if (verdict === "stale") return void this.#lost.add(frame);
-    this.#applied++;
+    this.#applied += outcomes.length;
     const { result } = this.#init.definition;
-    const isSame = outcomes.every((one, at) => areSame(one, frame.outcomes[at], result));
-    if (!isSame) this.#different++;
+    for (const [at, outcome] of outcomes.entries())
+      if (!areSame(outcome, frame.outcomes[at], result)) this.#different++;
   }
 
   /** Proposes nothing more. */

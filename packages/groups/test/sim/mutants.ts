@@ -502,7 +502,8 @@ export const mutants: readonly Mutant[] = [
     name: "blames-any-kill",
     bug: "a kill is blamed on the last entry that was replayed",
     patches: [
-      { from: "this.#write(this.#suspect);", to: "" },
+      { from: "if (this.#blockEnd > 0) this.#write(this.#suspect);", to: "" },
+      { from: "term: last.term });", to: "term: last.term, deaths: 1 });" },
       { from: "const fatalDeaths = 2;", to: "const fatalDeaths = 1;" },
     ],
     swarm: withFaults("kill"),
