@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { createGroupKey, formatGroupKey } from "mosaik";
 import { bundleProgram, root } from "../build.ts";
 import type { BenchOptions } from "../options.ts";
+import type { Child } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
 import { type Figures, type OnOutcome, Seats } from "../run-cases.ts";
 import { selectNamed } from "../select.ts";
-import { type Calls, capacity, type Phase, targets } from "./calls.ts";
+import { sum } from "../statistics.ts";
+import { type Calls, capacity, type Phase, type Tally, targets } from "./calls.ts";
 
 /** One case for each target and number of calling nodes. */
 export const benchCases = targets.flatMap((target) =>
@@ -49,20 +51,30 @@ async function measure(
   seats: Seats,
 ): Promise<Figures> {
   const server = seats.start<Calls>(program, `${name}-server`);
-  const callers = seats.start<Calls>(program, `${name}-callers`);
   const setup = {
     target,
     secret: randomBytes(32).toString("hex"),
     groupKey: formatGroupKey(createGroupKey()),
   };
   const seeds = [await server.call("serve", { ...setup, seeds: [] })];
-  for (let left = nodes; left > 0; left--) await callers.call("addCaller", { ...setup, seeds });
-  const [spike, , after, , , lasting] = await callers.call("offer", phases, offerTimeoutMs);
-  if (!spike || !after || !lasting) throw new Error("a phase has no tally");
+  const callers: Child<Calls>[] = [];
+  for (let added = 0; added < nodes; added++) {
+    // Every observer applies every command, so observers that shared a process would block each other.
+    if (added === 0 || target === "group")
+      callers.push(seats.start<Calls>(program, `${name}-callers-${added}`));
+    await callers.at(-1)?.call("addCaller", { ...setup, seeds });
+  }
+  const shares = phases.map(({ load, seconds }) => ({ load: load / callers.length, seconds }));
+  const tallies = await Promise.all(
+    callers.map((one) => one.call("offer", shares, offerTimeoutMs)),
+  );
+  const total = (phase: number, count: keyof Tally): number =>
+    sum(tallies.map((byPhase) => byPhase[phase]?.[count] ?? Number.NaN));
+  const [spike, after, lasting] = [0, 2, 5];
   return {
-    recoveredShare: after.succeeded / after.begun,
-    goodputShare: lasting.answered / 60 / capacity,
-    spikeUnknown: spike.unknown,
-    lastingUnknown: lasting.unknown,
+    recoveredShare: total(after, "succeeded") / total(after, "begun"),
+    goodputShare: total(lasting, "answered") / 60 / capacity,
+    spikeUnknown: total(spike, "unknown"),
+    lastingUnknown: total(lasting, "unknown"),
   };
 }

@@ -25,8 +25,7 @@ const Book = defineMachine("book", {
   initial: () => ({ orders: 0 }),
   apply: {
     match(state) {
-      // The observers share a process, so each of them does its share of the work.
-      block(workMs / Math.max(1, senders.length));
+      block(workMs);
       return ++state.orders;
     },
   },
