@@ -13,6 +13,8 @@ const { "~raw": Texts } = defineRawMachine("texts", {
     return {
       apply: (text: string) => {
         texts += text;
+        if (text === "large") return "x".repeat(300_000) as never; // the other tests need no results
+        return undefined;
       },
       query: (_: "all") => texts,
       snapshot: () => [],
@@ -71,11 +73,15 @@ class Client {
 
   /** Sends a command, and returns the log entry that the leader gets. */
   send(text: string, signal?: AbortSignal): Uint8Array {
+    this.add(text, signal);
+    return this.resend();
+  }
+
+  add(text: string, signal?: AbortSignal): void {
     const ignore = (): void => {};
     const failed = (error: unknown): void => void this.failures.push(error);
     const callbacks = { accepted: ignore, applied: ignore, failed };
     this.#session.send([Texts.command.codec.encode(text)], callbacks, signal);
-    return this.resend();
   }
 
   /** Sends the pending commands to a new leader, and returns the first log entry. */
@@ -121,6 +127,16 @@ it.each([
   const entries = { sent, repeated: client.resend() };
   for (const name of order) state.append(entries[name]);
   expect(state.texts).toBe(texts);
+});
+
+it("a result that is too large to remember does not fail the other calls of its entry", () => {
+  const [state, client] = [new State(), new Client()];
+  client.moveTo(state);
+  for (const text of ["small", "large", "small"]) client.add(text);
+  state.append(client.resend());
+  client.sessions.restored();
+  client.sessions.abandon(); // It would fail any call that were still pending.
+  expect(client.failures).toMatchObject([{ code: "UNKNOWN_OUTCOME" }]);
 });
 
 describe("a client whose member is replaced", () => {

@@ -147,7 +147,10 @@ export class ClientSession<Result> implements Sender<Result> {
     fail(this.#queue.settle(pending.sequence), unknownOutcome);
   }
 
-  #done(pending: SentFrame<PendingCommand<Result>>, { position, outcomes }: Applied<Result>): void {
+  #done(
+    pending: SentFrame<PendingCommand<Result>>,
+    { position, outcomes, forgotten }: Applied<Result>,
+  ): void {
     const { clock, isOpen, recordDuration } = this.#init;
     const nowMs = clock.monotonic();
     fail(this.#queue.settle(pending.sequence - 1), unknownOutcome);
@@ -157,7 +160,9 @@ export class ClientSession<Result> implements Sender<Result> {
     for (const { callbacks, commands, calledMs } of this.#queue.settle(pending.sequence)) {
       recordDuration(nowMs - calledMs);
       callbacks.accepted(position);
-      callbacks.applied(outcomes.slice(start, start + commands.length));
+      const end = start + commands.length;
+      if (forgotten?.some((at) => at >= start && at < end)) callbacks.failed(unknownOutcome());
+      else callbacks.applied(outcomes.slice(start, end));
       start += commands.length;
     }
     if (this.#queue.oldestUnsent !== undefined) this.#nextFlush.schedule();

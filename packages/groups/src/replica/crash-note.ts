@@ -130,7 +130,9 @@ export class CrashNote {
     // Decoding may be what ends the process, so it is left out unless the machine asks for it.
     const decoded = definition.authorOf && definition.command.codec.decode(bytes);
     const author = decoded?.ok ? definition.authorOf?.(decoded.value) : undefined;
-    return `${text}, which peer ${author ?? writerOf(frame.session)} wrote`;
+    const { length } = frame.commands;
+    const place = length > 1 ? ` (command ${this.#suspect.command + 1} of ${length})` : "";
+    return `${text}, which peer ${author ?? writerOf(frame.session)} wrote${place}`;
   }
 
   /** Lets the next process try the fatal entry once more. It may have more memory, or a bug fix. */

@@ -31,7 +31,7 @@ import type {
   OpenState,
 } from "./machine-folder.ts";
 import { hashResult, isHashedByValue } from "./result-hash.ts";
-import { Sessions, type Verdict } from "./sessions.ts";
+import { Sessions, type Verdict, withoutLargeOutcomes } from "./sessions.ts";
 import { StateScans } from "./state-scans.ts";
 
 /** The result of a command: the same on every member. */
@@ -46,6 +46,8 @@ const outcomeKinds = { result: 0, rejected: 1, nothing: 2, lostResult: 3 } as co
 
 /** The result of applying an entry with commands. */
 export interface Applied<Result> {
+  /** The indexes of the outcomes that were too large to remember, if there are any. They mean nothing. */
+  readonly forgotten?: readonly number[];
   readonly position: number;
   readonly session: string;
   readonly sequence: number;
@@ -210,8 +212,19 @@ export class Replica<Command, Result, Query, Answer> {
   findApplied(session: string, sequence: number): Applied<Result> | "forgotten" | "unseen" {
     const answer = this.#sessions.lookUp(session, sequence);
     if (typeof answer === "string") return answer;
-    const outcomes = answer.outcomes.map((bytes) => this.#decodeOutcome(bytes));
-    return { position: answer.position, session, sequence, verdict: "fresh", outcomes };
+    const outcomes = answer.outcomes.map(
+      (bytes): Outcome<Result> =>
+        bytes.length === 0 ? { kind: "lost-result" } : this.#decodeOutcome(bytes),
+    );
+    const forgotten = answer.outcomes.flatMap((bytes, at) => (bytes.length === 0 ? at : []));
+    const applied = {
+      position: answer.position,
+      session,
+      sequence,
+      verdict: "fresh",
+      outcomes,
+    } as const;
+    return forgotten.length === 0 ? applied : { ...applied, forgotten };
   }
 
   /**
@@ -301,7 +314,11 @@ export class Replica<Command, Result, Query, Answer> {
     });
     this.#unsettled = true;
     if (!isSentOnce)
-      this.#sessions.answer(session, { sequence, position: entry.index, outcomes: remembered });
+      this.#sessions.answer(session, {
+        sequence,
+        position: entry.index,
+        outcomes: withoutLargeOutcomes(remembered),
+      });
     return outcomes;
   }
 

@@ -246,8 +246,18 @@ function forget(session: Session, upTo: number): number {
   return before - session.answerBytes;
 }
 
+/**
+ * If the outcomes of a frame are too large to remember, this empties those that exceed an equal share. Calls share
+ * frames, and one large result must not take the results of the other calls with it.
+ */
+export function withoutLargeOutcomes(outcomes: readonly Uint8Array[]): readonly Uint8Array[] {
+  if (outcomes.length < 2 || bytesOf({ outcomes }) <= answerBytesMax) return outcomes;
+  const share = answerBytesMax / outcomes.length;
+  return outcomes.map((one) => (bytesOf({ outcomes: [one] }) > share ? new Uint8Array(0) : one));
+}
+
 /** Upper bound of its size in a record, bytes. */
-function bytesOf({ outcomes }: SessionAnswer): number {
+function bytesOf({ outcomes }: Pick<SessionAnswer, "outcomes">): number {
   let bytes = 32;
   for (const outcome of outcomes) bytes += 4 + outcome.byteLength;
   return bytes;
