@@ -79,7 +79,7 @@ async function start(cluster: Cluster, create: CreateHandler, options: ServeOpti
       outcomes.push(request());
       await cluster.sleep(1_000 / perSecond);
     }
-    return outcomes;
+    return { outcomes };
   };
   const problems = () => server.status.value.problems;
   return { server, served, addCaller, call, callInPause, offer, problems };
@@ -121,7 +121,7 @@ describe("a function refuses nothing of", () => {
     inCluster(async (cluster) => {
       const { call, addCaller, offer, problems } = await start(cluster, blocking);
       const callHastily = await addCaller();
-      const outcomes = await offer(1, 70, async () => {
+      const { outcomes } = await offer(1, 70, async () => {
         const patient = call(500);
         await cluster.sleep(100);
         expect(await callHastily(500, 50)).not.toBe("ok");
@@ -202,7 +202,7 @@ describe.each([
       };
       await offer(3 * capacity, 15, request);
       await offer(0.7 * capacity, 30, request);
-      const after = await offer(0.7 * capacity, 10, request);
+      const { outcomes: after } = await offer(0.7 * capacity, 10, request);
       await offer(0.7 * capacity, 32, request);
       const successes = (await Promise.all(after)).filter(Boolean);
       expect(successes.length / after.length).toBeGreaterThanOrEqual(0.9);

@@ -62,7 +62,7 @@ async function start(cluster: Cluster, senders = 1) {
   const random = cluster.world.random("senders");
   const counts = { succeeded: 0 };
   /** Begins requests at a multiple of the capacity, whatever becomes of them. */
-  const offer = async (load: number, seconds: number): Promise<Promise<boolean>[]> => {
+  const offer = async (load: number, seconds: number) => {
     const requests: Promise<boolean>[] = [];
     while (requests.length < load * capacity * seconds) {
       const outcome = request(at(books, Math.floor(random.next() * senders)));
@@ -70,7 +70,7 @@ async function start(cluster: Cluster, senders = 1) {
       requests.push(outcome);
       await cluster.sleep(workMs / load);
     }
-    return requests;
+    return { requests };
   };
   return { member, book, offer, counts, applied, refused };
 }
@@ -162,7 +162,7 @@ describe.each([1, 20])("with %i senders that try three times", { tags: "slow" },
       const { offer, applied, refused } = await start(cluster, senders);
       await offer(3, 15);
       await offer(0.7, 30);
-      const requests = await offer(0.7, 10);
+      const { requests } = await offer(0.7, 10);
       await offer(0.7, 30);
       const successes = (await Promise.all(requests)).filter(Boolean);
       expect(successes.length).toBeGreaterThanOrEqual(0.9 * requests.length);
