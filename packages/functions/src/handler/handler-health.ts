@@ -28,7 +28,7 @@ export class HandlerHealth implements Disposable {
   }
 
   /** The `shardBy` key of an input, if the function has keys. */
-  keyOf(input: unknown): string | undefined {
+  #keyOf(input: unknown): string | undefined {
     try {
       return this.#definition.shardBy?.(input);
     } catch {
@@ -42,15 +42,16 @@ export class HandlerHealth implements Disposable {
     this.#watch.succeed();
   }
 
-  fail(key: string | undefined, error: unknown): void {
+  fail(input: unknown, error: unknown): void {
+    const key = this.#keyOf(input);
     // A key that fails again may be a bad input, which would fail on every node.
     if (key !== undefined && key === this.#failedKey) this.#watch.failAgain(error);
     else this.#watch.fail(error);
     this.#failedKey = key;
   }
 
-  timeOut(key: string | undefined): void {
-    this.fail(key, new MosaikError("TIMEOUT", "the handler did not answer before the deadline"));
+  timeOut(input: unknown): void {
+    this.fail(input, new MosaikError("TIMEOUT", "the handler did not answer before the deadline"));
   }
 
   /** Records that a call was refused for lack of capacity. */

@@ -65,8 +65,8 @@ export class RunningCall implements CallContext {
   output: ItemSender | undefined;
   /** Called when the call is aborted, if its output is streamed. */
   onAbort: (() => void) | undefined;
-  /** Its `shardBy` key, once it runs. */
-  key: string | undefined;
+  /** Its input, if its function has `shardBy`. The key is worked out only if the call fails. */
+  shardedInput: unknown;
   /** Learns of its timeout while it runs. A handler that hangs never ends its call, so the abort has to tell. */
   health: HandlerHealth | undefined;
   readonly #link: { readonly peer: PeerId; readonly caller: PeerInfo };
@@ -163,7 +163,7 @@ export class RunningCall implements CallContext {
     if (this.#endReason !== undefined) return;
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
-    if (this.isOutOfTime) this.health?.timeOut(this.key);
+    if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
     const error = this.#endReason;
     detached(() => this.#abort?.abort(error)); // runs the handler's listeners
     this.input?.end({ error });

@@ -275,7 +275,7 @@ export class FunctionServer implements ServedFunction {
       this.#report(message, { caller, error }, "warn");
       return this.#refuse("incompatible");
     }
-    call.key = this.#health.keyOf(input);
+    if (this.definition.shardBy !== undefined) call.shardedInput = input;
     call.health = this.#health;
     this.#running.set(call, send);
     this.#occupancy.take(call.peer, "running", call.inputBytes);
@@ -503,7 +503,7 @@ export class FunctionServer implements ServedFunction {
     this.#figures.failed++;
     this.#metrics.failed.add();
     call.failure = error;
-    if (!call.isAborted) this.#health.fail(call.key, error);
+    if (!call.isAborted) this.#health.fail(call.shardedInput, error);
     const traceId = call.span?.traceId;
     const facts = { caller: call.caller.peer, error, ...(traceId !== undefined && { traceId }) };
     if (reason === "threw") {
@@ -534,7 +534,7 @@ export class FunctionServer implements ServedFunction {
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
     if (!call.isAborted && last.kind !== "failed") {
-      if (call.isOutOfTime) this.#health.timeOut(call.key);
+      if (call.isOutOfTime) this.#health.timeOut(call.shardedInput);
       else this.#health.succeed();
     }
     this.#figures.calls++;
