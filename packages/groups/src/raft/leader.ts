@@ -232,7 +232,9 @@ export type Fitness = "fit" | "slow" | "unable";
 export function fitnessOf(core: Core, id: MemberId): Fitness {
   const progress = core.role.state === "leader" ? core.role.progress.get(id) : undefined;
   if (progress === undefined || core.unreachable.has(id) || core.leaving.has(id)) return "unable";
-  const isThere = core.now - progress.lastContactMs < core.limits.minElectionMs;
+  // A member that has just come back may not have answered a heartbeat yet.
+  const seenMs = Math.max(progress.lastContactMs, progress.bondedMs);
+  const isThere = core.now - seenMs < core.limits.minElectionMs;
   const mayLead = core.membership.find(id) !== undefined && isVoter(core, id);
   if (!isThere || !mayLead) return "unable";
   return progress.isSlow ? "slow" : "fit";

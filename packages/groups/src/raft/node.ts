@@ -340,6 +340,7 @@ export class RaftNode {
       if (kind === "observer") core.feed.bonded(core, member);
       this.#retrySnapshot(member);
       const progress = core.role.state === "leader" ? core.role.progress.get(member) : undefined;
+      if (progress) progress.bondedMs = core.now;
       if (progress) progress.sentCommit = 0; // if it restarted, it does not know the commit index
     }
     if (kind !== undefined && !core.membership.find(member)) introduce(core, member);

@@ -19,6 +19,8 @@ export type ProgressState =
 export class Progress {
   /** The commit index last sent to the member, or 0 if the member may have forgotten it. */
   sentCommit = 0;
+  /** When the member last made a new bond with this leader. */
+  bondedMs: number = Number.NEGATIVE_INFINITY;
   /** The latest round of strong reads that the member has confirmed (R10). */
   round = 0;
   /** What its last reply to a heartbeat said. Until the first reply, it counts as slow. */
