@@ -255,11 +255,23 @@ function mostAdvanced(core: Core, leader: Leader): MemberId | undefined {
 /** Steps down and asks one of the other voters to start an election at once. */
 function stepDown(core: Core, leader: Leader): void {
   const next = successor(core, leader);
-  const { instance, term } = core;
-  if (next !== undefined)
-    core.send(next, { kind: "timeout-now", instance, term, unlessSlow: false });
-  core.follow(term, undefined);
+  if (next !== undefined) askToCampaign(core, leader, { to: next, unlessSlow: false });
+  core.follow(core.term, undefined);
   core.setLeader(undefined);
+}
+
+/**
+ * Asks a voter to start an election at once. The commit index goes first, because members ignore us once the term
+ * has ended, and no other leader will tell them if the whole group is closing.
+ */
+function askToCampaign(
+  core: Core,
+  leader: Leader,
+  { to, unlessSlow }: { readonly to: MemberId; readonly unlessSlow: boolean },
+): void {
+  for (const [id, progress] of leader.progress)
+    if (progress.sentCommit < core.commit) sendHeartbeat(core, leader, id, progress);
+  core.send(to, { kind: "timeout-now", instance: core.instance, term: core.term, unlessSlow });
 }
 
 function isVoter(core: Core, id: MemberId): boolean {
@@ -310,12 +322,7 @@ export function onLeaderPaused(core: Core, leader: Leader, pauseMs: number): voi
   // our last entries. They are usually ahead of our request on its link. If not, it may lose the
   // election, and another follows after a timeout.
   leader.transfer = { to, deadlineMs: core.now + minElectionMs, unlessSlow: true, sent: true };
-  core.send(to, {
-    kind: "timeout-now",
-    instance: core.instance,
-    term: core.term,
-    unlessSlow: true,
-  });
+  askToCampaign(core, leader, leader.transfer);
 }
 
 /**
@@ -482,8 +489,7 @@ function transferLeadership(core: Core, leader: Leader): void {
   // A successor that lacks entries could be refused by the voters, leaving the group leaderless.
   if (leader.progress.get(transfer.to)?.match !== core.log.lastIndex) return;
   transfer.sent = true;
-  const { instance, term } = core;
-  core.send(transfer.to, { kind: "timeout-now", instance, term, unlessSlow: false });
+  askToCampaign(core, leader, transfer);
 }
 
 /*

@@ -10,6 +10,7 @@ it.each([
   [8, ["failingLeaders"]],
   [6, ["failingLeaders", "reluctantLeaders"]],
   [10, ["orderlyDeploys"]],
+  [310898735, ["orderlyDeploys"]], // The leader hands over just after its last commit.
   [12, ["lateRollbacks", "earlyCommands", "newCommands", "fieldsRefusedByMembers"]],
 ])(
   "neither callers nor deploys change a machine's past (seed %i, with %j)",
