@@ -278,3 +278,41 @@ it("a worker that has failed for 30 seconds names its queue and the kind of erro
     await queue.waitFor(await queue.add(100));
     expect(problems()).toEqual([]);
   }));
+
+it("a failing worker is no longer reported once it has closed", () =>
+  withQueue(once, async (queue, cluster) => {
+    const { worker, problems } = await startWorker(cluster, refuse, once);
+    await addJobs(queue, threshold);
+    await cluster.sleep(31_000);
+    await queue.add(0);
+    await cluster.sleep(100);
+    expect(problems()).toMatchObject([{ name: "handler.failing" }]);
+    await worker.close();
+    expect(problems()).toEqual([]);
+  }));
+
+it("a trial that ends with a permanent error is followed by the next trial at once", () =>
+  withQueue(once, async (queue, cluster) => {
+    let handler: () => unknown = refuse;
+    await startWorker(cluster, hang);
+    await startWorker(cluster, () => handler(), once);
+    await addJobs(queue, 40);
+    await cluster.sleep(700);
+    handler = () => {
+      handler = () => {};
+      throw new PermanentError("no such user");
+    };
+    await cluster.sleep(2_000);
+    expect(await queue.counts()).toMatchObject({ waiting: 0, failed: threshold + 1 });
+  }));
+
+it("scattered failures of one step are not reported while no workflow ends", () =>
+  withQueue(once, async (queue, cluster) => {
+    const handler = async (n: number, run: JobRun) => {
+      await run.step("charge", () => n % 2 === 1 && refuse());
+      await run.sleep("shipping", 3_600_000);
+    };
+    const { problems } = await startWorker(cluster, handler, once);
+    for (let n = 0; n < 40; n++) await Promise.all([queue.add(n), cluster.sleep(1_000)]);
+    expect(problems()).toEqual([]);
+  }));
