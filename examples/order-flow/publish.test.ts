@@ -100,6 +100,7 @@ test("more than 100 blocks a second reach the log at a round trip of 60 ms", asy
   for await (const { offset, value: block } of log.read()) {
     expect(block.height).toBe(offset);
     expect(clock.now() - startMs).toBeLessThan(5_000);
-    if (offset === 499) break;
+    if (offset === 499) return;
   }
+  expect.unreachable("the log ended before its last block");
 });

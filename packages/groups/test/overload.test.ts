@@ -119,7 +119,8 @@ describe("no command is refused", () => {
   it.each([
     ["an election", 0, 1],
     ["an election over distant links", 0, 150],
-    ["most of the time limit without a leader", 6_500, 75],
+    ["most of the time limit without a leader", 7_000, 1],
+    ["most of the time limit without a leader, over distant links", 6_500, 75],
   ])("after %s", (_, awayMs, latencyMs) =>
     inCluster(
       async (cluster) => {

@@ -17,7 +17,6 @@ export function tolerate(error: unknown): undefined {
     "HALTED",
     "INCOMPATIBLE",
     "NO_QUORUM",
-    "OVERLOADED",
     "UNKNOWN_OUTCOME",
     "TIMEOUT",
     "UNAVAILABLE",

@@ -10,5 +10,7 @@ it.each([1, 2])(
     const { violations, errors, counts } = await simulate([sequencer], seed);
     expect([...errors, ...violations]).toEqual([]);
     expect(counts["aborted"]).toBeGreaterThan(0);
+    expect(counts["abortedByLead"]).toBeGreaterThan(0);
+    expect("OVERLOADED" in counts).toBe(seed === 2); // Only this seed overloads the group.
   },
 );
