@@ -270,7 +270,8 @@ function askToCampaign(
   { to, unlessSlow }: { readonly to: MemberId; readonly unlessSlow: boolean },
 ): void {
   for (const [id, progress] of leader.progress)
-    if (progress.sentCommit < core.commit) sendHeartbeat(core, leader, id, progress);
+    if (progress.sentCommit < Math.min(progress.match, core.commit))
+      sendHeartbeat(core, leader, id, progress);
   core.send(to, { kind: "timeout-now", instance: core.instance, term: core.term, unlessSlow });
 }
 
