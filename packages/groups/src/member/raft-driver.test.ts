@@ -336,3 +336,22 @@ describe("Mailbox", () => {
     expect(seen).toEqual([1]);
   });
 });
+
+it.each(["before", "after"])(
+  "a successor learns the commit index first, if the transfer begins %s the last commit",
+  async (when) => {
+    const { driver, clock, settle, confirm, sent } = await createLeader();
+    confirm(2);
+    driver.post(propose(1));
+    clock.pass(10);
+    await settle();
+    if (when === "before") driver.post({ kind: "transfer", to: other });
+    confirm(3);
+    await settle();
+    if (when === "after") driver.post({ kind: "transfer", to: other });
+    clock.pass(10);
+    await settle();
+    const request = sent.findIndex(({ kind }) => kind === "timeout-now");
+    expect(sent[request - 1]).toMatchObject({ commit: 3 });
+  },
+);

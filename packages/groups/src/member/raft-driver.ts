@@ -358,6 +358,8 @@ export class RaftDriver {
     if (message.kind === "committed")
       return listener.send(to, this.#sharedFrame(message), undefined, isUrgent(message));
     if (message.kind === "append" && this.#pacer) return this.#pacer.send(to, message);
+    // The election ends our term, and members would then refuse a commit index that we have held back.
+    if (message.kind === "timeout-now") this.#pacer?.flush();
     this.#sendEncoded(to, message);
   }
 

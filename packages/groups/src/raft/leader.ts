@@ -134,7 +134,7 @@ export function onAppendReply(core: Core, from: MemberId, message: AppendReply):
     advanceCommit(core);
     // `advanceCommit` may have made us step down, which is why the role is checked again.
     if (hasCaughtUp && core.role === role && core.leaving.size > 0) reviewMembers(core, role);
-    if (role.transfer?.to === from) transferLeadership(core, role);
+    if (core.role === role && role.transfer?.to === from) transferLeadership(core, role);
     if (core.role === role && role.isLeaving) handOver(core, role);
     return;
   }

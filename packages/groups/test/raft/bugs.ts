@@ -203,7 +203,7 @@ export const coreBugs = {
   },
   "25": {
     bug: "a heartbeat carries a commit index that the member has not confirmed",
-    patches: [{ from: "Math.min(progress.match, core.commit)", to: "core.commit" }],
+    patches: [{ from: "commit: Math.min(progress.match, core.commit)", to: "commit: core.commit" }],
   },
   "26a": {
     bug: "campaigns without a pre-vote, and does not reset its election timer when it votes",
