@@ -1,9 +1,9 @@
 import { encodeHex, onAbort } from "@mosaik/primitives/internal";
 import type { NamedCall } from "../machine/named-call.ts";
-import { copyAnswer, copyPlain } from "../machine/plain-state/copy.ts";
+import { copyPlain } from "../machine/plain-state/copy.ts";
 import { findDifference } from "../machine/plain-state/difference.ts";
 import { encodeState } from "../machine/plain-state/encode.ts";
-import { copyTree, isSmallTree } from "../machine/plain-state/tree.ts";
+import { copyIfTree, copyTree, noTree } from "../machine/plain-state/tree.ts";
 import type { Replica } from "../replica/replica.ts";
 
 export type QueriedReplica = Replica<unknown, unknown, NamedCall, unknown>;
@@ -16,8 +16,9 @@ export class SharedAnswer {
   readonly #number: number;
 
   constructor(live: unknown, previous: SharedAnswer | undefined) {
-    this.#value = copyAnswer(live);
-    this.#isTree = isSmallTree(this.#value);
+    const tree = copyIfTree(live);
+    this.#isTree = tree !== noTree;
+    this.#value = this.#isTree ? tree : copyPlain(live, "answer");
     this.#number = previous ? previous.#number + 1 : 0;
   }
 

@@ -1,7 +1,7 @@
 import { Builder } from "./builder.ts";
 import { Cursor, end, hasUnsupportedType, isObject } from "./cursor.ts";
 import { LargeMap } from "./large-map.ts";
-import { copyTree, isSmallTree } from "./tree.ts";
+import { copyIfTree, noTree } from "./tree.ts";
 import { integrityLevels, integrityOf, kindOf, UnsupportedValueError } from "./values.ts";
 
 /**
@@ -43,5 +43,6 @@ export function copyPlain<T>(
 
 /** Like {@link copyPlain}, but faster, because an object that occurs twice may arrive as two objects. */
 export function copyAnswer<T>(value: T): T {
-  return isSmallTree(value) ? copyTree(value) : copyPlain(value, "answer");
+  const copy = copyIfTree(value);
+  return copy === noTree ? copyPlain(value, "answer") : copy;
 }

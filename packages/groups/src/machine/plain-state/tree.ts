@@ -9,35 +9,63 @@ const treeDepthMax = 16;
 /** This bounds the growth of a copy, in which an object is repeated for each path that leads to it. */
 const treeItemsMax = 100_000;
 
-/** True if {@link copyTree} can copy a value. It is false for every value that a `Cursor` refuses. */
-export function isSmallTree(value: unknown): boolean {
-  return spend(value, treeItemsMax, treeDepthMax) >= 0;
+/** The result for a value that is no small tree, which includes every value that a `Cursor` refuses. */
+export const noTree: unique symbol = Symbol("no tree");
+
+/** Checks and copies a value in one pass. */
+export function copyIfTree<T>(value: T): T | typeof noTree {
+  return copyItem(value, { items: treeItemsMax }, treeDepthMax) as T | typeof noTree;
 }
 
-/** Returns how many items may follow a value, or a negative number if it is no small tree. */
-function spend(value: unknown, items: number, depth: number): number {
-  let left = items - 1;
-  if (!isObject(value)) return hasUnsupportedType(value) ? -1 : left;
-  if (depth === 0 || !Object.isExtensible(value)) return -1;
+/** How many more items a tree may have. */
+interface Budget {
+  items: number;
+}
+
+function copyItem(value: unknown, budget: Budget, depth: number): unknown {
+  if (!isObject(value)) return hasUnsupportedType(value) ? noTree : value;
+  if (depth === 0 || !Object.isExtensible(value)) return noTree;
   const kind = kindOf(value);
-  if (kind === Kind.date) return Reflect.ownKeys(value).length === 0 ? left : -1;
-  if (kind !== (Array.isArray(value) ? Kind.array : Kind.object)) return -1;
-  if (Object.getOwnPropertySymbols(value).length > 0) return -1;
-  if (Array.isArray(value)) {
-    if (value.length > left || Object.values(value).length !== value.length) return -1;
-    for (let at = 0; at < value.length && left >= 0; at++)
-      left = at in value ? spend(value[at], left, depth - 1) : -1;
-    return left;
-  }
-  for (const key of Object.getOwnPropertyNames(value)) {
-    const property = Object.getOwnPropertyDescriptor(value, key);
-    if (left < 0 || !property?.writable || !property.enumerable) return -1;
-    left = spend(property.value, left, depth - 1);
-  }
-  return left;
+  if (kind === Kind.date)
+    return Reflect.ownKeys(value).length === 0 ? createDate(Number(value)) : noTree;
+  if (kind !== (Array.isArray(value) ? Kind.array : Kind.object)) return noTree;
+  if (Object.getOwnPropertySymbols(value).length > 0) return noTree;
+  return Array.isArray(value) ? copyArray(value, budget, depth) : copyObject(value, budget, depth);
 }
 
-/** Copies a value for which {@link isSmallTree} holds, and checks nothing. The casts follow from the kind. */
+function copyArray(array: readonly unknown[], budget: Budget, depth: number): unknown {
+  budget.items -= array.length;
+  if (budget.items < 0 || Object.values(array).length !== array.length) return noTree;
+  const copy = [...array];
+  for (let at = 0; at < array.length; at++) {
+    const item = at in array ? copyItem(copy[at], budget, depth - 1) : noTree;
+    if (item === noTree) return noTree;
+    copy[at] = item;
+  }
+  return copy;
+}
+
+function copyObject(object: object, budget: Budget, depth: number): unknown {
+  const keys = Object.getOwnPropertyNames(object);
+  budget.items -= keys.length;
+  if (budget.items < 0) return noTree;
+  let isFlat = true;
+  for (const key of keys) {
+    const property = Object.getOwnPropertyDescriptor(object, key);
+    if (!property?.writable || !property.enumerable) return noTree;
+    if (isObject(property.value) || hasUnsupportedType(property.value)) isFlat = false;
+  }
+  const copy: Record<string, unknown> = { ...object };
+  if (isFlat) return copy;
+  for (const key of keys) {
+    const item = copyItem(copy[key], budget, depth - 1);
+    if (item === noTree) return noTree;
+    copy[key] = item;
+  }
+  return copy;
+}
+
+/** Copies a result of {@link copyIfTree} again, and checks nothing. The casts follow from the kind. */
 export function copyTree<T>(value: T): T {
   if (!isObject(value)) return value;
   if (Array.isArray(value)) return [...value].map(copyTree) as T;
