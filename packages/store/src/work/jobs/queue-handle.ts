@@ -17,6 +17,7 @@ import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.
 import type { AddResult, JobOptions, JobOrId } from "./queue/job.ts";
 import {
   commonJobOptions,
+  encodeIdToChange,
   encodeJobId,
   idOfJob,
   type JobFormat,
@@ -310,11 +311,15 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
    * if (restarted) console.log(`these steps run again: ${restarted.discarded.join(", ")}`);
    * ```
    */
-  async restart(job: JobOrId, options?: RestartOptions): Promise<RestartResult | undefined> {
+  async restart(id: string, options?: RestartOptions): Promise<RestartResult | undefined> {
     checkOptions("restart()", options, { fromStep: true, ...waitOptions });
     if (options?.fromStep !== undefined) checkStepName("fromStep", options.fromStep);
     const fromStep = options?.fromStep === undefined ? undefined : encodeKey(options.fromStep);
-    const input = { id: encodeJobId(idOfJob(job)), fromStep, capacity: this.#format.capacity };
+    const input = {
+      id: encodeIdToChange("restart()", id),
+      fromStep,
+      capacity: this.#format.capacity,
+    };
     const discarded: RestartPage["discarded"][number][] = [];
     const exists = await this.#client.runSteps("write", this.#queue, [input.id], async (turn) => {
       for (let start: Key | undefined = ""; start !== undefined; ) {

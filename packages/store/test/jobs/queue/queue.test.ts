@@ -641,14 +641,27 @@ it("the highest priority starts first, however many jobs are due together", () =
     expect(ran).toEqual([-1, 0, 1]);
   }));
 
-it("every method that takes an id also takes the job or its run", () =>
+it("the methods that remove, cancel or alter a job refuse an object, and change nothing", () =>
   withQueue({}, async (queue) => {
-    const job = await queue.add(1, { delayMs: 60_000 });
-    expect(await queue.promote(job)).toBe(true);
-    expect(await queue.cancel(job)).toBe(true);
-    expect(await queue.retry(job)).toBe(true);
-    expect(await queue.cancelMany([job, "unknown"])).toBe(1);
-    expect(await queue.restart(job)).toEqual({ discarded: [] });
+    const { id } = await queue.add(1, { delayMs: 60_000 });
+    const job = await queue.get(id);
+    const refusal = (method: string) => ({
+      name: "TypeError",
+      message: expect.stringContaining(`${method}() takes only ids`),
+    });
+    for (const method of ["retry", "restart", "promote", "cancel", "remove"] as const)
+      await expect(queue[method](job as never)).rejects.toMatchObject(refusal(method));
+    for (const method of ["retryMany", "cancelMany", "removeMany"] as const) {
+      await expect(queue[method]([id, job as never])).rejects.toMatchObject(refusal(method));
+      // A job has a `state`, but must not pass for a filter.
+      await expect(queue[method](job as never)).rejects.toThrow(TypeError);
+    }
+    expect(await queue.get(id)).toEqual(job);
+  }));
+
+it("the methods that read or signal a job also take the job or its run", () =>
+  withQueue({}, async (queue) => {
+    const job = await queue.add(1);
     expect(await queue.signal(job, "go", 1)).toBe(true);
     queue.work(async (_, run) => {
       run.log((await queue.get(run))?.state);
@@ -662,7 +675,8 @@ it("every method that takes an id also takes the job or its run", () =>
       { name: "go" },
       { name: "count", endedAt: date },
     ]);
-    expect(await queue.remove(job)).toMatchObject({ id: job.id });
+    expect(await queue.remove(job.id)).toMatchObject({ id: job.id });
     expect(await queue.signalOrAdd(job, "go", 1, { value: 2 })).toMatchObject({ id: job.id });
-    await expect(queue.cancel({} as never)).rejects.toThrow("the id of a job must be a string");
+    for (const method of ["get", "cancel"] as const)
+      await expect(queue[method]({} as never)).rejects.toThrow("the id of a job must be a string");
   }));

@@ -49,6 +49,7 @@ import {
 import {
   checkPriority,
   decodeJobId,
+  encodeIdToChange,
   encodeJobId,
   idOfJob,
   type JobFormat,
@@ -502,7 +503,7 @@ export class BaseQueue<Value, Result, Input> {
    * @example
    * ```ts
    * for await (const job of mails.jobs("failed")) {
-   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job);
+   *   if (job.error?.includes("ECONNREFUSED") && !job.mustRestart) await mails.retry(job.id);
    * }
    * ```
    */
@@ -559,10 +560,10 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retry("welcome:ann");
    * ```
    */
-  async retry(job: JobOrId, options?: RetryOptions): Promise<boolean> {
+  async retry(id: string, options?: RetryOptions): Promise<boolean> {
     checkOptions("retry()", options, { includeCaught: "boolean", ...waitOptions });
     const selection = {
-      ids: [encodeJobId(idOfJob(job))],
+      ids: [encodeIdToChange("retry()", id)],
       capacity: this.#format.capacity,
       isStrict: true,
       includeCaught: options?.includeCaught,
@@ -573,7 +574,7 @@ export class BaseQueue<Value, Result, Input> {
   /**
    * Calls {@link retry} for many jobs, with up to 256 jobs in each write.
    *
-   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The ids of the jobs, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were put back. Jobs whose steps were undone are left out.
    * @throws `REJECTED` if a write would exceed the queue's `capacity`. Earlier writes are not
    * undone.
@@ -582,7 +583,7 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.retryMany({ state: "failed", key: "customer-7" });
    * ```
    */
-  retryMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
+  retryMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("retryMany()", retryJobs, jobs, options).then(sumOf);
   }
 
@@ -600,8 +601,8 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.promote("reminder:ann");
    * ```
    */
-  async promote(job: JobOrId, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("promote()", promoteJobs, [job], options)) === 1;
+  async promote(id: string, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("promote()", promoteJobs, [id], options)) === 1;
   }
 
   /**
@@ -614,7 +615,7 @@ export class BaseQueue<Value, Result, Input> {
    * `cancelled` only afterwards. A replacement that waits for the job is deleted.
    *
    * A workflow can undo itself without becoming a dead letter, by calling this in a step:
-   * `await run.step("cancel", () => orders.cancel(run))`. No later step runs.
+   * `await run.step("cancel", () => orders.cancel(run.id))`. No later step runs.
    *
    * @returns False if there was nothing to cancel, because the job has already ended, is
    * `compensating`, or does not exist.
@@ -625,22 +626,22 @@ export class BaseQueue<Value, Result, Input> {
    * await mails.cancel("abandoned-cart:ann");
    * ```
    */
-  async cancel(job: JobOrId, options?: WaitOptions): Promise<boolean> {
-    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [job], options)) === 1;
+  async cancel(id: string, options?: WaitOptions): Promise<boolean> {
+    return sumOf(await this.#changeJobs("cancel()", cancelJobs, [id], options)) === 1;
   }
 
   /**
    * Calls {@link cancel} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are cancelled last, so that none of the others starts in their place.
    *
-   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The ids of the jobs, or a {@link JobFilter}, which selects the jobs that match it now.
    * @returns The number of jobs that were cancelled.
    * @example
    * ```ts
    * await mails.cancelMany(["reminder-1:ann", "reminder-2:ann"]);
    * ```
    */
-  cancelMany(jobs: Iterable<JobOrId> | JobFilter, options?: WaitOptions): Promise<number> {
+  cancelMany(jobs: Iterable<string> | JobFilter, options?: WaitOptions): Promise<number> {
     return this.#changeJobs("cancelMany()", cancelJobs, jobs, options).then(sumOf);
   }
 
@@ -656,15 +657,15 @@ export class BaseQueue<Value, Result, Input> {
    * if (removed?.state === "waiting") console.log("Ann gets no mail");
    * ```
    */
-  async remove(job: JobOrId, options?: WaitOptions): Promise<RemovedJob | undefined> {
-    return removedJobs(await this.#changeJobs("remove()", removeJobs, [job], options))[0];
+  async remove(id: string, options?: WaitOptions): Promise<RemovedJob | undefined> {
+    return removedJobs(await this.#changeJobs("remove()", removeJobs, [id], options))[0];
   }
 
   /**
    * Calls {@link remove} for many jobs, with up to 256 jobs in each write. The jobs that are running
    * or hold a key are removed last, so that none of the others starts in their place.
    *
-   * @param jobs - The jobs, their ids, or a {@link JobFilter}, which selects the jobs that match it now.
+   * @param jobs - The ids of the jobs, or a {@link JobFilter}, which selects the jobs that match it now.
    * @param options - With `ifState`, a job is removed only if it is in that state at the time of the
    * write. Use it with ids that you have listed earlier.
    * @returns What was discarded, with one entry for each job that was deleted.
@@ -675,7 +676,7 @@ export class BaseQueue<Value, Result, Input> {
    * ```
    */
   async removeMany(
-    jobs: Iterable<JobOrId> | JobFilter,
+    jobs: Iterable<string> | JobFilter,
     options?: WaitOptions & { readonly ifState?: JobState | undefined },
   ): Promise<RemovedJob[]> {
     checkOptions("removeMany()", options, { ifState: true, ...waitOptions });
@@ -862,7 +863,7 @@ export class BaseQueue<Value, Result, Input> {
   async #changeJobs<Output>(
     owner: string,
     operation: Operation<JobSelection, Output>,
-    jobs: Iterable<JobOrId> | JobFilter,
+    jobs: Iterable<string> | JobFilter,
     options: WaitOptions | undefined,
     ifState?: JobState,
   ): Promise<Output[]> {
@@ -873,7 +874,7 @@ export class BaseQueue<Value, Result, Input> {
     let ids: Key[];
     let state = ifState;
     let key: Key | undefined;
-    if (Symbol.iterator in jobs) ids = [...jobs].map(idOfJob).map(encodeJobId);
+    if (Symbol.iterator in jobs) ids = [...jobs].map((id) => encodeIdToChange(owner, id));
     else {
       const source = sourceOf(owner, jobs);
       // An empty prefix is more likely an empty search field than the wish to change every job.

@@ -278,6 +278,18 @@ export function idOfJob(job: JobOrId): string {
   return id;
 }
 
+/**
+ * Like {@link encodeJobId}, for a method that removes, cancels or alters a job.
+ *
+ * @throws `TypeError` for a job, which reads as "this job", although the call could reach a newer job with its id.
+ */
+export function encodeIdToChange(owner: string, id: string): Key {
+  if (typeof id !== "object" || !("id" in Object(id))) return encodeJobId(id);
+  throw new TypeError(
+    `${owner} takes only ids, got an object, and has changed nothing. Pass \`job.id\`, which means the job that has this id now, even if that is a newer job`,
+  );
+}
+
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
 export function encodeJobId(id: string): Key {
   return encodeName("the id of a job", id, queueLimits.idLength);

@@ -99,7 +99,8 @@ export interface JobsPage<Value, Result = unknown> {
 
 /**
  * The id of a job, or an object with that id, such as a {@link Job} or a {@link JobRun}. Both mean
- * the job that has the id now, which may be a replacement.
+ * the job that has the id now, which may be a replacement. Only reads and signals take an object.
+ * The methods that remove, cancel or alter a job throw a `TypeError` for it.
  */
 export type JobOrId = string | { readonly id: string };
 
