@@ -18,6 +18,7 @@ import {
   nameWithoutZone,
   type OptionNames,
   prepareValue,
+  readValue,
   validate,
 } from "@mosaik/primitives/internal";
 import { freedValueBytesMin, valueBytesMax } from "./config.ts";
@@ -376,12 +377,9 @@ export function decodeCallValue(
 ): unknown {
   const decoded = codec.decode(bytes);
   if (!decoded.ok) throw invalid(name, code, decoded.error);
-  if (schema === undefined) return decoded.value;
-  try {
-    return parse(schema, decoded.value);
-  } catch (cause) {
-    throw invalid(name, code, cause);
-  }
+  const read = readValue(schema, decoded.value);
+  if (!read.ok) throw invalid(name, code, read.error);
+  return read.value;
 }
 
 /**
@@ -405,12 +403,6 @@ export function decodeError(
  */
 export function encodeError(definition: AnyFunction, error: DeclaredError): Uint8Array {
   return encodeCallValue(definition, definition.errors[error.code], error.data, "UNREADABLE_VALUE");
-}
-
-function parse(schema: Schema, value: unknown): unknown {
-  const result = validate(schema, value);
-  if (!result.ok) throw result.error;
-  return result.value;
 }
 
 function invalid(name: string, code: ValueErrorCode, cause: unknown): MosaikError {

@@ -1,9 +1,10 @@
 import { concatBytes, encodeUtf8 } from "./bytes.ts";
 import { cborCodec } from "./codec/cbor.ts";
-import { fail, MosaikError, ok, type Result, type Schema, validate } from "./error.ts";
+import { fail, MosaikError, ok, type Result, type Schema } from "./error.ts";
 import { decodeId, encodeId, type PeerId } from "./ids.ts";
 import type { Ed25519, Identity } from "./keys.ts";
 import { checkDefineArguments, type OptionNames } from "./options.ts";
+import { readValue } from "./read-value.ts";
 
 /**
  * A type of message between peers. It is encoded as canonical CBOR, and has a schema and a maximum
@@ -81,8 +82,8 @@ export function defineMessage<Value>(
           }),
         );
       }
-      const checked = validate(schema, decoded.value);
-      if (checked.ok) return checked;
+      const checked = readValue(schema, decoded.value);
+      if (checked.ok) return ok(checked.value);
       const cause = checked.error;
       return fail(
         new MosaikError("INVALID_VALUE", `${name}: ${cause.message}`, { detail: "schema", cause }),

@@ -21,7 +21,7 @@ import {
   hashText,
   type OptionNames,
   prepareValue,
-  validate,
+  readValue,
 } from "@mosaik/primitives/internal";
 import { frame, frameHeaderBytes, frameKinds, frameLength } from "@mosaik/transport/internal";
 import { itemBytesMax, versionsMax } from "./config.ts";
@@ -394,7 +394,7 @@ export function versionsRead({ previous }: Pick<StreamDefinition<unknown>, "prev
 }
 
 function parse<Item>(schema: Schema<Item>, value: unknown): Item {
-  const result = validate(schema, value);
+  const result = readValue(schema, value);
   if (!result.ok) throw result.error;
   return result.value;
 }

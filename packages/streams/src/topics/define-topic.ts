@@ -14,7 +14,7 @@ import {
   encodeBorrowed,
   type OptionNames,
   prepareValue,
-  validate,
+  readValue,
 } from "@mosaik/primitives/internal";
 import { itemBytesMax } from "../config.ts";
 import type { TopicIdentity, TopicPolicy } from "./rights.ts";
@@ -124,7 +124,7 @@ export function decodeTopicValue<Value>(
   bytes: Uint8Array,
 ): Value {
   const decoded = codec.decode(bytes);
-  const result = decoded.ok && schema !== undefined ? validate(schema, decoded.value) : decoded;
+  const result = decoded.ok && schema !== undefined ? readValue(schema, decoded.value) : decoded;
   if (!result.ok) throw result.error;
   return result.value;
 }

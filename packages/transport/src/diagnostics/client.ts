@@ -14,7 +14,7 @@ import {
   EventStream,
   type OptionNames,
   onAbort,
-  validate,
+  readValue,
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
@@ -447,7 +447,7 @@ function unconfirmed(cause: MosaikError): MosaikError {
 }
 
 function checked<Value>(schema: Section<Value>["value"], answer: unknown): Value {
-  const fitted = validate(schema, answer);
+  const fitted = readValue(schema, answer);
   if (fitted.ok) return fitted.value;
   const message = "the answer does not fit its section";
   throw new MosaikError("UNREADABLE_VALUE", message, { cause: fitted.error });

@@ -5,7 +5,7 @@ import {
   type Logger,
   type SwitchableLogger,
 } from "@mosaik/primitives";
-import { inspectable, type MetricSnapshot, validate } from "@mosaik/primitives/internal";
+import { inspectable, type MetricSnapshot, readValue } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import {
   LogNamespacesAction,
@@ -78,7 +78,7 @@ export class DiagnosticsResponder {
   isRestrictedQuery(name: string, query: unknown): boolean {
     const registered = this.#sections.get(name);
     if (registered?.isRestricted === undefined) return false;
-    const asked = validate(registered.section.query, query);
+    const asked = readValue(registered.section.query, query);
     return asked.ok && registered.isRestricted(asked.value);
   }
 
@@ -86,7 +86,7 @@ export class DiagnosticsResponder {
   isRestrictedAction(name: string, input: unknown): boolean {
     const registered = this.#actions.get(name);
     if (registered?.isRestricted === undefined) return false;
-    const asked = validate(registered.action.input, input);
+    const asked = readValue(registered.action.input, input);
     return asked.ok && registered.isRestricted(asked.value);
   }
 
@@ -102,7 +102,7 @@ export class DiagnosticsResponder {
   read(name: string, version: number, query: unknown): SectionResponse {
     const registered = this.#sections.get(name);
     if (registered?.section.version !== version) return unknownName("section", name, version);
-    const asked = validate(registered.section.query, query);
+    const asked = readValue(registered.section.query, query);
     if (!asked.ok) return failed("malformed", asked.error.message);
     const cache = this.#cacheOf(registered);
     const from = this.#clock.monotonic();
@@ -125,7 +125,7 @@ export class DiagnosticsResponder {
     if (registered?.action.version !== version) return unknownName("action", name, version);
     if ((registered.direction === undefined) !== (stream === undefined))
       return unknownName(stream ? "transfer" : "action", name, version);
-    const asked = validate(registered.action.input, input);
+    const asked = readValue(registered.action.input, input);
     if (!asked.ok) return failed("malformed", asked.error.message);
     try {
       const output = await registered.act(asked.value, stream);

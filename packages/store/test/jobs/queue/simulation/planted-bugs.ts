@@ -19,7 +19,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "shared-default",
     bug: "a handler gets the schema's own default instead of a copy",
-    patches: [{ from: ": copyWithBytes(read.value)", to: ": read.value" }],
+    patches: [{ from: ": copyWithBytes(output)", to: ": output" }],
     violation: /the default of job .* has the data of job/,
     seed: 1,
   },
