@@ -21,6 +21,7 @@ import type { MachineOptions, NeededMigration, PlainMachineOptions } from "./mac
 import type { CommandHandlers, CommandSchemas, QueryHandlers } from "./machine-types.ts";
 import { UnknownVersion, VersionedMachine, withVersionCommands } from "./machine-versions.ts";
 import { callCodec, encodeCall, maxNameLength, type NamedCall } from "./named-call.ts";
+import { describeChanges, fieldPathsOf } from "./outline.ts";
 import { PlainMachine } from "./plain-machine.ts";
 import { signatureOf } from "./signature.ts";
 import {
@@ -265,7 +266,7 @@ function versionOf(options: AnyOptions, form: MachineForm, inputCodec: Codec): M
     names,
     // The initial state may be expensive, and a process that only imports the definition does not need it.
     get outline() {
-      fields ??= fieldsOf(initial?.());
+      fields ??= fieldPathsOf(initial?.());
       return open ? undefined : { fields, commands: names.command };
     },
     encode: ({ name, input }: NamedCall) => {
@@ -284,12 +285,6 @@ function staysUndefined(schema: Schema | undefined): boolean {
   if (schema === undefined) return true;
   const output = validate(schema, undefined);
   return output.ok && output.value === undefined;
-}
-
-/** The top-level keys of a state. A collection has items instead. */
-function fieldsOf(state: unknown): string[] {
-  const object: object = Object(state);
-  return Symbol.iterator in object ? [] : Object.keys(object).sort();
 }
 
 /** The values of a codec may share memory with their bytes, which would tie the caller, the log and the state together. */
@@ -344,10 +339,10 @@ function checkUpgrade(
       `the machine "${name}" changes between \`create\` and \`initial\`, so it needs \`migrate\` to convert between chunks and a state`,
     );
   }
-  const [before, after] = [from, to].map(({ outline }) => JSON.stringify(outline?.fields ?? []));
-  if (before === after) return;
+  const changes = describeChanges("field", from.outline?.fields ?? [], to.outline?.fields ?? []);
+  if (changes.length === 0) return;
   throw new TypeError(
-    `the state of the machine "${name}" has the fields ${before} in version ${from.version}, and ${after} in version ${to.version}, so it needs \`migrate\` to convert a stored state`,
+    `compared with version ${from.version}, version ${to.version} of the machine "${name}" ${changes.join(" and ")}, so it needs \`migrate\` to convert a stored state`,
   );
 }
 

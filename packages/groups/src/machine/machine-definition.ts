@@ -10,7 +10,7 @@ export interface MachineVersion {
   /** The names of its commands and queries. */
   readonly names: Readonly<Record<"command" | "query", readonly string[]>>;
   /**
-   * What may not change without a new version: the top-level keys of `initial()` and the names of the commands, both
+   * What may not change without a new version: the field paths of `initial()` and the names of the commands, both
    * sorted. A machine with `open` cannot have a second version, so it has no outline.
    */
   readonly outline:

@@ -68,8 +68,8 @@ export interface PlainMachineOptions<State, Commands, Apply, Queries, Previous>
   readonly initial: () => State;
   /**
    * Gets the state of the previous version, which it may change, and returns the state of this version. If the previous
-   * version has `create`, it gets the chunks of its snapshot. It is required if the top-level keys of `initial()` have
-   * changed. Default: the state stays unchanged.
+   * version has `create`, it gets the chunks of its snapshot. It is required if the fields of `initial()` have
+   * changed, including those of nested plain objects. Default: the state stays unchanged.
    */
   readonly migrate?: (previous: StateOf<Previous>) => NoInfer<State>;
 }

@@ -2,6 +2,7 @@
 // would find fields missing in the stored state, or send commands that other members cannot apply.
 
 import { MosaikError } from "@mosaik/primitives";
+import { codecDepthMax, isPlainObject } from "@mosaik/primitives/internal";
 import type { VersionOutline } from "../raft/log.ts";
 
 interface Definition {
@@ -13,6 +14,29 @@ interface Definition {
 
 /** How many names an error lists. A state may have thousands of keys. */
 const listedNamesMax = 8;
+
+/**
+ * The sorted paths of the fields of a state and of its nested plain objects, such as `totals` and `totals.tips`. An
+ * array, a map or a set has items instead of fields.
+ */
+export function fieldPathsOf(state: unknown): string[] {
+  const root: object = Object(state);
+  if (Symbol.iterator in root) return [];
+  const paths: string[] = [];
+  // Objects may refer to each other, so each is entered only once. The loop also visits the entries that it adds.
+  const found = new Map([[root, { prefix: "", depth: 1 }]]);
+  for (const [object, { prefix, depth }] of found) {
+    // The order of the fields must not decide under which path a shared object is entered.
+    for (const key of Object.keys(object).sort()) {
+      paths.push(prefix + key);
+      const value: unknown = Reflect.get(object, key);
+      // Without a limit, the paths of a linked list would take quadratic space.
+      if (isPlainObject(value) && !found.has(value) && depth < codecDepthMax)
+        found.set(value, { prefix: `${prefix}${key}.`, depth: depth + 1 });
+    }
+  }
+  return paths.sort();
+}
 
 /** The outlines of the versions that have one, oldest first. */
 export function outlinesOf({ versions }: Definition): VersionOutline[] {

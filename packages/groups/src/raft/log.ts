@@ -274,7 +274,7 @@ export interface HardState {
 export interface VersionOutline {
   /** The version's number. */
   readonly version: number;
-  /** The sorted top-level keys of `initial()`. */
+  /** The sorted paths of the fields of `initial()`, such as `totals.tips`. */
   readonly fields: readonly string[];
   /** The sorted names of the commands. */
   readonly commands: readonly string[];

@@ -200,7 +200,7 @@ test("an input must also suit the earlier handlers that have no schema", () => {
 test("a version with other fields needs `migrate`, even if the compiler is content", () => {
   const next = { version: 2, previous: Seats, apply: {} };
   expect(() => defineMachine("seats", { ...next, initial: () => ({}) })).toThrow(
-    'has the fields ["guests"] in version 1, and [] in version 2, so it needs `migrate`',
+    'compared with version 1, version 2 of the machine "seats" lacks the field "guests", so it needs `migrate`',
   );
 });
 

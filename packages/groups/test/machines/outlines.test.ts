@@ -130,3 +130,45 @@ it("members whose state has thousands of fields can compare them", () =>
     const [member] = await network.startAll(() => Wide);
     expect(await member.execute("sell", 1)).toBe(1);
   }));
+
+describe("nested fields", () => {
+  const rulesWith = (shop: object) => ({ ...tillRules, initial: () => ({ sales: 0, shop }) });
+  const upgrade = (before: object, after: object) => () => {
+    const previous = defineMachine("till", rulesWith(before));
+    defineMachine("till", { ...rulesWith(after), version: 2, previous });
+  };
+
+  it("cannot be added without a new version", () =>
+    withHosts(async ({ host }) => {
+      const old = await host.start(defineMachine("till", rulesWith({ totals: {} })));
+      await old.execute("sell", 900);
+      await expect(
+        host.start(defineMachine("till", rulesWith({ totals: { tips: 0 } }))),
+      ).rejects.toMatchObject(refusal('adds the field "shop.totals.tips"'));
+    }));
+
+  it("need `migrate` if they change, as do the keys of a record", () => {
+    expect(upgrade({ ann: 0 }, { bob: 0 })).toThrow(
+      'adds the field "shop.bob" and lacks the field "shop.ann", so it needs `migrate`',
+    );
+  });
+
+  it("do not count inside arrays, maps, sets and bytes", () => {
+    const holding = (items: object[]) => ({
+      items,
+      map: new Map(items.entries()),
+      set: new Set(items),
+      bytes: new Uint8Array(items.length),
+    });
+    expect(upgrade(holding([]), holding([{ tips: 0 }]))).not.toThrow();
+  });
+
+  it("may change their order, even if objects refer to each other", () => {
+    const linked = (names: string[]) => {
+      const [shop, till] = [{}, {}];
+      Object.assign(till, { shop });
+      return Object.assign(shop, Object.fromEntries(names.map((name) => [name, till])));
+    };
+    expect(upgrade(linked(["a", "b"]), linked(["b", "a"]))).not.toThrow();
+  });
+});

@@ -12,7 +12,7 @@ import {
  * - `reworded` has another text in its rejection, and another order of fields in its result.
  * - `versioned` has a second version with a fee, the command `wire` and the query `version`.
  * - `careless` changes the fee and keeps the version.
- * - `extended` adds a field and keeps the version.
+ * - `extended` adds a nested field and keeps the version.
  */
 export type Release = "first" | "reworded" | "versioned" | "careless" | "extended";
 
@@ -77,9 +77,9 @@ export function defineBank(
 ): BankMachine {
   const rules = (fee: number) => ({
     initial: (): Books => {
-      const account = { balance: 0 };
       const added = release === "extended" && { tips: 0 };
-      return { version: 1, account, accounts: new Set([account]), receipts: new Map(), ...added };
+      const account = { balance: 0, ...added };
+      return { version: 1, account, accounts: new Set([account]), receipts: new Map() };
     },
     apply: {
       pay: (
