@@ -279,6 +279,7 @@ class GroupsService implements Groups {
       signature: definition.signature,
       outlines: outlinesOf(definition),
       level: this.#protocol.version,
+      machineLevel: definition.latestLevel,
       openMachine: definition.open,
       givesWay,
       readiness: options.readiness ?? true,

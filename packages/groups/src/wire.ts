@@ -43,7 +43,7 @@ const Introduction = v.object({
   outlines: v.pipe(v.array(OutlineDigest), v.maxLength(bondLimits.outlinesMax)),
   /** True if the sender has founded or joined an instance of the group. */
   holdsState: v.boolean(),
-  /** The latest version of the machine that the sender knows. */
+  /** The latest version of the machine that the sender knows, or its latest level if it has levels (R20). */
   latestVersion: v.number(),
   /** True if the sender should lead only while no normal voter can. */
   isReluctant: v.optional(v.boolean()),

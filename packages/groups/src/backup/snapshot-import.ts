@@ -2,7 +2,7 @@ import { detached, encodeHex } from "@mosaik/primitives/internal";
 import type { TransferStream } from "@mosaik/transport/internal";
 import type { AnyMember } from "../member/joined-group.ts";
 import type { SnapshotLoader } from "../replica/checkpoints.ts";
-import { SnapshotRestore } from "../replica/replica.ts";
+import { checkImportedLevel, SnapshotRestore } from "../replica/replica.ts";
 import { emptyChain, extendChain } from "../snapshots/snapshot-file.ts";
 import type { SnapshotStage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
@@ -89,7 +89,7 @@ class SnapshotImport {
   constructor(member: AnyMember, hash: Hash, { position, term }: SnapshotPart) {
     this.#member = member;
     this.#hash = hash;
-    this.#stage = member.operator.stageState(position, term);
+    this.#stage = member.operator.stageState(position, term, member.definition.latestLevel);
     this.#trial = startTrial(member, this.#stage);
     this.#trial.catch(() => {}); // `add` throws it
   }
@@ -136,7 +136,7 @@ async function startTrial(
 ): Promise<SnapshotLoader> {
   if (checkpoints !== undefined) return checkpoints.startImport(stage);
   const machine = detached(() => definition.create());
-  const restore = new SnapshotRestore(machine, () => {});
+  const restore = new SnapshotRestore(machine, () => checkImportedLevel(machine, stage.meta));
   return {
     take: (chunk) => restore.take(chunk),
     finish: () => restore.finish() && stage.finish().then(() => true),

@@ -92,9 +92,14 @@ export interface RawDefinition<
   readonly allow?: GroupPolicy;
   /**
    * True for the machine of the key space. It never changes what it has handed out, so nothing is copied for it. Its
-   * rules change only with a feature level in the log, so its results are not stored.
+   * rules change only with a level in the log, so its results are not stored.
    */
   readonly isBuiltIn?: boolean;
+  /**
+   * The latest level of the rules that this release knows, for a machine that has levels instead of versions (R20).
+   * Such a machine has `level` and `raiseLevel`.
+   */
+  readonly latestLevel?: number;
   /**
    * Returns the id of the peer on whose behalf a member has sent a command. A member that halts because
    * the command ends its process names that peer. Default: it names the member that sent the command.

@@ -154,6 +154,14 @@ export class VersionedMachine<Command, Result, Query, Answer>
     return this.#versions.at(-1)?.version ?? 0;
   }
 
+  get level(): number | undefined {
+    return this.#machine.level;
+  }
+
+  raiseLevel(level: number): void {
+    this.#machine.raiseLevel?.(level);
+  }
+
   apply(command: Command, context: ApplyContext): Result {
     if (!(command instanceof VersionCommand)) return this.#machine.apply(command, context);
     if (command.kind === "switch") this.#switchTo(command.version);

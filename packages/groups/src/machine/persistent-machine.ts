@@ -98,4 +98,7 @@ export interface PersistentState extends CustomState {
 /** A persistent state together with its rules. */
 export interface PersistentMachine<Command, Result, Query, Answer>
   extends PersistentState,
-    Pick<StateMachine<Command, Result, Query, Answer>, "apply" | "query"> {}
+    Pick<
+      StateMachine<Command, Result, Query, Answer>,
+      "apply" | "query" | "level" | "raiseLevel"
+    > {}

@@ -21,6 +21,10 @@ export interface StateMachine<Command, Result, Query, Answer> extends CustomStat
   apply(command: Command, context: ApplyContext): Result;
   /** Answers a query without changing the state. */
   query(query: Query): Answer;
+  /** The level whose rules apply, if the definition has `latestLevel`. It is a part of the state, and begins at 1. */
+  readonly level?: number | undefined;
+  /** Switches to a later level. All members call it at the same position of the log (R20). */
+  raiseLevel?(level: number): void;
 }
 
 /**

@@ -331,9 +331,9 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #bondListener(): PeerLinksListener {
     return {
-      up: (member, memberKind, level, isReluctant) => {
+      up: (member, memberKind, levels, isReluctant) => {
         this.#leaderClient.bonded(member);
-        this.#driver.post({ kind: "bond", member, memberKind, level, isReluctant, up: true });
+        this.#driver.post({ kind: "bond", member, memberKind, ...levels, isReluctant, up: true });
         this.#snapshots.bonded(member, memberKind);
         this.machine.checks.repeat();
         this.#discoveryWatch.review();
@@ -472,8 +472,8 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #membersChanged(): void {
     this.#discoveryWatch.reviewDomains();
-    const { level, settings } = this.#driver.status.configuration;
-    this.bonds.setMembers(this.#statusSource.peers, level);
+    const { level, machineLevel, settings } = this.#driver.status.configuration;
+    this.bonds.setMembers(this.#statusSource.peers, level, machineLevel);
     this.operator.compareSettings(settings);
   }
 
@@ -570,7 +570,7 @@ export class GroupNode<Command, Result, Query, Answer> {
         signature: definition.signature,
         outlines: digestOutlines(outlinesOf(definition), hash),
         hasUsed: (version) => this.machine.outlines.has(version),
-        latestVersion: definition.versions.at(-1)?.version ?? 0,
+        latestVersion: definition.latestLevel ?? definition.versions.at(-1)?.version ?? 0,
         holdsState: () =>
           this.#driver.status.instance !== noInstance || this.requests.bringsCommands,
         refuse: (error) => this.#refuse(error),
@@ -688,6 +688,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       context,
       facts: { group: identity.id, machine: definition.name },
       status: this.overview,
+      needsAllMembers: definition.latestLevel !== undefined,
       latestVersionOf: (peer) => this.bonds.machineVersionOf(peer),
     });
   }

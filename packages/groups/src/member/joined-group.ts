@@ -10,6 +10,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Participation } from "../groups.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
+import { firstLevel } from "../raft/limits.ts";
 import type { VersionOutline } from "../raft/log.ts";
 import { hasReplaced, type InstanceId, mayJoin, noInstance } from "../raft/membership.ts";
 import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
@@ -73,6 +74,8 @@ export interface JoinedGroupInit {
   readonly outlines: readonly VersionOutline[];
   /** The latest feature level that this node knows (R20). */
   readonly level: number;
+  /** The latest level of the machine that this node knows, if the machine has levels. */
+  readonly machineLevel: number | undefined;
   /** Opens the machine in files, if it is a persistent one. */
   readonly openMachine: OpenMachine | undefined;
   readonly givesWay: SwitchingMember["givesWay"];
@@ -352,7 +355,7 @@ export class JoinedGroup {
   }
 
   async #openLog(): Promise<GroupLog> {
-    const { storage, context, group, signature, outlines, level: known } = this.#init;
+    const { storage, context, group, signature, outlines } = this.#init;
     const freshIncarnation = encodeHex(context.random.bytes(8));
     const log = await storage.open({
       group,
@@ -366,10 +369,9 @@ export class JoinedGroup {
       const message = `the storage holds an observer's copy of group ${group}, which lives in memory and takes no member with a disk: join as an observer, or delete the folder of that group`;
       throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
     }
-    const level = levelOf(log.stored);
-    if (level <= known) return log;
+    const why = whyTooNew(log.stored, this.#init);
+    if (why === undefined) return log;
     await log.close();
-    const why = `the log is of feature level ${level}, and this release knows ${known}`;
     const message = `${why}: install the release that wrote it, or a later one`;
     throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }
@@ -650,9 +652,19 @@ export class JoinedGroup {
   }
 }
 
-function levelOf(stored: StoredState | undefined): number {
+/** Says which level of a log this release does not know, if there is one (R20). */
+function whyTooNew(
+  stored: StoredState | undefined,
+  known: Pick<JoinedGroupInit, "level" | "machineLevel" | "machineName">,
+): string | undefined {
   const latest = stored?.entries.findLast(({ configuration }) => configuration !== undefined);
-  return (latest?.configuration ?? stored?.snapshot?.configuration)?.level ?? 0;
+  const { level = 0, machineLevel = firstLevel } =
+    latest?.configuration ?? stored?.snapshot?.configuration ?? {};
+  if (level > known.level)
+    return `the log is of feature level ${level}, and this release knows ${known.level}`;
+  const latestLevel = known.machineLevel ?? firstLevel;
+  if (machineLevel <= latestLevel) return undefined;
+  return `the data of '${known.machineName}' is at level ${machineLevel} and is unchanged, but this release knows only level ${latestLevel}`;
 }
 
 /** True if a member is connected to its leader and to a majority of the voters. */

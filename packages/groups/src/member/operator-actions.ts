@@ -12,6 +12,7 @@ import type { ClientSessions } from "../client/client-sessions.ts";
 import { requestTimeoutMsOf, restorePositionStep, retryHeartbeats } from "../config.ts";
 import { type GroupStatus, hasStopped } from "../groups.ts";
 import {
+  firstLevel,
   type GroupSettings,
   positionMax,
   type RaftLimits,
@@ -162,19 +163,26 @@ export class OperatorActions {
    * Stages a state that an operator is restoring. It gets a position beyond any that the group has
    * used, so that code which waits for a position or remembers one cannot confuse the two states.
    *
+   * @param latestLevel - The latest level of the machine that this member knows, if the machine has levels.
    * @throws `RangeError` if this member cannot lead.
    */
-  stageState(position: number, term: number): SnapshotStage {
+  stageState(position: number, term: number, latestLevel = firstLevel): SnapshotStage {
     const { id, kind, storage, isVolatile, driver } = this.#init;
     if (kind !== "data") throw new RangeError("an observer cannot restore a state");
     const own = { id, kind, voting: true, ...(isVolatile && { isVolatile }) } as const;
     const latest = Math.max(position, driver.status.lastIndex);
     const index = (Math.round(latest / restorePositionStep) + 2) * restorePositionStep;
     if (Math.max(index, term) >= positionMax) throw new RangeError("the state is damaged");
+    const present = driver.status.configuration;
+    // A member without a log has no level to keep, and begins like a lone founder.
+    const agreed =
+      present.members.length === 0 && latestLevel > firstLevel
+        ? { machineLevel: latestLevel }
+        : present;
     return storage.stageSnapshot({
       index,
       term,
-      configuration: configuration([own], driver.status.configuration),
+      configuration: configuration([own], agreed),
       configurationIndex: index,
     });
   }

@@ -461,6 +461,7 @@ function saysTheSame(one: Message, other: Message): boolean {
 export interface RaftNodeInit {
   readonly context: Pick<ServiceContext, "clock" | "random">;
   readonly protocol: GroupProtocol;
+  readonly definition: { readonly latestLevel?: number };
   readonly kind: MemberKind;
   readonly limits: RaftLimits;
   readonly named: NamedFounders | undefined;
@@ -501,6 +502,7 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
     isVolatile,
     canReadLog: storage.readEntries !== undefined,
     level: init.protocol.version,
+    machineLevel: init.definition.latestLevel,
     isCopy: storage.isCopy || (kind !== "observer" && predecessor?.hadDuplicate === true),
     term: isNewcomer ? 0 : (predecessor?.term ?? 0),
     joins: predecessor?.joins,

@@ -9,6 +9,8 @@ interface SwitchWatchInit {
   readonly context: Pick<ServiceContext, "clock" | "diagnostics" | "names">;
   readonly facts: { readonly group: GroupId; readonly machine: string };
   readonly status: Watch<GroupStatus>;
+  /** True for a machine with levels, which also waits for absent members that have no vote (R20). */
+  readonly needsAllMembers: boolean;
   /** The latest version of the machine on this node, or on a peer that it has a bond with. */
   readonly latestVersionOf: (peer: PeerId) => number | undefined;
 }
@@ -40,7 +42,7 @@ export class SwitchWatch {
   }
 
   #review(): void {
-    const { context, status, latestVersionOf } = this.#init;
+    const { context, status, latestVersionOf, needsAllMembers } = this.#init;
     const { members, role, machineVersion = Number.POSITIVE_INFINITY } = status.value;
     const isUpgraded = ({ peer, bonded }: GroupMember): boolean =>
       bonded && (latestVersionOf(peer) ?? 0) > machineVersion;
@@ -57,14 +59,16 @@ export class SwitchWatch {
     if (!this.#isOverdue || role !== "leader") return this.#problems.clear(SwitchDelayed);
     this.#problems.replace(() => {
       for (const member of members)
-        if (isNeededForSwitch(member) && !isUpgraded(member)) this.#report(member, machineVersion);
+        if ((needsAllMembers || isNeededForSwitch(member)) && !isUpgraded(member))
+          this.#report(member, machineVersion);
     });
   }
 
-  #report({ peer, bonded }: GroupMember, version: number): void {
+  #report({ peer, bonded, voting }: GroupMember, version: number): void {
     const { context, facts } = this.#init;
     const member = context.names.inText(peer);
-    const why = bonded ? "runs a release without a later version" : "is a voter and is away";
+    const absence = voting ? "is a voter and is away" : "is away";
+    const why = bonded ? "runs a release without a later version" : absence;
     const message = `version ${version} of '${facts.machine}' stays in force, because ${member} ${why}`;
     this.#problems.set(SwitchDelayed, { ...facts, peer, member }, message);
   }

@@ -7,7 +7,7 @@ import type { Replica } from "../replica/replica.ts";
 interface VersionInForceInit {
   /** The versions of the machine that this release has, oldest first. */
   readonly versions: readonly { readonly version: number }[];
-  readonly replica: Pick<Replica<unknown, unknown, unknown, unknown>, "versions">;
+  readonly replica: Pick<Replica<unknown, unknown, unknown, unknown>, "versions" | "level">;
   readonly bonds: Pick<PeerLinks, "machineVersions">;
   readonly status: Watch<GroupStatus>;
   /** True while the member could still take its commands along to another instance of the group. */
@@ -58,8 +58,10 @@ export class VersionInForce {
     );
   }
 
-  /** The version to show in a status that is about to be published. */
+  /** The version, or the level of a machine that has levels, to show in a status that is about to be published. */
   shownIn({ online, members }: Pick<GroupStatus, "online" | "members">): number | undefined {
+    const { level } = this.#init.replica;
+    if (level !== undefined) return level;
     return online || !this.#isUndecided ? this.#among(members) : undefined;
   }
 

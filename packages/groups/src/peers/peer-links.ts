@@ -24,8 +24,16 @@ import { type LocalMachine, SignatureCheck } from "./signature-check.ts";
 
 /** Events of a member's bonds. */
 export interface PeerLinksListener {
-  /** A bond was established. `level`: the latest feature level that both ends know. */
-  up(member: MemberId, kind: MemberKind, level: number, isReluctant: boolean): void;
+  /**
+   * A bond was established. `level` is the latest feature level that both ends know, and `machineLevel` is the latest
+   * level of the machine at the other end.
+   */
+  up(
+    member: MemberId,
+    kind: MemberKind,
+    levels: { readonly level: number; readonly machineLevel: number },
+    isReluctant: boolean,
+  ): void;
   /** A bond was lost; recently sent frames may be lost too. */
   down(member: MemberId): void;
   /** Frames of a member, in order. */
@@ -87,6 +95,7 @@ export class PeerLinks {
   #recorded: readonly PeerId[] = [];
   /** The feature level of the group: members that do not know it are refused (R20). */
   #level = 0;
+  #machineLevel = 0;
   readonly #lists = new BondedPeers();
   #revision = 0;
   /** The offer in the catalog by which others find this member. An observer has none. */
@@ -265,11 +274,12 @@ export class PeerLinks {
 
   /**
    * Sets the members of the configuration: they are dialled even if the catalog does not list them.
-   * Closes bonds with members that do not know its feature level.
+   * Closes bonds with members that do not know its levels.
    */
-  setMembers(peers: readonly PeerId[], level = 0): void {
+  setMembers(peers: readonly PeerId[], level = 0, machineLevel = 0): void {
     this.#recorded = peers;
     this.#level = level;
+    this.#machineLevel = machineLevel;
     this.review();
   }
 
@@ -282,7 +292,7 @@ export class PeerLinks {
       const mayStay =
         this.#has(this.#toRead, peer, "stillAllows") &&
         (bond.memberKind === "observer" || this.#has(this.#toWrite, peer, "stillAllows"));
-      if (mayStay) this.#refuseIfOutdated(bond.link);
+      if (mayStay) this.#refuseIfOutdated(bond);
       else bond.link.close("not-allowed");
     }
     const peers = new Set([...this.#offering, ...this.#recorded, ...this.#lists.peers]);
@@ -385,7 +395,7 @@ export class PeerLinks {
     const { peer } = bond.link;
     const { member } = bond;
     if (member === undefined) return;
-    if (this.#refuseIfOutdated(bond.link)) return;
+    if (this.#refuseIfOutdated(bond)) return;
     // This node may have dialled the peer before it knew its tickets, or the peer may have lost them meanwhile.
     if (!this.#has(this.#toRead, peer)) return bond.link.close("not-allowed");
     if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
@@ -415,16 +425,26 @@ export class PeerLinks {
     else this.#plan.bonded(peer, this.#now);
     this.#init.context.log.debug("bonded", { peer });
     this.#changed(bond, 1);
-    this.#init.listener.up(member, bond.memberKind, bond.link.version, bond.isReluctant);
+    const levels = { level: bond.link.version, machineLevel: bond.machineVersion };
+    this.#init.listener.up(member, bond.memberKind, levels, bond.isReluctant);
   }
 
   /** Closes a link to a member whose release does not know what this group uses. */
-  #refuseIfOutdated(link: GroupLink): boolean {
-    if (link.version >= this.#level) return false;
-    const needed = `the group uses version ${this.#level} of its protocol, and this member knows`;
-    link.close("incompatible", `${needed} ${link.version}: install the release of the others`);
-    this.#reportIncompatible(link.peer, incompatibleMax);
+  #refuseIfOutdated(bond: PeerLink): boolean {
+    const why = this.#whyOutdated(bond);
+    if (why === undefined) return false;
+    bond.link.close("incompatible", `${why}: install the release of the others`);
+    this.#reportIncompatible(bond.link.peer, incompatibleMax);
     return true;
+  }
+
+  #whyOutdated({ link, machineVersion, holdsState }: PeerLink): string | undefined {
+    if (link.version < this.#level)
+      return `the group uses version ${this.#level} of its protocol, and this member knows ${link.version}`;
+    if (machineVersion >= this.#machineLevel) return undefined;
+    // Two instances of a group must meet whatever their levels are, so that one gives way or both report the split.
+    if (holdsState && !this.#recorded.includes(link.peer)) return undefined;
+    return `the group is at level ${this.#machineLevel}, and this member knows ${machineVersion}`;
   }
 
   /**
@@ -682,6 +702,8 @@ export class PeerLink {
   #memberKind: MemberKind = "data";
   /** The latest version of the machine that the other end knows. */
   machineVersion = 0;
+  /** True if the other end belonged to an instance of the group when the bond was made. */
+  holdsState = false;
   readonly #session: PeerHandshake;
   readonly #owner: PeerLinks;
   readonly #deadline: Timer;
@@ -759,6 +781,7 @@ export class PeerLink {
     this.#member = memberId(this.link.peer, incarnation);
     this.#memberKind = memberKind;
     this.machineVersion = step.established.latestVersion;
+    this.holdsState = step.established.holdsState;
     this.isReluctant = step.established.isReluctant === true;
     this.#owner.established(this, step.established);
   }

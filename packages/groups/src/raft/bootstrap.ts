@@ -517,6 +517,7 @@ export function continueAlone(core: Core, instance: InstanceId, snapshot?: Snaps
   core.leaving.clear();
   core.instance = instance;
   core.sentCommit = 0;
+  core.continuedAloneMs = core.now;
   core.acceptor = undefined;
   core.raiseTerm(Math.max(core.term, core.firstTerm, snapshot?.term ?? 0) + 1);
   if (snapshot) {

@@ -363,19 +363,27 @@ function readMembers(reader: ByteReader): Member[] {
   });
 }
 
+/** The bits that say which optional parts a configuration has. */
+const hasSettings = 1;
+const hasMachineLevel = 2;
+
 function writeConfiguration(
   writer: ByteWriter,
-  { members, level = 0, settings }: Configuration,
+  { members, level = 0, machineLevel, settings }: Configuration,
 ): void {
-  writer.u16(level).u8(settings === undefined ? 0 : 1);
+  writer.u16(level).u8((settings ? hasSettings : 0) | (machineLevel ? hasMachineLevel : 0));
+  if (machineLevel) writer.u16(machineLevel);
   if (settings !== undefined) for (const name of settingNames) writer.u32(settings[name]);
   writeMembers(writer, members);
 }
 
 function readConfiguration(reader: ByteReader): Configuration {
   const level = reader.u16();
-  const settings = reader.flag() ? readSettings(reader) : undefined;
-  return configuration(readMembers(reader), { level, ...(settings && { settings }) });
+  const parts = reader.u8();
+  if (parts > (hasSettings | hasMachineLevel)) reader.refuse();
+  const machineLevel = parts & hasMachineLevel ? reader.u16() : 0;
+  const settings = parts & hasSettings ? readSettings(reader) : undefined;
+  return configuration(readMembers(reader), { level, machineLevel, ...(settings && { settings }) });
 }
 
 function readSettings(reader: ByteReader): GroupSettings {

@@ -42,6 +42,8 @@ export interface RaftInit {
   readonly isPlaced?: boolean | undefined;
   /** The latest feature level that this member knows (R20). Default: 0, none. */
   readonly level?: number;
+  /** The latest level of the state machine that this member knows (R20). Default: the first level. */
+  readonly machineLevel?: number | undefined;
   /** A random id for the instance that this node may bootstrap. */
   readonly freshInstance: InstanceId;
   /** True if the storage forgets everything when the process stops. Default: false. */
@@ -97,6 +99,8 @@ export type Input =
       readonly memberKind: MemberKind;
       /** The latest feature level that both know. Default: 0, none. */
       readonly level?: number;
+      /** The latest level of the state machine that the other end knows. Default: the first level. */
+      readonly machineLevel?: number;
       /** True if the member should lead only while no normal voter can. Default: false. */
       readonly isReluctant?: boolean;
       readonly up: boolean;

@@ -178,6 +178,12 @@ export function settingsOf(limits: GivenSettings): Partial<GroupSettings> {
 /** The feature level of the first release, which every member knows (R20). */
 export const firstLevel = 1;
 
+/**
+ * For how long a member that continues a group alone leaves the machine's level as it is, in milliseconds. The other
+ * members need a few seconds to join the new instance, and those of an earlier release would be locked out (R20).
+ */
+export const rejoinMs = 60_000;
+
 /** Upper limit for founders and voters: each voter adds a copy and a reply per commit. */
 export const foundersMax = 7;
 /** Upper limit for a timing, ms: a day. */

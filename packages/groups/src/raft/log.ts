@@ -456,10 +456,10 @@ export function rangeDigest(entries: readonly RaftEntry[], hash: Hash = sha256):
 
 function bodyOf({ data, configuration }: RaftEntry): Uint8Array {
   if (configuration === undefined) return data;
-  const { level, settings, members: all } = configuration;
+  const { level, machineLevel, settings, members: all } = configuration;
   const members = all.map(({ id, kind, voting }) => [id, kind, voting]);
   const numbers = settings && settingNames.map((name) => settings[name]);
-  return encodeUtf8(JSON.stringify({ level, settings: numbers, members }));
+  return encodeUtf8(JSON.stringify({ level, machineLevel, settings: numbers, members }));
 }
 
 /** The size of a range for byte limits, and its digest. */

@@ -1,4 +1,4 @@
-import { firstLevel, settingsOf, settingsProblem } from "./limits.ts";
+import { firstLevel, rejoinMs, settingsOf, settingsProblem } from "./limits.ts";
 import {
   type Configuration,
   configuration,
@@ -34,7 +34,7 @@ import type { Core, Leader } from "./state.ts";
  * 6. Learners that are gone are removed.
  * 7. A voter too many becomes a learner, in the failure domain with the most voters: the group was given a lower
  *    number, or see 10.
- * 8. The feature level is raised once all members know a later one (R20).
+ * 8. The feature level and the level of the machine are each raised once all members know a later one (R20).
  * 9. The settings become those that were asked for.
  * 10. A spare votes beside the others if another domain has two voters more than its own: that domain then
  *    has the voter too many. So the loss of a domain costs as few votes as possible. It never makes the
@@ -73,6 +73,7 @@ export function planChange(core: Core, leader: Leader): Configuration | undefine
     if (!core.membership.find(id)) core.leaving.delete(id);
   }
   const plans = [
+    machineUpgraded,
     superseded,
     promoted,
     leaving,
@@ -329,6 +330,18 @@ const upgraded: Plan = function* (core, _leader, current) {
   const level = Math.min(core.level, ...known);
   if (level <= (current.level ?? 0)) return;
   yield [{ ...current, level, settings: settingsOf(core.limits) }, core.limits.minVoters];
+};
+
+/**
+ * Raises the level of the state machine to the latest level that all members know (R20). Nodes that are about to join
+ * count too. This plan comes first, so that a new group has its level before its first command.
+ */
+const machineUpgraded: Plan = function* (core, _leader, current) {
+  const present = current.machineLevel ?? firstLevel;
+  if (core.machineLevel <= present || core.now < core.continuedAloneMs + rejoinMs) return;
+  if (current.members.some(({ id }) => id !== core.id && !core.machineLevels.has(id))) return;
+  const machineLevel = Math.min(core.machineLevel, ...core.machineLevels.values());
+  if (machineLevel > present) yield [{ ...current, machineLevel }, core.limits.minVoters];
 };
 
 const configured: Plan = function* (core, { wanted }, current) {

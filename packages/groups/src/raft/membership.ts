@@ -128,6 +128,8 @@ export interface Configuration {
    * in the first configuration of a group; its first leader adds it.
    */
   readonly level?: number;
+  /** The level of the state machine's rules that all members know (R20). Absent while it is the first level. */
+  readonly machineLevel?: number;
   /** The settings of the group. The first leader adds them together with the feature level. */
   readonly settings?: GroupSettings;
 }
@@ -135,10 +137,15 @@ export interface Configuration {
 /** A configuration with the given members, sorted, and all else that `agreed` has. */
 export function configuration(
   members: readonly Member[],
-  { level, settings }: Omit<Configuration, "members"> = {},
+  { level, machineLevel, settings }: Omit<Configuration, "members"> = {},
 ): Configuration {
   const sorted = [...members].sort((a, b) => (a.id < b.id ? -1 : a.id > b.id ? 1 : 0));
-  return { members: sorted, ...(level && { level }), ...(settings && { settings }) };
+  return {
+    members: sorted,
+    ...(level && { level }),
+    ...(machineLevel && { machineLevel }),
+    ...(settings && { settings }),
+  };
 }
 
 /** The member with an id. */
@@ -157,10 +164,11 @@ export function withoutMember(config: Configuration, id: MemberId): Configuratio
   return { ...config, members: config.members.filter((member) => member.id !== id) };
 }
 
-/** True if two configurations have the same members in the same roles, level and settings. */
+/** True if two configurations have the same members in the same roles, levels and settings. */
 export function sameConfiguration(a: Configuration, b: Configuration): boolean {
   return (
     a.level === b.level &&
+    a.machineLevel === b.machineLevel &&
     settingNames.every((name) => a.settings?.[name] === b.settings?.[name]) &&
     a.members.length === b.members.length &&
     a.members.every((member, at) => {

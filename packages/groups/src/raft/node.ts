@@ -49,6 +49,7 @@ import {
   onTransfer,
   soleReadIndex,
 } from "./leader.ts";
+import { firstLevel } from "./limits.ts";
 import type { RaftEntry } from "./log.ts";
 import { hasLongestLog } from "./longest-log.ts";
 import { isSuccessor, type MemberId, type MemberKind, mayJoin, noInstance } from "./membership.ts";
@@ -264,6 +265,8 @@ export class RaftNode {
       case "bond":
         if (input.up) core.levels.set(input.member, input.level ?? 0);
         else core.levels.delete(input.member); // it may return with an earlier release
+        if (input.up) core.machineLevels.set(input.member, input.machineLevel ?? firstLevel);
+        else core.machineLevels.delete(input.member);
         if (input.isReluctant) core.reluctant.add(input.member);
         else core.reluctant.delete(input.member);
         return this.#bond(input.member, input.up ? input.memberKind : undefined);

@@ -16,6 +16,7 @@ import type {
   StoredState,
 } from "./effects.ts";
 import type { GroupSettings, RaftLimits } from "./limits.ts";
+import { firstLevel } from "./limits.ts";
 import {
   type Acceptor,
   type HardState,
@@ -74,6 +75,11 @@ export class Core {
    */
   readonly level: number;
   readonly levels = new Map<MemberId, number>();
+  /** The latest level of the state machine at this member, and at each node with a bond. */
+  readonly machineLevel: number;
+  readonly machineLevels = new Map<MemberId, number>();
+  /** When this member last continued the group alone. */
+  continuedAloneMs: number = Number.NEGATIVE_INFINITY;
   /**
    * Members whose bond was lost and has not come back. This suggests a crash long before a timeout
    * would.
@@ -180,6 +186,7 @@ export class Core {
     this.#ownLimits = init.limits;
     this.#limits = init.limits;
     this.level = init.level ?? 0;
+    this.machineLevel = init.machineLevel ?? firstLevel;
     this.adaptiveTimeout = new AdaptiveTimeout(this);
     this.random = init.random;
     this.hash = init.hash ?? sha256;

@@ -17,6 +17,7 @@ import {
 import type { Hash } from "../storage/records.ts";
 import { type AnyPersistentMachine, type OpenState, stateClosed } from "./machine-folder.ts";
 import {
+  checkImportedLevel,
   ownRecords,
   type Replica,
   type ReplicatedState,
@@ -183,6 +184,7 @@ export class Checkpoints {
     const files = await folder.create(true);
     return {
       ...loadInto(files, stage.meta, async (loaded) => {
+        checkImportedLevel(files.machine, stage.meta);
         await files.use(() => this.#sync(files, loaded.state, stage.meta));
         if (!files.isOpen) throw stateClosed();
         if (this.#imported !== undefined) throw new RangeError("another state is being restored");

@@ -21,7 +21,8 @@ import { recordState } from "../machine/plain-state/recording.ts";
 import { asynchronousApply, Rejection, type StateMachine } from "../machine/state-machine.ts";
 import { decodeVersionedCommand } from "../machine/versioned-command.ts";
 import { type CommandFrame, decodeCommandFrame } from "../peers/frames.ts";
-import { type HashRecord, noData, type RaftEntry } from "../raft/log.ts";
+import { firstLevel } from "../raft/limits.ts";
+import { type HashRecord, noData, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { cutRecords, RecordJoiner } from "../snapshots/snapshot-file.ts";
 import { snapshotChunkBytesMax } from "../storage/port.ts";
 import type {
@@ -164,12 +165,31 @@ export class Replica<Command, Result, Query, Answer> {
   apply(entry: RaftEntry, beforeCommand?: BeforeCommand): Applied<Result> | undefined {
     invariant(entry.index === this.#position + 1, "entries are applied in order, each once");
     this.scans.finish();
+    if (entry.configuration?.machineLevel) this.#raiseLevel(entry.configuration.machineLevel);
     this.#position = entry.index;
     const applied = entry.kind === "command" ? this.#applyFrame(entry, beforeCommand) : undefined;
     if (entry.index % fingerprintInterval === 0) this.checkpoint = this.results;
     // The machine may have caught the failure of its files, and returned a result or a rejection.
     this.#files?.check();
     return applied;
+  }
+
+  /** The level whose rules apply, if the machine has levels. */
+  get level(): number | undefined {
+    return this.#machine.level;
+  }
+
+  /** @throws UnknownVersion */
+  #raiseLevel(level: number): void {
+    if (level <= (this.level ?? firstLevel)) return;
+    const { latestLevel = firstLevel, name } = this.#definition;
+    if (level > latestLevel)
+      throw new UnknownVersion(
+        `'${name}' is at level ${level}, and this release knows ${latestLevel}: install the release of the others`,
+      );
+    this.#machine.raiseLevel?.(level);
+    // While the hash is empty, a snapshot counts as the initial state, and would lose the level.
+    this.#hash.number(level);
   }
 
   /** Calls `settled` of the machine: work that it postponed is done now. */
@@ -434,6 +454,18 @@ export function ownRecords(state: ReplicatedState<unknown>): Iterable<Uint8Array
 
 function* inTurn<Item>(...all: readonly Iterable<Item>[]): Generator<Item> {
   for (const records of all) yield* records;
+}
+
+/** Refuses a backup that some members of the group might not understand (R20). @throws RangeError */
+export function checkImportedLevel(
+  { level = firstLevel }: Pick<AnyMachine, "level">,
+  { configuration }: SnapshotMeta,
+): void {
+  const { machineLevel = firstLevel } = configuration;
+  if (level <= machineLevel) return;
+  throw new RangeError(
+    `the backup is at level ${level}, but its destination is still at level ${machineLevel}: start the new release on all members first`,
+  );
 }
 
 /** A snapshot that is being read. */

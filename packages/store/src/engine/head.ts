@@ -2,6 +2,9 @@ import type { Move, PastMoves } from "./spaces/move.ts";
 import type { NetworkRecords } from "./spaces/records.ts";
 import type { KeySpan } from "./transaction/range-set.ts";
 
+/** The level of the rules of the first release. */
+export const firstLevel = 1;
+
 /** How much one data node can hold, as it has told the others through the log. */
 export interface Capacity {
   readonly peer: string;
@@ -68,6 +71,8 @@ interface NamesState {
 
 /** The state of the key space, apart from its collections and sessions. */
 export interface Head {
+  /** The level whose rules apply. The group raises it once all data nodes of the space know a later level. */
+  level: number;
   /** The instance of the group in which the key space first began. It is empty until then. */
   origin: string;
   /** The instance of the group in which the present epoch began. */

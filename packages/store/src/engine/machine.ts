@@ -33,7 +33,7 @@ import type {
 import { type Engine, isEngineFailure } from "./engine.ts";
 import { putEntry } from "./entry-operations.ts";
 import { type FrameFailure, joinParts, splitParts, type WriteFrame } from "./frames.ts";
-import type { Head, Reservation } from "./head.ts";
+import { firstLevel, type Head, type Reservation } from "./head.ts";
 import { withholdLock } from "./lock/operations.ts";
 import {
   type CollectionRef,
@@ -132,6 +132,7 @@ export class KeyspaceMachine
   readonly #host: MachineHost;
   readonly #sessions = new Sessions();
   readonly #head: Head = {
+    level: firstLevel,
     origin: "",
     instance: "",
     epoch: 0,
@@ -155,7 +156,8 @@ export class KeyspaceMachine
   /** The write of a client that is being applied. */
   #clientWrite: Write | undefined;
 
-  constructor(engine: Engine, registry: Registry, host: MachineHost) {
+  constructor(engine: Engine, known: Registry, host: MachineHost) {
+    const registry = known.limitedBy(this.#head);
     this.store = new Store(engine, {
       isStill: (name) => this.moves.isStill(name),
       isHidden: (name) => this.moves.isHidden(name),
@@ -183,6 +185,14 @@ export class KeyspaceMachine
 
   get head(): Readonly<Head> {
     return this.#head;
+  }
+
+  get level(): number {
+    return this.#head.level;
+  }
+
+  raiseLevel(level: number): void {
+    this.#head.level = level;
   }
 
   /** A collection as it is now. The view is valid until the next command is applied. */
@@ -315,6 +325,7 @@ export class KeyspaceMachine
         moves,
         checkPlace,
         locate: (subject) => this.#target.owners.locate(subject, context),
+        level: this.#head.level,
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
@@ -380,6 +391,7 @@ export class KeyspaceMachine
     const chunk = readChunk(bytes);
     switch (chunk.kind) {
       case "head":
+        this.#registry.checkLevel(chunk.head.level);
         Object.assign(this.#head, chunk.head);
         this.#sessions.begin(chunk.horizon);
         this.store.inventory.load(chunk.inventory);

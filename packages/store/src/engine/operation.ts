@@ -80,6 +80,11 @@ export interface InventoryQuery {
 
 /** What a read operation can see in addition to its table. */
 export interface ReadContext {
+  /**
+   * The level whose rules apply, from 1. A rule that has changed since a release keeps its old form below its level.
+   * Only data nodes know the level, so an operation that also runs in a transaction or on a local copy cannot ask.
+   */
+  readonly level: number;
   /** The time of the key space, in milliseconds since 1970. It never falls. */
   readonly now: number;
   /** The version at which the key space was started, restored or recovered last. */
@@ -240,6 +245,8 @@ type Needs<Input> =
 interface OperationBase<Input, Output> {
   /** A name that is unique among all operations, such as `map.set`. */
   readonly name: string;
+  /** The level that has introduced it. Below that level, it is refused like an unknown operation. Default: 1. */
+  readonly since?: number | undefined;
   /** The rights that a client needs for it. The data node that receives the request checks them. */
   readonly needs: Needs<Input>;
   /** The layout of the input. Its bounds are the only check of what an untrusted client has sent. */
@@ -309,6 +316,7 @@ export function defineRead<Input, Output>(
   return {
     name,
     access: "read",
+    since: declaration.since,
     needs,
     input,
     output,
@@ -329,6 +337,7 @@ export function defineWrite<Input, Output>(
   return {
     name,
     access: "write",
+    since: declaration.since,
     needs,
     input,
     output,
@@ -389,6 +398,8 @@ export function inCollection(
 /** A kind of collection, as data nodes know it: a deterministic module of the state machine. */
 export interface Kind {
   readonly name: string;
+  /** The level that has introduced it. Below that level, it is refused like an unknown kind. Default: 1. */
+  readonly since?: number;
   /** Its operations, beside the common operations that every kind has. */
   readonly operations: readonly AnyOperation[];
   /**

@@ -3,6 +3,7 @@ import type { ByteReader } from "@mosaik/primitives/internal";
 import { invariant } from "@mosaik/primitives/internal";
 import { collectionNameMax, reservedPrefix } from "../config.ts";
 import { commonOperations } from "./common-operations.ts";
+import { firstLevel, type Head } from "./head.ts";
 import {
   type AnyOperation,
   type Call,
@@ -16,11 +17,15 @@ import { attachmentSeparator, parseAttachedName, type Subject } from "./spaces/n
 
 /** Finds the kinds and operations that requests name, and checks the requests against them. */
 export class Registry {
+  /** The latest level that these kinds implement. */
+  readonly latestLevel: number;
+  #head: Pick<Head, "level"> | undefined;
   readonly #kinds = new Map<string, { kind: Kind; operations: Map<string, AnyOperation> }>();
   /** The last lookup. Most calls of a frame have the same target, which `readTarget` returns as the same object. */
   #latest: { readonly target: CallTarget; readonly operation: AnyOperation } | undefined;
 
-  constructor(kinds: readonly Kind[]) {
+  constructor(kinds: readonly Kind[], latestLevel: number = firstLevel) {
+    this.latestLevel = latestLevel;
     for (const kind of kinds) {
       const all = [...commonOperations, ...kind.operations];
       const operations = new Map(all.map((operation) => [operation.name, operation]));
@@ -29,10 +34,32 @@ export class Registry {
     }
   }
 
+  /**
+   * Returns a registry for one state machine. It hides whatever is above the present level of that machine, and so
+   * refuses it exactly as a release does that has never heard of it.
+   */
+  limitedBy(head: Pick<Head, "level">): Registry {
+    const limited = new Registry([], this.latestLevel);
+    for (const [name, entry] of this.#kinds) limited.#kinds.set(name, entry);
+    limited.#head = head;
+    return limited;
+  }
+
+  #isInForce({ since = firstLevel }: Kind | AnyOperation): boolean {
+    return since <= (this.#head?.level ?? this.latestLevel);
+  }
+
+  /** @throws `INCOMPATIBLE` if a stored state is at a level that this release does not know. */
+  checkLevel(level: number): void {
+    if (level <= this.latestLevel) return;
+    const message = `the data is at level ${level}, but this release knows only level ${this.latestLevel}: install the release that wrote it, or a later one`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+  }
+
   /** @throws `UNSUPPORTED` for an unknown kind. */
   kindNamed(name: string): Kind {
     const kind = this.#kinds.get(name)?.kind;
-    if (kind === undefined) throw unsupported(`the kind "${name}"`);
+    if (kind === undefined || !this.#isInForce(kind)) throw unsupported(`the kind "${name}"`);
     return kind;
   }
 
@@ -63,7 +90,7 @@ export class Registry {
     if (target === this.#latest?.target) return this.#latest.operation;
     const { collection, operation: name } = target;
     const operation = this.#kinds.get(this.kindOf(collection).name)?.operations.get(name);
-    if (operation === undefined)
+    if (operation === undefined || !this.#isInForce(operation))
       throw unsupported(`the operation "${name}" of a ${collection.kind}`);
     this.#latest = { target, operation };
     return operation;
@@ -71,7 +98,9 @@ export class Registry {
 
   /** Whether any kind stores something of a lock, an election or a schedule. */
   stores(subject: Subject, context: Pick<ReadContext, "table">): boolean {
-    return [...this.#kinds.values()].some(({ kind }) => kind.stores?.(subject, context));
+    return [...this.#kinds.values()].some(
+      ({ kind }) => this.#isInForce(kind) && kind.stores?.(subject, context),
+    );
   }
 
   /** Whether a call runs to its end once it has begun, even if its write then exceeds the budget. */
@@ -95,5 +124,8 @@ export class Registry {
 }
 
 function unsupported(what: string): MosaikError {
-  return new MosaikError("UNSUPPORTED", `the data nodes do not know ${what}; upgrade them first`);
+  return new MosaikError(
+    "UNSUPPORTED",
+    `the data nodes do not know ${what}; upgrade them first, because it works only once all data nodes of the space run a release that has it`,
+  );
 }

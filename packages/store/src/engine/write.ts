@@ -79,6 +79,10 @@ export class Write implements WriteContext, WithMoves {
     if (limits?.quotaBytes !== undefined) this.payer = { peer, quotaBytes: limits.quotaBytes };
   }
 
+  get level(): number {
+    return this.#target.head.level;
+  }
+
   get now(): number {
     return this.#target.head.now;
   }

@@ -14,8 +14,14 @@ import { namesKind } from "./names/operations.ts";
 import { toolsKind } from "./tools/operations.ts";
 
 /**
- * The kinds of collections that every data node knows. Data nodes must agree on what each operation does, so after a
- * release any change here needs a new version of the state machine.
+ * The latest level of the store's rules that this release knows. A space rises to it once all its data nodes know it.
+ */
+export const latestLevel = 1;
+
+/**
+ * The kinds of collections that every data node knows. Data nodes must agree on the result, the cost and the effect of
+ * each write, so a released level never changes. Raise {@link latestLevel} instead, give a new operation or kind
+ * `since`, and let a changed rule ask for `context.level`. See "Changing a rule of the store" in the design pages.
  */
 export const builtInKinds: readonly Kind[] = [
   // mosaik's own

@@ -158,11 +158,12 @@ test("the source can forget the largest set of queues with schedules", { tags: "
 });
 
 describe("the target", () => {
-  const move = { ...route("mails"), id: 1, frozenAt: 2 };
+  const move = { ...route("mails"), id: 1, frozenAt: 2, level: 1 };
 
   test("refuses a set of which it has a companion, which the copy would mix with the source's", () => {
     const space = new Space();
     space.write([put("mails##receipts")]);
+    expect(() => space.step(expectSet, { ...move, level: 2 })).toThrow("is still at level 1");
     expect(() => space.step(expectSet, move)).toThrow("exists in both spaces");
   });
 

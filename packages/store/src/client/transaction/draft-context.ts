@@ -43,6 +43,10 @@ export class DraftContext implements WriteContext {
     return this.#snapshot.now;
   }
 
+  get level(): never {
+    return unsupported();
+  }
+
   get version(): never {
     return unsupported();
   }
@@ -64,6 +68,8 @@ export class DraftContext implements WriteContext {
   }
 
   call<Output>({ collection, operation, input }: Call<Output>): Output {
+    // The data nodes would see only the entries that it writes, and could not refuse them below its level.
+    if (operation.since !== undefined) unsupported();
     return operation.run(this.table(collection), input, this, collection);
   }
 }

@@ -59,6 +59,8 @@ export interface Move {
   readonly phase: (typeof movePhases)[number];
   /** The version at which the set was frozen, or 0 until then. */
   readonly frozenAt: number;
+  /** The level of the source when the move began or, later, when the set was frozen. The target must have reached it. */
+  readonly level: number;
 }
 
 /** What past moves have left in the head of a space. The places of collections are in the engine. */

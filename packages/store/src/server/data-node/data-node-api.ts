@@ -1,6 +1,7 @@
 import type { Group, GroupTimings, GroupTuning, LogStorage } from "@mosaik/groups";
 import type { Condition } from "@mosaik/primitives";
 import type { DataEngine } from "../../engine/disk/disk-machine.ts";
+import type { Registry } from "../../engine/registry.ts";
 
 /** How a space that does not exist yet is started. */
 export interface Founding {
@@ -61,6 +62,8 @@ export interface DataNodeOptions extends Pick<Founding, "founders"> {
 export interface DataNodeWiring extends DataNodeOptions, Founding {
   /** Shortens `placement.probationMs`, so that a simulation can afford to wait for its end. */
   readonly probationMs?: number | undefined;
+  /** Replaces the kinds and their latest level, so that a simulation can mix releases. */
+  readonly registry?: Registry | undefined;
   /** Replaces `founders` and `remedy` for some of the spaces that it founds by itself. Default: all spaces are started alike. */
   readonly foundingBySpace?: ReadonlyMap<string, Founding> | undefined;
   /**

@@ -36,7 +36,7 @@ import { existingSpaces, mergeRecords, type SpaceRecord } from "../../engine/spa
 import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
 import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
-import { builtInKinds } from "../kinds.ts";
+import { builtInKinds, latestLevel } from "../kinds.ts";
 import { AbandonedMoves } from "./abandoned-moves.ts";
 import { AgreedClock } from "./agreed-clock.ts";
 import { ClientLink, type Server } from "./client-link.ts";
@@ -138,7 +138,8 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
       for (const { message, facts } of warnings) context.log.warn(message, facts);
     },
   };
-  const machine = keyspaceMachine(space, host, options.engine);
+  const { registry = new Registry(builtInKinds, latestLevel) } = options;
+  const machine = keyspaceMachine(space, host, options.engine, registry);
   // The spaces of a node start side by side, and it may be the founder of only some of them.
   const loneFounder = space === defaultSpace ? loneFounderTag : `${loneFounderTag}-${space}`;
   const named = typeof founders === "string" ? [loneFounder] : founders;
@@ -174,13 +175,14 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
       // The engine has failed while the log was replayed. The group repairs that only if this
       // node keeps running, so an empty machine, which serves nothing, stands in until the
       // group has a new machine.
-      return new KeyspaceMachine(memoryEngine(), new Registry(builtInKinds), host);
+      return new KeyspaceMachine(memoryEngine(), registry, host);
     },
   );
   running = new RunningReplica({
     ...init,
     group,
     machine: current,
+    registry,
     isDurable: storage.durable,
     founderCount,
     mayBeSeed: options.mayBeSeed ?? false,
@@ -193,12 +195,13 @@ export function keyspaceMachine(
   space: string,
   host: MachineHost = { changed: () => {}, settled: () => {}, failed: () => {} },
   engine?: DataEngine,
+  registry: Registry = new Registry(builtInKinds, latestLevel),
 ): RawMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine> {
-  const registry = new Registry(builtInKinds);
   return defineRawMachine(keyspaceMachineName(space), {
     commandCodec: layout.codec("keyspace-command/1", commandLayout),
     resultCodec: layout.codec("keyspace-result/1", resultLayout),
     isBuiltIn: true,
+    latestLevel: registry.latestLevel,
     authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && {
@@ -210,6 +213,7 @@ export function keyspaceMachine(
 interface RunningInit extends SpaceInit {
   readonly group: KeyspaceGroup;
   readonly machine: KeyspaceMachine;
+  readonly registry: Registry;
   readonly isDurable: boolean;
   readonly mayBeSeed: boolean;
   readonly founderCount: number;
@@ -225,7 +229,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   readonly readSlices: ReadSlices;
   readonly scheduler: FairScheduler;
   readonly writeScheduler: WriteScheduler;
-  readonly registry = new Registry(builtInKinds);
+  readonly registry: Registry;
   readonly schedules: ScheduleTimers;
   machine: KeyspaceMachine;
   watches: Watches;
@@ -268,6 +272,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     this.space = space;
     this.context = context;
     this.group = group;
+    this.registry = init.registry;
     this.machine = machine;
     this.isDurable = isDurable;
     this.capacity = { peer: context.peer, bytes: quotaBytes };

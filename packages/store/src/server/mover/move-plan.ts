@@ -25,7 +25,13 @@ import {
 } from "../../engine/spaces/names.ts";
 import { locateSubject } from "../../engine/spaces/subject-location.ts";
 import { readAffinities, surveySet } from "./copy-operations.ts";
-import { getMoveState, type MoveState, movesCollection, otherMoveError } from "./operations.ts";
+import {
+  checkTargetLevel,
+  getMoveState,
+  type MoveState,
+  movesCollection,
+  otherMoveError,
+} from "./operations.ts";
 
 /** What is to be moved, and where to. */
 export interface MoveRequest extends Partial<Record<keyof MoveSet, readonly string[] | undefined>> {
@@ -159,6 +165,7 @@ export async function planMove(
     isUnderWay,
   };
   if (isUnderWay) return sized;
+  checkTargetLevel({ from, to, level: state.level }, targetState.level);
 
   // What has arrived of a move that this source has called off is dropped on the way.
   const isLeftOver = targetState.move?.phase === "arriving" && targetState.move.from === from;

@@ -66,6 +66,7 @@ export interface MoveState {
   readonly move: Move | null;
   readonly arrivals: readonly MoveEnd[];
   readonly lastMoves: PastMoves["lastMoves"];
+  readonly level: number;
   readonly epoch: number;
   readonly version: number;
   readonly now: number;
@@ -80,7 +81,15 @@ export const getMoveState: ReadOperation<null, MoveState> = defineRead({
   run: (_table, _input, context) => {
     const { current: move, past, version } = movesOf(context);
     const { arrivals, lastMoves } = past;
-    return { move, arrivals, lastMoves, epoch: context.epoch, version, now: context.now };
+    return {
+      move,
+      arrivals,
+      lastMoves,
+      level: context.level,
+      epoch: context.epoch,
+      version,
+      now: context.now,
+    };
   },
 });
 
@@ -193,6 +202,16 @@ function refuseObstacles(context: WriteContext, set: MoveSet, role: "source" | "
   if (obstacle !== undefined) throw new MosaikError("REJECTED", obstacle);
 }
 
+/** @throws `REJECTED` if the data nodes of the target might not understand what the source has stored. */
+export function checkTargetLevel(
+  { from, to, level }: Pick<Move, "from" | "to" | "level">,
+  targetLevel: number,
+): void {
+  if (level <= targetLevel) return;
+  const message = `the set cannot be moved: the space "${from}" is at level ${level}, but "${to}" is still at level ${targetLevel}; upgrade all data nodes of "${to}" first`;
+  throw new MosaikError("REJECTED", message);
+}
+
 function refuseOtherMove(context: WriteContext): void {
   const move = movesOf(context).current;
   if (move !== null) throw otherMoveError(move);
@@ -227,7 +246,14 @@ export const beginSeek: WriteOperation<
     refuseObstacles(context, route.set, "source");
     // The target will own every member, even one that does not exist yet, so the source must have them to give.
     for (const member of membersOf(route.set)) ownersOf(context).checkWrite(member, context);
-    moves.set({ ...route, id, startedAt, phase: "finishing-jobs", frozenAt: 0 });
+    moves.set({
+      ...route,
+      id,
+      startedAt,
+      phase: "finishing-jobs",
+      frozenAt: 0,
+      level: context.level,
+    });
   },
 });
 
@@ -267,7 +293,12 @@ export const freezeSet: WriteOperation<{ readonly id: number; readonly after: nu
       if (after < context.epoch || mayHaveFormerHolders(move.set, context)) return false;
       if (collectionsIn(context, move.set).some(({ isUntidy }) => isUntidy)) return false;
       refuseObstacles(context, move.set, "source");
-      movesOf(context).set({ ...move, phase: "frozen", frozenAt: context.version });
+      movesOf(context).set({
+        ...move,
+        phase: "frozen",
+        frozenAt: context.version,
+        level: context.level,
+      });
       return true;
     },
   });
@@ -288,18 +319,24 @@ function mayHaveFormerHolders(set: MoveSet, context: WriteContext): boolean {
 
 /** Makes the target refuse the set until it has arrived. */
 export const expectSet: WriteOperation<
-  Pick<Move, "id" | "from" | "to" | "set" | "frozenAt">,
+  Pick<Move, "id" | "from" | "to" | "set" | "frozenAt" | "level">,
   void
 > = defineWrite({
   ...step,
   name: "move.expect",
-  input: layout.struct({ ...routeFields, id: layout.uint64, frozenAt: layout.uint64 }),
+  input: layout.struct({
+    ...routeFields,
+    id: layout.uint64,
+    frozenAt: layout.uint64,
+    level: layout.uint(),
+  }),
   run: (_table, move, context) => {
     const moves = movesOf(context);
     if (moves.past.arrivals.some(({ from, id }) => from === move.from && id >= move.id))
       throw new MosaikError("CONFLICT", "the move has ended");
     if (moves.current?.id === move.id && moves.current.from === move.from) return;
     refuseOtherMove(context);
+    checkTargetLevel(move, context.level);
     refuseObstacles(context, move.set, "target");
     moves.set({ ...move, startedAt: context.now, phase: "arriving" });
   },

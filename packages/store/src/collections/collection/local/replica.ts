@@ -105,6 +105,9 @@ export abstract class CollectionReplica implements Disposable {
   ): Output {
     const table = this.table.snapshot();
     const context = {
+      get level(): never {
+        throw new MosaikError("UNSUPPORTED", "this operation cannot be used on a local copy");
+      },
       now: table.now,
       epoch: 0,
       peer: "",
