@@ -326,7 +326,8 @@ export interface GroupStatus {
   /**
    * The version of the state machine that is in force on this member. During a rollout it stays the previous version
    * until the group switches. Before the first command, it is the version with which the group would begin. It is
-   * `undefined` while a member with several versions has seen neither a command nor a leader.
+   * `undefined` while a member with several versions has seen neither a command nor a leader. In the group of a space,
+   * it is the level of the store's rules.
    */
   readonly machineVersion: number | undefined;
   /**

@@ -14,6 +14,7 @@ import {
 } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { ServedSpace } from "@mosaik/store";
+import type { DataNodeWiring } from "@mosaik/store/internal";
 import type { ServiceFactories } from "@mosaik/transport";
 import type { Node, NodeOptions } from "mosaik";
 import type { Dice } from "./dice.ts";
@@ -72,6 +73,8 @@ export class Machine {
   leaveOnClose = false;
   /** The option `joinOnly` of a data node from its next start on. */
   joinOnly = false;
+  /** The rules of its data node from its next start on. Default: those of this release. */
+  registry: DataNodeWiring["registry"];
   /** The tags of its node from its next start on. Default: those in its options. */
   tags: readonly string[] | undefined;
   /** How many times longer than usual its disk takes to make a write durable. */

@@ -9,6 +9,7 @@ import { definitions } from "../../../packages/store/test/bounds/simulation/work
 import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
 import { firstNode } from "../../../packages/store/test/data-node/simulation/first-node.ts";
 import { greedy } from "../../../packages/store/test/data-node/simulation/greedy.ts";
+import { levels } from "../../../packages/store/test/data-node/simulation/levels.ts";
 import { liveness } from "../../../packages/store/test/data-node/simulation/liveness.ts";
 import { restores } from "../../../packages/store/test/data-node/simulation/restores.ts";
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
@@ -78,6 +79,8 @@ const solitary: readonly Workload[] = [
   restores,
   // It harms one data node itself, and the others must stay healthy.
   rollout,
+  // It decides which release each data node runs.
+  levels,
   // Its data nodes share their spaces, and it decides when machines come and go.
   placement,
   // It measures what each single fault costs.

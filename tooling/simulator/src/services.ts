@@ -40,6 +40,7 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
     dataNode: wiredDataNode({
       space: machine.spaces,
       founders: isOnlySeed ? "this-node" : Math.min(dataNodes, 3),
+      registry: machine.registry,
       joinOnly: machine.joinOnly,
       mayBeSeed: isOnlySeed,
       storage: isDurable ? onDisk : memoryStorage(),

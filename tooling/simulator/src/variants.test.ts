@@ -10,6 +10,8 @@ test.each([
   { scenario: "reconnect", variant: "a DNS name", seed: 2 },
   { scenario: "definitions", variant: "one data node", seed: 3 },
   { scenario: "first-node", variant: "restarts", seed: 4 },
+  { scenario: "levels", variant: "data on disk", seed: 1 },
+  { scenario: "levels", variant: "data in memory", seed: 3 },
   { scenario: "move-races", variant: "every race", seed: 1 },
   { scenario: "restores", variant: "crashes and power failures", seed: 1 },
   { scenario: "rollout", variant: "a hung disk", seed: 4 },

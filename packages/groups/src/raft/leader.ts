@@ -1,6 +1,7 @@
 import type { LeaveRequest, Placement, ReadFollower } from "./effects.ts";
 import {
   diskTimeoutElections,
+  firstLevel,
   type GroupSettings,
   settingsProblem,
   starvedLeader,
@@ -198,6 +199,9 @@ export function advanceCommit(core: Core): void {
   core.commitTo(held);
   if (!changed) {
     if (isFirst && core.leaving.size > 0) confirmLeaves(core, role, [...core.leaving.keys()]);
+    // If this waited for the next heartbeat, a new group would refuse its first commands of a later level (R20).
+    else if (isFirst && core.machineLevel > (core.membership.latest.machineLevel ?? firstLevel))
+      reviewMembers(core, role);
     return;
   }
   if (core.membership.latestIndex <= core.commit) trackMembers(core, role);

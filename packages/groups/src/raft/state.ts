@@ -15,8 +15,7 @@ import type {
   RoleName,
   StoredState,
 } from "./effects.ts";
-import type { GroupSettings, RaftLimits } from "./limits.ts";
-import { firstLevel } from "./limits.ts";
+import { firstLevel, type GroupSettings, type RaftLimits } from "./limits.ts";
 import {
   type Acceptor,
   type HardState,

@@ -188,6 +188,7 @@ describe("a list", () => {
     };
     const context = {
       now: 0,
+      level: 1,
       epoch: 0,
       peer: "",
       collections: () => [],

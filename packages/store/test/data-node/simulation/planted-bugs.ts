@@ -71,3 +71,24 @@ export const restoreBugs: readonly PlantedBug[] = [
     seed: 1,
   },
 ];
+
+/** The bugs that the workload `levels` must find. */
+export const levelBugs: readonly PlantedBug<{ readonly isDurable: boolean }>[] = [
+  {
+    name: "new-operation-ignores-level",
+    bug: "A data node carries out every operation that its release knows.",
+    patches: [
+      { from: "since <= (this.#head?.level ?? this.latestLevel)", to: "since <= this.latestLevel" },
+    ],
+    violation: /has worked before all data nodes knew it/,
+    seed: 1,
+  },
+  {
+    name: "level-forgets-absent-member",
+    bug: "The level rises while a data node of the previous release is away.",
+    patches: [{ from: "id !== core.id && !core.machineLevels.has(id)", to: "false" }],
+    violation: /has worked before all data nodes knew it/,
+    needs: ({ isDurable }) => isDurable,
+    seed: 1,
+  },
+];
