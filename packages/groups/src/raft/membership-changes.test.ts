@@ -19,6 +19,7 @@ function votersWhenSilent(silentMs: ReadonlyMap<MemberId, number>): readonly Mem
     [a, b, c, copy].map((id) => ({ id, kind: "data", voting: id !== copy })),
   );
   const core = {
+    machineLevel: 1,
     id: a,
     now,
     commit: 9,
