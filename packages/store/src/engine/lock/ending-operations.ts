@@ -1,3 +1,4 @@
+import { leaseEndedText } from "../stored-texts.ts";
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import { leaseBatchMax } from "../../config.ts";
@@ -61,7 +62,7 @@ export const expireLeases: WriteOperation<Silence, void> = defineWrite({
       const { leaseMs, isExclusive } = readLease(entry);
       const isEarly = holder.isOver || (isCutShort && !isExclusive);
       if (!isEarly && leaseMs > silentMs) continue;
-      endLease(table, lease, isEarly ? "lost" : "expired", context, "the data nodes have ended it");
+      endLease(table, lease, isEarly ? "lost" : "expired", context, leaseEndedText);
     }
     const durations = shortest(1).map(([, entry]) => readLease(entry).leaseMs);
     if (durations.length === 0) removeHolder(id, context);

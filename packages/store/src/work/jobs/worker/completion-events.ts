@@ -1,8 +1,9 @@
+import { tookNoSignalText } from "../../../engine/stored-texts.ts";
 import { MosaikError } from "@mosaik/primitives";
 import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import type { Report } from "../queue/operations/transitions/completing.ts";
-import { type Leftovers, tookNoSignalMessage } from "../workflow/operations/leftovers.ts";
+import type { Leftovers } from "../workflow/operations/leftovers.ts";
 import type { PendingReport } from "./pending-reports.ts";
 import type { WorkerEvent } from "./worker-api.ts";
 
@@ -26,7 +27,7 @@ export function answeredEvent(
     }
     if (!leftovers.some((left) => left.isDeadLetter && left.id === report.id))
       return { kind: "completed", id, value, attempt };
-    const error = new PermanentError(tookNoSignalMessage);
+    const error = new PermanentError(tookNoSignalText);
     return { kind: "failed", id, value, attempt, error, retryInMs: undefined };
   }
   // An earlier request whose answer was lost may have stored the outcome.

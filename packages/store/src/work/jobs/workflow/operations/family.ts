@@ -1,3 +1,8 @@
+import {
+  childDroppedText,
+  childEndedText,
+  childTooLargeText,
+} from "../../../../engine/stored-texts.ts";
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../engine/operation.ts";
@@ -106,7 +111,7 @@ export class Family {
     if (link !== undefined) this.#unlink(parentKey(job.order), link);
     const isUnfinished = !hasEnded(job.state);
     if (isUnfinished && link !== undefined)
-      this.#tellParent(link, { failure, error: `the child was ${failure}` });
+      this.#tellParent(link, { failure, error: childEndedText(failure) });
     if (isUnfinished || job.flow?.skipsCompensation) this.cancelChildren(job);
   }
 
@@ -240,7 +245,7 @@ export class Family {
     } else if (link.child.queue.name === queue) {
       this.#recordChildEnd(link, {
         failure: "removed",
-        error: "the queue of the child was dropped",
+        error: childDroppedText,
       });
     }
   }
@@ -283,9 +288,7 @@ export class Family {
 
 const tooLarge: ChildEnd = {
   failure: "too-large",
-  error:
-    `the child has completed, but with its result the steps of the parent would exceed ${queueLimits.stepLogBytes} ` +
-    "bytes; let children return references in place of large results",
+  error: childTooLargeText(queueLimits.stepLogBytes),
 };
 
 /** Whether the parent's queue was dropped, and an unfinished cascade is still cancelling its children. */
@@ -309,7 +312,7 @@ function endOf(table: Table, id: Key, job: JobRecord): ChildEnd {
   if (state === "completed") return { output: readOutput(table, id, job) };
   if (flow?.skipsCompensation && flow.ending === null) return { failure: "uncompensated", error };
   if (state === "failed") return { failure: "failed", error };
-  return { failure: "cancelled", error: "the child was cancelled" };
+  return { failure: "cancelled", error: childEndedText("cancelled") };
 }
 
 /** Step logs and tokens are numbered by one counter, so their cascades never share a key. */

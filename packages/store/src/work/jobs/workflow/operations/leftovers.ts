@@ -12,6 +12,7 @@
  *
  * @module
  */
+import { tookNoSignalText } from "../../../../engine/stored-texts.ts";
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
@@ -27,12 +28,6 @@ import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/trans
 import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { readStepRecords, sectionPrefix } from "./step-layout.ts";
 import { flowOf } from "./step-logs.ts";
-
-/** The error of a job that becomes a dead letter by rule 3. */
-export const tookNoSignalMessage: string =
-  "the job was started for the signals that the previous job with its id had left, but has returned without " +
-  "receiving any; it keeps them, and steps() lists them, so deploy a handler that waits for them and retry the job, " +
-  "or remove it";
 
 /** The signals that stay with a job whose handler has returned. */
 export interface Leftovers {
@@ -66,7 +61,7 @@ export function settleOwedSignals(queue: QueueWrite, id: Key, job: JobRecord): J
   const flow = flowOf(job);
   if (flow.owedSignals === 0 || job.successorIn > 0) return job;
   if (flow.mustReceive) {
-    const error = tookNoSignalMessage;
+    const error = tookNoSignalText;
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     // Its handler has succeeded, so its steps are not undone, and its children go on.
     return { ...failed, state: "failed", output: null, flow: { ...flow, skipsCompensation: true } };

@@ -1,6 +1,7 @@
 // The dead letters of a queue, grouped by their error. A group is counted and indexed as its jobs come and go, so reading
 // the groups costs the same for any number of dead letters.
 
+import { otherErrorsText } from "../../../../../engine/stored-texts.ts";
 import { hashText, invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import {
   counterKey,
@@ -74,7 +75,7 @@ export function joinGroup({ table, head, index }: GroupsHost, id: Key, job: JobR
       ? head.failureGroups < queueLimits.failureGroups
       : group.error === texts.error && group.cause === texts.cause;
   if (!fits) {
-    texts = { error: "other errors" };
+    texts = { error: otherErrorsText };
     number = otherGroup;
     group = readGroup(table, number);
   } else if (group === undefined) head.failureGroups++;

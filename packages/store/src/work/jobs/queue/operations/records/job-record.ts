@@ -1,3 +1,4 @@
+import { notUndoneText } from "../../../../../engine/stored-texts.ts";
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../../engine/operation.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../../engine/table.ts";
@@ -417,5 +418,5 @@ export function mustRestart(job: JobRecord | undefined): boolean {
 
 /** Adds to the last error of a job what an operator must know about the work that it leaves unfinished. */
 export function finalError(job: JobRecord, error: string): string {
-  return isCompensating(job) ? `${error}. Not all of its steps were undone` : error;
+  return isCompensating(job) ? notUndoneText(error) : error;
 }

@@ -15,6 +15,7 @@
  * @module
  */
 
+import { declinedText } from "../../../../../engine/stored-texts.ts";
 import { invariant } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../../../config.ts";
 import {
@@ -62,10 +63,8 @@ export function expireDeclinedJobs(queue: QueueWrite): void {
   const { now } = queue.context;
   for (const id of queue.dueJobs("declined", queueLimits.declinedMs)) {
     const job = queue.indexedJob(id);
-    const error =
-      `no worker could run the job for ${queueLimits.declinedMs / 86_400_000} days` +
-      `${isCompensating(job) ? ", so not all of its steps were undone" : ""}. ` +
-      `Retrying it continues where it has stopped. The last reason was: ${job.decline?.reason}`;
+    const days = queueLimits.declinedMs / 86_400_000;
+    const error = declinedText(days, isCompensating(job), job.decline?.reason);
     queue.failWithoutCompensation(id, job, {
       ...failAttempt(queue, job, { outcome: "failed", error, endedAtMs: now }),
       state: "failed",

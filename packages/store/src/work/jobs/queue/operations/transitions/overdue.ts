@@ -1,3 +1,4 @@
+import { overdueText } from "../../../../../engine/stored-texts.ts";
 import { failAttempt } from "../records/attempts.ts";
 import { withoutRun } from "../records/job-record.ts";
 import { queueKeys } from "../records/queue-keys.ts";
@@ -9,7 +10,7 @@ export function failOverdueJobs(queue: QueueWrite): void {
   for (const id of queue.dueInIndex(queueKeys.deadline, 0)) {
     const job = queue.indexedJob(id);
     queue.revoke(job, "overdue");
-    const error = `the job did not end within its totalTimeoutMs of ${job.deadline?.ms} ms, and was ${job.state} at the deadline`;
+    const error = overdueText(job.deadline?.ms, job.state);
     const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: context.now });
     queue.move(id, job, { ...failed, ...withoutRun, state: "failed", atMs: context.now });
   }

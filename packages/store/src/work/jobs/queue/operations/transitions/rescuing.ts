@@ -1,3 +1,8 @@
+import {
+  interruptedText,
+  lostRunText,
+  lostWorkersText,
+} from "../../../../../engine/stored-texts.ts";
 import type { EndedLease } from "../../../../../engine/operation.ts";
 import { type Key, prefixRange } from "../../../../../engine/table.ts";
 import { queueLimits } from "../limits.ts";
@@ -66,16 +71,8 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
   const losses = job.losses + 1;
   const lose = (error: string): JobRecord =>
     failAttempt(queue, returned, { outcome: "lost", error, endedAtMs: returned.atMs });
-  if (losses < queueLimits.losses) {
-    const error =
-      "the run was lost, because its worker crashed, was cut off, or was blocked for longer than its leaseMs";
-    return queue.move(id, job, { ...lose(error), losses });
-  }
-  const error = finalError(
-    job,
-    `the job has lost its worker ${losses} times. It may be crashing the process, or blocking the event loop for ` +
-      "longer than the worker's leaseMs",
-  );
+  if (losses < queueLimits.losses) return queue.move(id, job, { ...lose(lostRunText), losses });
+  const error = finalError(job, lostWorkersText(losses));
   queue.move(id, job, { ...lose(error), ...withoutRun, state: "failed", losses });
 }
 
@@ -83,11 +80,8 @@ function giveBack(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease)
 function failInterrupted(queue: QueueWrite, id: Key, job: JobRecord, lease: EndedLease): void {
   const atMs = queue.context.now;
   const isLost = lease.reason !== "released";
-  const error = finalError(
-    job,
-    `the run was interrupted, because ${causeOf(queue, lease)}. The job has interrupted: "fail", so check what it ` +
-      "has done before you retry it",
-  );
+  const cause = isLost && queue.table.isLeaving ? "moved" : lease.reason;
+  const error = finalError(job, interruptedText(cause));
   const failed: JobRecord = {
     ...failAttempt(queue, job, { outcome: isLost ? "lost" : "aborted", error, endedAtMs: atMs }),
     ...withoutRun,
@@ -100,14 +94,6 @@ function failInterrupted(queue: QueueWrite, id: Key, job: JobRecord, lease: Ende
   // To undo its steps, a workflow would call its handler again, and repeat the interrupted step.
   if (job.flow !== null && !isCompensating(job)) queue.failWithoutCompensation(id, job, failed);
   else queue.move(id, job, failed);
-}
-
-function causeOf({ table }: QueueWrite, { reason }: EndedLease): string {
-  if (reason === "released") return "its worker was shut down";
-  if (table.isLeaving) return "its worker lost its lease while the queue was being moved";
-  return reason === "expired"
-    ? "its worker lost its lease, as after a crash, a partition or a blocked event loop"
-    : "its worker crashed, or the lease of its worker was ended";
 }
 
 /** A silent worker may only be blocked by the handler, which would then lose every lease of the same length. */
