@@ -79,6 +79,16 @@ export const frameWritesMax = 256;
  * frame. So the answer fits into one message, even if the last outcome has `resultBytesMax`.
  */
 export const frameOutcomeBytesMax: number = 1 * MiB;
+/**
+ * The message of a refusal counts as this many bytes in costs and limits, whatever its length is, so that a release may
+ * reword it. Most messages are shorter, and a session can remember several frames that are full of refusals.
+ */
+export const wordingBytesCounted = 256;
+/**
+ * The message of a refusal is cut to this many bytes, which bounds what is not counted: outcomes take less than eight
+ * times their counted size, and those of a frame less than 512 KiB more.
+ */
+export const wordingBytesMax: number = 2 * KiB;
 /** A session sends no write this far after its oldest unanswered write, because the data nodes would refuse it. */
 export const writesInFlightMax = 4_096;
 /** The most items, and bytes of items, that a client gathers into one write. A larger item travels alone. */

@@ -9,6 +9,11 @@ export interface SessionAnswer {
   readonly outcomes: readonly Uint8Array[];
 }
 
+/** How many bytes an outcome counts for in the limits on remembered results. */
+type OutcomeSize = (outcome: Uint8Array) => number;
+
+const lengthOf: OutcomeSize = (outcome) => outcome.byteLength;
+
 interface Session {
   /** The last sequence that was applied, or skipped because its client gave it up. */
   last: number;
@@ -55,6 +60,12 @@ export class Sessions {
   #horizon = 0;
   /** The size of the remembered results of all sessions, in bytes. */
   #answerBytes = 0;
+  readonly #sizeOf: OutcomeSize;
+
+  /** @param sizeOf - lets members forget the same results although their outcomes differ in length. */
+  constructor(sizeOf: OutcomeSize = lengthOf) {
+    this.#sizeOf = sizeOf;
+  }
 
   get size(): number {
     return this.#sessions.size;
@@ -75,7 +86,7 @@ export class Sessions {
     session.usedAt = position;
     if (session !== known || key !== this.#latest) this.#use(key, session);
     if (settled > session.last) session.last = settled;
-    this.#answerBytes -= forget(session, settled);
+    this.#answerBytes -= forget(session, settled, this.#sizeOf);
     if (sequence <= session.last) return "duplicate";
     if (sequence > session.last + 1 || sequence - settled > commandsMax) return "gap";
     session.last = sequence;
@@ -96,12 +107,12 @@ export class Sessions {
     const session = owned(known);
     if (session !== known) this.#sessions.set(key, session);
     session.last += count - 1;
-    const bytes = bytesOf(answer);
+    const bytes = bytesOf(answer, this.#sizeOf);
     if (count === 0 || bytes > answerBytesMax) return;
     session.answers.push(answer);
     session.answerBytes += bytes;
     this.#answerBytes += bytes;
-    if (session.answerBytes > answerBytesMax) this.#answerBytes -= forget(session, 0);
+    if (session.answerBytes > answerBytesMax) this.#answerBytes -= forget(session, 0, this.#sizeOf);
     if (this.#answerBytes > allAnswersBytesMax) this.#forgetOldestAnswers();
     invariant(session.answerBytes <= answerBytesMax, "the results of a session are bounded");
     invariant(this.#answerBytes <= allAnswersBytesMax, "the results of all sessions are bounded");
@@ -154,7 +165,7 @@ export class Sessions {
 
   /** Adds a captured session; false if the record is malformed or repeated. Never throws. */
   add(record: Uint8Array): boolean {
-    const known = decodeTotal(record, readRecord);
+    const known = decodeTotal(record, (reader) => readRecord(reader, this.#sizeOf));
     if (known === undefined || this.#sessions.size >= sessionsMax) return false;
     const [key, session] = known;
     if (this.#sessions.has(key) || !isOrdered(session)) return false;
@@ -214,7 +225,7 @@ function* written(sessions: readonly (readonly [string, Session])[]): Generator<
   }
 }
 
-function readRecord(reader: ByteReader): [string, Session] {
+function readRecord(reader: ByteReader, sizeOf: OutcomeSize): [string, Session] {
   const key = readSession(reader);
   const [last, usedAt] = [reader.position(), reader.position()];
   const answers: SessionAnswer[] = [];
@@ -227,19 +238,19 @@ function readRecord(reader: ByteReader): [string, Session] {
     );
     const answer = { sequence, position, outcomes };
     answers.push(answer);
-    answerBytes += bytesOf(answer);
+    answerBytes += bytesOf(answer, sizeOf);
   }
   return [key, { last, usedAt, answers, answerBytes, isShared: false }];
 }
 
 /** Removes the results up to a sequence, and further old ones while there are too many bytes. Returns the bytes freed. */
-function forget(session: Session, upTo: number): number {
+function forget(session: Session, upTo: number, sizeOf: OutcomeSize): number {
   invariant(!session.isShared, "a captured session never changes");
   const { answers, answerBytes: before } = session;
   let count = 0;
   for (const answer of answers) {
     if (answer.sequence > upTo && session.answerBytes <= answerBytesMax) break;
-    session.answerBytes -= bytesOf(answer);
+    session.answerBytes -= bytesOf(answer, sizeOf);
     count++;
   }
   if (count > 0) answers.splice(0, count);
@@ -256,9 +267,9 @@ export function withoutLargeOutcomes(outcomes: readonly Uint8Array[]): readonly 
   return outcomes.map((one) => (bytesOf({ outcomes: [one] }) > share ? new Uint8Array(0) : one));
 }
 
-/** Upper bound of its size in a record, bytes. */
-function bytesOf({ outcomes }: Pick<SessionAnswer, "outcomes">): number {
+/** The counted size of an answer, in bytes. By default, it is an upper bound of its size in a record. */
+function bytesOf({ outcomes }: Pick<SessionAnswer, "outcomes">, sizeOf = lengthOf): number {
   let bytes = 32;
-  for (const outcome of outcomes) bytes += 4 + outcome.byteLength;
+  for (const outcome of outcomes) bytes += 4 + sizeOf(outcome);
   return bytes;
 }

@@ -2,6 +2,7 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import { type FrameFailure, frameFailureLayout, frameLayout, type WriteFrame } from "./frames.ts";
 import type { Capacity } from "./head.ts";
 import { type CollectionRef, collectionLayout, keyLayout, type WriteLimits } from "./operation.ts";
+import { withoutWording } from "./requests.ts";
 import { type RecordsChange, recordsChangeFields } from "./spaces/records.ts";
 import type { Key } from "./table.ts";
 
@@ -140,13 +141,21 @@ export interface AppliedCommand {
 /** What a command has done, or the reason why it was not applied. */
 export type CommandResult = AppliedCommand | FrameFailure;
 
-/** The layout in which members compare their results. */
+const comparedOutcomesLayout: Layout<Uint8Array> = {
+  write: (writer, outcomes) => layout.rest.write(writer, withoutWording(outcomes)),
+  read: (reader) => layout.rest.read(reader),
+};
+
+/**
+ * The layout in which members compare their results. It leaves out the messages of refusals. Clients still get them,
+ * because the data node that proposes a command takes the result straight from its own machine.
+ */
 export const resultLayout: Layout<CommandResult> = layout.either(
   frameFailureLayout,
   layout.struct({
     cost: layout.uint(),
     heldUpBy: layout.optional(layout.uint64),
-    outcomes: layout.rest,
+    outcomes: comparedOutcomesLayout,
   }),
   (result) => typeof result === "string",
 );

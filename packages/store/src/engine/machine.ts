@@ -49,6 +49,7 @@ import { noQuota, Quota } from "./quota.ts";
 import type { Registry } from "./registry.ts";
 import {
   beginWriteOutcome,
+  countedBytes,
   encodeFailure,
   encodeReadOutcome,
   malformedRequest,
@@ -119,6 +120,7 @@ const noOutcomes: CommandResult = { outcomes: new Uint8Array(), cost: 0 };
  * 6. A write that would change a reserved key is undone and ends its frame. Its data node proposes it again later.
  * 7. Nothing changes a collection that a move has frozen, and nothing reads one that has left or is still arriving.
  * 8. No client creates a collection, an election or a schedule whose name the space does not own.
+ * 9. The message of a refusal is only passed on. No cost, limit or compared result depends on it.
  */
 export class KeyspaceMachine
   implements StateMachine<KeyspaceCommand, CommandResult, null, KeyspaceMachine>
@@ -130,7 +132,7 @@ export class KeyspaceMachine
   readonly #engine: Engine;
   readonly #registry: Registry;
   readonly #host: MachineHost;
-  readonly #sessions = new Sessions();
+  readonly #sessions = new Sessions(countedBytes);
   readonly #head: Head = {
     origin: "",
     instance: "",
@@ -539,21 +541,27 @@ export class KeyspaceMachine
     const writes = new ByteReader(frame.writes);
     const origin = { limits, placedAfter: frame.placedAfter, marks: new CommitMarks() };
     let count = 0;
+    let bytes = 0;
     let heldUpBy: number | undefined;
     const outcomes = writeBytes((writer) => {
       // The writes that are left over keep their numbers. Until their client has sent them again,
       // the session sees a gap before its later frames, so their order is kept.
-      for (; writes.left > 0 && writer.length < frameOutcomeBytesMax; count++) {
+      for (; writes.left > 0 && bytes < frameOutcomeBytesMax; count++) {
         if (count > 0 && this.#isEntryFull) break;
         const write = writes.bytes();
         const refusal = refused?.find(([at]) => at === count);
+        const start = writer.length;
         if (refusal !== undefined) {
-          writer.bytes(refusal[1]);
+          bytes += countedBytes(writer.bytes(refusal[1]).finish().subarray(start));
           continue;
         }
         const context = this.#context(peer, !withoutOutput?.includes(count), origin);
         const result = this.#applyWrite(write, context, writer);
         origin.marks.settle(result === "applied");
+        bytes +=
+          result === "refused"
+            ? countedBytes(writer.finish().subarray(start))
+            : writer.length - start;
         if (typeof result === "string") continue;
         heldUpBy = result.token;
         break;
@@ -579,7 +587,7 @@ export class KeyspaceMachine
         applied.fill(encodeFailure(new MosaikError("UNKNOWN_OUTCOME", message))),
       );
     } else outcomes = concatBytes(...answer.outcomes);
-    this.store.budget.add(costOfBytes(outcomes.length));
+    this.store.budget.add(costOfBytes(countedBytes(outcomes)));
     return outcomes;
   }
 
@@ -684,7 +692,7 @@ export class KeyspaceMachine
     return new Write(this.#target, ++this.#head.version, this.#wallMs, peer, mayRead, origin);
   }
 
-  /** The error that a client gets for what an operation threw. Its text is the same on every data node. */
+  /** The error that a client gets for what an operation threw. Only its message may differ between data nodes. */
   #refusal(error: unknown, collection: CollectionRef | undefined): MosaikError {
     if (isEngineFailure(error)) throw error;
     if (isMosaikError(error, "UNAVAILABLE", "moving")) return error; // it names its subject

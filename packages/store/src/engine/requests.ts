@@ -3,10 +3,13 @@ import {
   ByteReader,
   type ByteWriter,
   decodeTotal,
+  encodeUtf8,
   type Layout,
   layout,
   writeBytes,
 } from "@mosaik/primitives/internal";
+import { wordingBytesCounted, wordingBytesMax } from "../config.ts";
+import { joinParts, splitParts } from "./frames.ts";
 import {
   type AnyOperation,
   type Call,
@@ -23,7 +26,7 @@ import {
 // A read:                  0 | call,  or 1 | point | call,  or 2 | call if it begins a snapshot
 // The outcome of a write:  1 | version | the output of each call
 // The outcome of a read:   1 | point | output
-// A refusal:               0 | error
+// A refusal:               0 | message | code, detail and data
 
 /** What a call is addressed to: a collection, and the name of an operation. */
 export interface CallTarget {
@@ -202,15 +205,49 @@ export function versionOfOutcome(bytes: Uint8Array): number | undefined {
 
 const errorLayout = layout.cbor<{
   readonly code: ErrorCode;
-  readonly message: string;
   readonly detail: ErrorDetail | undefined;
   readonly data: Record<string, unknown>;
 }>();
 
 /** Encodes the outcome of a request that was refused. */
 export function encodeFailure({ code, message, detail, data }: MosaikError): Uint8Array {
-  const error = { code, message: message.toWellFormed(), detail, data };
-  return writeBytes((writer) => errorLayout.write(writer.u8(0), error));
+  const wording = encodeUtf8(message).subarray(0, wordingBytesMax);
+  return writeBytes((writer) =>
+    errorLayout.write(writer.u8(0).bytes(wording), { code, detail, data }),
+  );
+}
+
+/** The size of joined outcomes for costs and limits, in bytes. It does not depend on how refusals are worded. */
+export function countedBytes(outcomes: Uint8Array): number {
+  let bytes = outcomes.length;
+  for (const reader = new ByteReader(outcomes); reader.left > 0; ) {
+    const length = reader.u32();
+    const leftAfter = reader.left - length;
+    if (!reader.flag()) bytes += wordingBytesCounted - reader.u32();
+    reader.skip(reader.left - leftAfter);
+  }
+  return bytes;
+}
+
+/** Joined outcomes in which every refusal has an empty message. They are the same in every release. */
+export function withoutWording(outcomes: Uint8Array): Uint8Array {
+  if (!hasRefusal(outcomes)) return outcomes;
+  const parts = splitParts(outcomes).map((outcome) => {
+    const reader = new ByteReader(outcome);
+    if (reader.flag()) return outcome;
+    reader.skip(reader.u32());
+    return writeBytes((writer) => writer.u8(0).u32(0).raw(reader.raw(reader.left)));
+  });
+  return joinParts(parts);
+}
+
+function hasRefusal(outcomes: Uint8Array): boolean {
+  for (const reader = new ByteReader(outcomes); reader.left > 0; ) {
+    const length = reader.u32();
+    if (!reader.flag()) return true;
+    reader.skip(length - 1);
+  }
+  return false;
 }
 
 /** Whether the request of an outcome was refused. */
@@ -225,7 +262,9 @@ export function decodeFailure(bytes: Uint8Array): MosaikError | undefined {
 }
 
 function readError(reader: ByteReader): MosaikError {
-  const { code, message, detail, data } = errorLayout.read(reader);
+  // This decoder accepts a message that was cut within a character.
+  const message = new TextDecoder().decode(reader.bytes());
+  const { code, detail, data } = errorLayout.read(reader);
   return new MosaikError(code, message, { detail, data });
 }
 
