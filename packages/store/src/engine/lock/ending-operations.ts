@@ -1,9 +1,9 @@
-import { leaseEndedText } from "../stored-texts.ts";
 import { MosaikError } from "@mosaik/primitives";
 import { layout } from "@mosaik/primitives/internal";
 import { leaseBatchMax } from "../../config.ts";
 import { defineWrite, type Kind, type WriteContext, type WriteOperation } from "../operation.ts";
 import { needToKeep, needToOperate } from "../rights.ts";
+import { leaseEndedText } from "../stored-texts.ts";
 import { prefixRange, take } from "../table.ts";
 import {
   abandonLease,

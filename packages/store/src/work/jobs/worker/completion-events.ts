@@ -1,5 +1,5 @@
-import { tookNoSignalText } from "../../../engine/stored-texts.ts";
 import { MosaikError } from "@mosaik/primitives";
+import { tookNoSignalText } from "../../../engine/stored-texts.ts";
 import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import type { Report } from "../queue/operations/transitions/completing.ts";

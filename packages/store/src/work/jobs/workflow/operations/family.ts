@@ -1,11 +1,11 @@
+import { MosaikError } from "@mosaik/primitives";
+import { layout } from "@mosaik/primitives/internal";
+import type { WriteContext } from "../../../../engine/operation.ts";
 import {
   childDroppedText,
   childEndedText,
   childTooLargeText,
 } from "../../../../engine/stored-texts.ts";
-import { MosaikError } from "@mosaik/primitives";
-import { layout } from "@mosaik/primitives/internal";
-import type { WriteContext } from "../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,

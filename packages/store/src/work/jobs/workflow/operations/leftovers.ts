@@ -12,10 +12,11 @@
  *
  * @module
  */
-import { tookNoSignalText } from "../../../../engine/stored-texts.ts";
+
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../engine/operation.ts";
+import { tookNoSignalText } from "../../../../engine/stored-texts.ts";
 import type { Key } from "../../../../engine/table.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import { failAttempt } from "../../queue/operations/records/attempts.ts";

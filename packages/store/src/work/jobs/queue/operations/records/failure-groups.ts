@@ -1,8 +1,8 @@
 // The dead letters of a queue, grouped by their error. A group is counted and indexed as its jobs come and go, so reading
 // the groups costs the same for any number of dead letters.
 
-import { otherErrorsText } from "../../../../../engine/stored-texts.ts";
 import { hashText, invariant, type Layout, layout } from "@mosaik/primitives/internal";
+import { otherErrorsText } from "../../../../../engine/stored-texts.ts";
 import {
   counterKey,
   type Key,

@@ -1,6 +1,6 @@
-import { notUndoneText } from "../../../../../engine/stored-texts.ts";
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../../engine/operation.ts";
+import { notUndoneText } from "../../../../../engine/stored-texts.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../../engine/table.ts";
 import type { Change } from "../../../../../engine/wire.ts";
 import { queueLimits } from "../limits.ts";

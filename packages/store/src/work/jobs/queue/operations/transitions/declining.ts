@@ -15,9 +15,9 @@
  * @module
  */
 
-import { declinedText } from "../../../../../engine/stored-texts.ts";
 import { invariant } from "@mosaik/primitives/internal";
 import { reserveRetryMs } from "../../../../../config.ts";
+import { declinedText } from "../../../../../engine/stored-texts.ts";
 import {
   counterKey,
   type Key,

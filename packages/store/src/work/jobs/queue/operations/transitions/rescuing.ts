@@ -1,9 +1,9 @@
+import type { EndedLease } from "../../../../../engine/operation.ts";
 import {
   interruptedText,
   lostRunText,
   lostWorkersText,
 } from "../../../../../engine/stored-texts.ts";
-import type { EndedLease } from "../../../../../engine/operation.ts";
 import { type Key, prefixRange } from "../../../../../engine/table.ts";
 import { queueLimits } from "../limits.ts";
 import { failAttempt, noteRetry, storeAbortedRun } from "../records/attempts.ts";

@@ -1,0 +1,54 @@
+// `pnpm record-log` runs the scenario in a simulated network, and records its log for the latest level.
+import { existsSync, writeFileSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+import type { KeyspaceCommand } from "../../src/engine/commands.ts";
+import { KeyspaceMachine } from "../../src/engine/machine.ts";
+import { latestLevel } from "../../src/server/kinds.ts";
+import { version } from "../../src/version.ts";
+import { inCluster } from "../cluster.ts";
+import { formatCommand, Replay, recordingFile, storedTextLines } from "./recording.ts";
+import { runScenario } from "./scenario.ts";
+
+const file = fileURLToPath(recordingFile(latestLevel));
+if (String(version) !== "0.0.0" && existsSync(file)) {
+  console.error(
+    `The store has been released, so ${file} must stay as it is: data nodes run these rules. Raise latestLevel in ` +
+      "kinds.ts, make your change depend on context.level, and run this command again to record the new level. " +
+      `Only if no release has level ${latestLevel} yet, delete its recording instead.`,
+  );
+  process.exit(1);
+}
+
+// The errors of jobs are in the log, and their stacks would hold the paths of this machine.
+Error.stackTraceLimit = 0;
+
+const log: {
+  machine: KeyspaceMachine;
+  level: number;
+  position: number;
+  command: KeyspaceCommand;
+}[] = [];
+const { apply } = KeyspaceMachine.prototype;
+KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
+  log.push({
+    machine: this,
+    level: this.level,
+    position: entry?.position ?? 0,
+    command: structuredClone(command),
+  });
+  return apply.call(this, command, entry);
+};
+const lastFrame = () => log.findLast(({ command }) => command.kind === "frame")?.command;
+await inCluster((cluster) => runScenario(cluster, lastFrame));
+KeyspaceMachine.prototype.apply = apply;
+
+const replay = new Replay();
+const paragraphs = log.map(({ machine, level, position, command }) =>
+  replay.apply(
+    formatCommand(machine.head.names.isNamedSpace ? "other" : "default", level, position, command),
+  ),
+);
+const title =
+  "# `pnpm record-log` has written this file from scenario.ts. recording.ts explains the format.";
+writeFileSync(file, `${[[title, ...storedTextLines()].join("\n"), ...paragraphs].join("\n\n")}\n`);
+process.stdout.write(`Recorded ${log.length} commands in ${file}.\n`);

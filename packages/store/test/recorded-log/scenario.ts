@@ -1,0 +1,267 @@
+// What the recorded log contains. Only `pnpm record-log` runs it, so a change to a client never fails the replay.
+import assert from "node:assert/strict";
+import { z } from "zod";
+import type { KeyspaceCommand } from "../../src/engine/commands.ts";
+import { createCollection, inventoryCollection } from "../../src/engine/common-operations.ts";
+import { encodeKey } from "../../src/engine/encoding/key-format.ts";
+import { deleteEntry, putEntry } from "../../src/engine/entry-operations.ts";
+import { revokeLease } from "../../src/engine/lock/ending-operations.ts";
+import { abandonLease, leasesCollection } from "../../src/engine/lock/lease-operations.ts";
+import { call } from "../../src/engine/operation.ts";
+import { attachedName, namesCollection } from "../../src/engine/spaces/names.ts";
+import { recordAffinity } from "../../src/engine/transaction/operations.ts";
+import {
+  endReservation,
+  reserveKeys,
+} from "../../src/engine/transaction/reservation-operations.ts";
+import { defineList, defineMap, definePriorityQueue, defineSet } from "../../src/index.ts";
+import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
+import { moveData } from "../../src/server/mover/mover.ts";
+import {
+  beginSeek,
+  callOffMove,
+  discardSet,
+  movesCollection,
+  reportProgress,
+} from "../../src/server/mover/operations.ts";
+import { forgetMove, repairRecord } from "../../src/server/names/operations.ts";
+import { groupRef } from "../../src/work/event-log/group-names.ts";
+import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { createGroup } from "../../src/work/event-log/operations/group-operations.ts";
+import { recordEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import {
+  defineQueue,
+  defineSignal,
+  failureNoticeSchema,
+  PermanentError,
+} from "../../src/work/jobs/index.ts";
+import { sweepSchedules } from "../../src/work/jobs/schedule/firing-operations.ts";
+import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";
+import { receiptsName, storeReceipt } from "../../src/work/outbox/receipt-operations.ts";
+import type { Client, Cluster } from "../cluster.ts";
+import { hang } from "../jobs/setup.ts";
+
+const schema = z.number();
+const value = Uint8Array.of(1);
+const Stock = defineMap("stock", { schema: schema.min(0) });
+
+/** Uses every write operation: through the public API where that is short, and otherwise by a direct call. */
+export async function runScenario(
+  cluster: Cluster,
+  lastFrame: () => KeyspaceCommand | undefined,
+): Promise<void> {
+  const { dataNode } = await cluster.dataNode({
+    founders: "this-node",
+    space: ["default", "other"],
+  });
+  await cluster.until(() => dataNode.settled);
+  const node = await cluster.client();
+
+  const stock = await node.open(Stock);
+  await stock.increment("nail", 2);
+  await assert.rejects(stock.increment("nail", -3));
+  const refused = lastFrame();
+  assert(refused?.kind === "frame");
+  const member = dataNode.spaces.get("default") as unknown as KeyspaceMember; // the public type hides `propose`
+  await member.group.propose(refused); // as if its answer had been lost
+
+  await useCollections(node);
+  await useTransactions(node);
+  await useLocks(node);
+  await useQueues(node, cluster);
+  await useWorkflows(node, cluster);
+  await loseWorker(cluster);
+  await useEventLogs(node, cluster);
+  await useSchedules(node, cluster);
+  await useSpaces(node);
+}
+
+async function useCollections(node: Client): Promise<void> {
+  const map = await node.open(defineMap("map", { schema, limit: { entries: 2 } }));
+  await node.open(defineMap("map", { schema, limit: { entries: 3 } }));
+  await map.configure({ limit: { entries: 4 } });
+  const set = await node.open(defineSet("set", { schema }));
+  const list = await node.open(defineList("list", { schema }));
+  const ranks = await node.open(definePriorityQueue("ranks", { schema }));
+  await Promise.all([
+    map.set("a", 1),
+    map.setIfAbsent("b", 2),
+    map.expire("b", 50),
+    map.set("c", 3),
+    map.deleteMany(["c", "d"]),
+    set.addMany([1, 2]),
+    set.delete(1),
+    set.clear(),
+  ]);
+  await map.compareAndSet("a", 1, 2);
+  await Promise.all([
+    list.pushMany([1, 2, 3, 4]),
+    list.insert(1, 5),
+    list.set(0, 6),
+    list.swap(0, 1),
+    list.expire(0, 50),
+    list.remove(2),
+    list.truncate(3),
+  ]);
+  await Promise.all([
+    ranks.setMany([1, 2, 3, 4].map((priority) => ({ key: `${priority}`, value: 0, priority }))),
+    ranks.setPriority("1", 9),
+    ranks.popMin(),
+    ranks.delete("3"),
+    ranks.deleteRange({ atLeast: 5 }),
+  ]);
+  await node.data.drop("set");
+}
+
+async function useTransactions(node: Client): Promise<void> {
+  await node.transaction(async (tx) => {
+    const stock = tx.open(Stock);
+    await stock.set("screw", (await stock.get("nail")) ?? 0);
+  });
+  const raw = { name: "raw", kind: "map", codec: "raw" };
+  const { client } = node.data;
+  await client.run(call(raw, createCollection, null));
+  await client.run(call(raw, putEntry, { key: "a", value }));
+  await client.run(
+    call(inventoryCollection, reserveKeys, {
+      id: 1,
+      collections: [{ name: "raw", spans: [["a", null]] }],
+    }),
+  );
+  await client.run(call(inventoryCollection, endReservation, 1));
+  await client.run(call(raw, deleteEntry, "a"));
+  await client.run(call(raw, recordAffinity, null));
+  await client.run(
+    call({ ...raw, name: attachedName("raw", receiptsName) }, storeReceipt, { key: "a", value }),
+  );
+}
+
+async function useLocks(node: Client): Promise<void> {
+  const first = await node.lock("door");
+  const waiting = node.lock("door");
+  await first.release();
+  await using second = await waiting;
+  const { id } = second.lease;
+  await node.data.client.run(
+    call(leasesCollection, revokeLease, { id, reason: "stuck", force: false }),
+  );
+  await node.data.client.run(call(leasesCollection, abandonLease, id));
+}
+
+async function useQueues(node: Client, cluster: Cluster): Promise<void> {
+  const queue = await node.open(defineQueue("jobs", { schema }));
+  await queue.sendFailuresTo(defineQueue("failures", { schema: failureNoticeSchema }));
+  await queue.pause();
+  await queue.addMany([
+    { value: 1, key: "ann" },
+    { value: 2, key: "ann" },
+    { value: 3, priority: 2 },
+    { value: 4, id: "delayed", delayMs: 60_000 },
+    { value: 5, id: "unwanted" },
+    { value: 6, totalTimeoutMs: 1 },
+    { value: -1, id: "failing" },
+  ]);
+  await queue.add(7, { id: "delayed" });
+  await Promise.all([queue.promote("delayed"), queue.cancel("unwanted"), queue.resume()]);
+  await using _worker = queue.work((job) => {
+    if (job < 0) throw new PermanentError("negative");
+    return job;
+  });
+  await cluster.sleep(200);
+  await queue.retry("failing");
+  await cluster.sleep(200);
+  await queue.remove("failing");
+}
+
+async function useWorkflows(node: Client, cluster: Cluster): Promise<void> {
+  const Orders = defineQueue("orders", { schema });
+  const Paid = defineSignal("paid", { schema });
+  const orders = await node.open(Orders);
+  const worker = orders.work(async (items, run) => {
+    if (items === 0) return;
+    await run.step(
+      "reserve",
+      (step) => step.transaction((tx) => tx.open(Stock).set("reserved", items)),
+      { compensate: () => {} },
+    );
+    await run.waitForChild(await run.startChild("label", Orders, 0));
+    await run.waitForSignal(Paid, { name: "deposit" });
+    await run.waitForSignal(Paid, { name: "rest" });
+    throw new PermanentError("sold out");
+  });
+  await orders.signalOrAdd("order", Paid, 1, { value: 1 });
+  await cluster.sleep(300);
+  await orders.signal("order", Paid, 2);
+  await assert.rejects(orders.waitFor("order"), /sold out/);
+  await worker.close();
+  await orders.restart("order");
+}
+
+/** The job earns a longer lease, to which its next worker changes. */
+async function loseWorker(cluster: Cluster): Promise<void> {
+  const Slow = defineQueue("slow", { schema });
+  const [lost, next] = [await cluster.client(), await cluster.client()];
+  (await lost.open(Slow)).work(hang, { leaseMs: 1_000 });
+  const queue = await next.open(Slow);
+  const job = await queue.add(1);
+  await cluster.sleep(500);
+  cluster.memory.partition([lost.peer]);
+  await cluster.sleep(2_000);
+  await using _worker = queue.work(() => {}, { leaseMs: 1_000 });
+  await queue.waitFor(job);
+}
+
+async function useEventLogs(node: Client, cluster: Cluster): Promise<void> {
+  const log = await node.open(defineEventLog("events", { schema }));
+  await log.appendMany([
+    { value: 1, key: "ann", id: "a" },
+    { value: 2, key: "ann" },
+  ]);
+  await log.append(1, { id: "a" });
+  const worker = log.work("billing", (event, run) =>
+    run.acknowledge((tx) => tx.open(Stock).set("billed", event)),
+  );
+  await cluster.sleep(300);
+  await worker.close();
+  await log.consumerGroup("billing").seek("first");
+  await log.consumerGroup("billing").delete();
+  const recorded = { name: "recorded", kind: "event-log", codec: "raw" };
+  await node.data.client.run(
+    call(recorded, recordEvents, { source: encodeKey("a"), sequence: 0, events: [{ value }] }),
+  );
+  await node.data.client.run(call(groupRef(recorded, "audit"), createGroup, { kind: "first" }));
+}
+
+async function useSchedules(node: Client, cluster: Cluster): Promise<void> {
+  const queue = await node.open(defineQueue("ticks", { schema }));
+  await queue.schedule("often", { everyMs: 1_000 }, 1);
+  await queue.schedule("yearly", "0 0 1 7 *", 1);
+  const stop = new AbortController();
+  const running = node.schedule("report", { everyMs: 1_000 }, () => {}, { signal: stop.signal });
+  await cluster.sleep(1_500);
+  stop.abort();
+  await running;
+  await queue.unschedule("often");
+  await node.data.client.run(call(schedulesCollection, sweepSchedules, null));
+}
+
+async function useSpaces(node: Client): Promise<void> {
+  const { client } = node.data;
+  await (await node.open(defineMap("elsewhere", { schema, space: "other" }))).set("a", 1);
+  await moveData(client, { to: "other", collections: ["ticks", "map"] });
+
+  const after = Number.MAX_SAFE_INTEGER;
+  const set = { collections: ["list"], locks: [], elections: [], schedules: [] };
+  const { version: id } = await client.write([
+    call(movesCollection, beginSeek, { from: "default", to: "other", set, after }),
+  ]);
+  await client.run(call(movesCollection, reportProgress, id));
+  await client.run(call(movesCollection, callOffMove, id));
+  await client.run(
+    call({ ...movesCollection, space: "other" }, discardSet, { id, from: "default" }),
+  );
+
+  const subject = { sort: "collection", name: "map" } as const;
+  await client.run(call(namesCollection, forgetMove, { subject, after }));
+  await client.run(call(namesCollection, repairRecord, { subject, space: "other", after }));
+}
