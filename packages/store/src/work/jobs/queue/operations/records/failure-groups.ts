@@ -2,6 +2,7 @@
 // the groups costs the same for any number of dead letters.
 
 import { hashText, invariant, type Layout, layout } from "@mosaik/primitives/internal";
+import { otherErrorsText } from "../../../../../engine/stored-texts.ts";
 import {
   counterKey,
   type Key,
@@ -74,7 +75,7 @@ export function joinGroup({ table, head, index }: GroupsHost, id: Key, job: JobR
       ? head.failureGroups < queueLimits.failureGroups
       : group.error === texts.error && group.cause === texts.cause;
   if (!fits) {
-    texts = { error: "other errors" };
+    texts = { error: otherErrorsText };
     number = otherGroup;
     group = readGroup(table, number);
   } else if (group === undefined) head.failureGroups++;

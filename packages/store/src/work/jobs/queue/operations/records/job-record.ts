@@ -1,5 +1,6 @@
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../../engine/operation.ts";
+import { notUndoneText } from "../../../../../engine/stored-texts.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../../engine/table.ts";
 import type { Change } from "../../../../../engine/wire.ts";
 import { queueLimits } from "../limits.ts";
@@ -417,5 +418,5 @@ export function mustRestart(job: JobRecord | undefined): boolean {
 
 /** Adds to the last error of a job what an operator must know about the work that it leaves unfinished. */
 export function finalError(job: JobRecord, error: string): string {
-  return isCompensating(job) ? `${error}. Not all of its steps were undone` : error;
+  return isCompensating(job) ? notUndoneText(error) : error;
 }
