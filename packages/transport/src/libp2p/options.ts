@@ -277,6 +277,12 @@ export const maxConnectionsPerSecondDefault = 256;
 export const channelsMaxDefault = 1024;
 
 /**
+ * The maximum size of a peer's TLS certificate, together with about 100 other bytes of its session. A larger
+ * certificate ends the connection before we decode it. Ours have less than 500 bytes.
+ */
+export const certificateBytesMax = 2_048;
+
+/**
  * How many channels a peer can open before it is admitted, and how many bytes it can send. A
  * handshake takes one channel, and less than 80 KiB with all tickets.
  */

@@ -34,6 +34,7 @@ import {
 } from "asn1js";
 import type { Uint8ArrayList } from "uint8arraylist";
 import { coalesceWrites } from "./coalesce.ts";
+import { certificateBytesMax } from "./options.ts";
 import { privateFields } from "./private-fields.ts";
 
 /**
@@ -260,8 +261,7 @@ class TlsHandshake {
   async #proven(secured: TLSSocket): Promise<SecuredConnection> {
     const { carrier, isServer, options } = this.#init;
     await new Promise((resolve) => secured.once("secure", resolve));
-    const { raw } = secured.getPeerCertificate();
-    const remotePeer = await peerOfCertificate(raw, options.remotePeer);
+    const remotePeer = await peerOfCertificate(certificateOf(secured), options.remotePeer);
     if (!isServer) this.#choose([secured.alpnProtocol || noMuxer]);
     const muxer = this.#muxer && { streamMuxer: this.#muxer };
     return { remotePeer, connection: carrier.streamOf(secured), ...muxer };
@@ -291,6 +291,24 @@ async function arrived(connection: MessageStream): Promise<Uint8Array[]> {
   await Promise.resolve(); // it tells a new listener after the present call
   connection.removeEventListener("message", take);
   return early;
+}
+
+/**
+ * Returns the peer's own certificate in DER format. It must be self-signed, so no chain can vouch for it, and we never
+ * ask Node.js for further certificates. Keep to these two calls, which read only the first.
+ *
+ * @throws `InvalidCryptoExchangeError` if the certificate is too large.
+ */
+function certificateOf(secured: TLSSocket): Uint8Array {
+  // `getPeerCertificate` decodes the fields already, whereas the session holds the certificate as it was sent.
+  const session = secured.getSession();
+  if (session === undefined) throw new Error("the connection closed during the TLS handshake");
+  if (session.byteLength > certificateBytesMax) {
+    throw new InvalidCryptoExchangeError(
+      `a certificate is too large: its session has ${session.byteLength} bytes, and the limit is ${certificateBytesMax}`,
+    );
+  }
+  return secured.getPeerCertificate().raw;
 }
 
 /**

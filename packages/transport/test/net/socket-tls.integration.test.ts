@@ -1,7 +1,8 @@
+import { sign, X509Certificate } from "node:crypto";
 import { once } from "node:events";
-import { type AddressInfo, connect } from "node:net";
+import { type AddressInfo, connect, createServer as createTcpServer, type Socket } from "node:net";
 import { Duplex } from "node:stream";
-import { connect as connectTls, createServer, type TLSSocket } from "node:tls";
+import { connect as connectTls, createServer, TLSSocket } from "node:tls";
 import { generateKeyPair } from "@libp2p/crypto/keys";
 import { tcp } from "@libp2p/tcp";
 import { tls } from "@libp2p/tls";
@@ -11,8 +12,10 @@ import { networkId, silentLogger } from "@mosaik/primitives";
 import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
+import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
+import { Certificate, Extension } from "@peculiar/asn1-x509";
 import { createLibp2p } from "libp2p";
-import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { readSocket } from "../../src/libp2p/yamux/muxer.ts";
@@ -120,6 +123,79 @@ it.each([
   await waitFor(isTold, { clock, withinMs: 60_000 });
   secured.destroy();
 });
+
+describe.each(["dials", "is dialled"] as const)("a peer that %s", (role) => {
+  /** True if the node answers a ping of yamux, and false if it ends the connection. */
+  async function isAccepted(shown: Credentials): Promise<boolean> {
+    const options = { ...shown, rejectUnauthorized: false, ALPNProtocols: ["/yamux/1.0.0"] };
+    const socket = await (role === "dials" ? dialNode() : acceptNode());
+    socket.write(chosen);
+    while (socket.read(chosen.byteLength) === null) await once(socket, "readable");
+    const secured =
+      role === "dials"
+        ? connectTls({ ...options, socket })
+        : new TLSSocket(socket, { ...options, isServer: true, requestCert: true });
+    onTestFinished(() => void secured.destroy());
+    secured.on("error", () => {}).once("secure", () => secured.write(yamuxFrame(2, 1, 0, 7)));
+    return new Promise((resolve) => {
+      secured.on("data", () => resolve(true)).on("close", () => resolve(false));
+    });
+  }
+
+  it("is accepted with a certificate below 2 kB", async () => {
+    expect(await isAccepted(await credentials({ paddingBytes: 1_300 }))).toBe(true);
+  });
+
+  it("is refused with a larger certificate, which is not decoded", async () => {
+    const decode = vi.spyOn(TLSSocket.prototype, "getPeerCertificate");
+    onTestFinished(() => decode.mockRestore());
+    expect(await isAccepted(await credentials({ paddingBytes: 1_700 }))).toBe(false);
+    expect(decode).not.toHaveBeenCalled();
+  });
+
+  it("is refused with a chain, in which another certificate has signed its own", async () => {
+    expect(await isAccepted(await credentials({ issuer: await credentials({}) }))).toBe(false);
+  });
+});
+
+function dialNode(): Socket {
+  return connect(Number(node.addresses.value[0]?.match(/tcp\/(\d+)/)?.[1]), "127.0.0.1");
+}
+
+async function acceptNode(): Promise<Socket> {
+  const server = createTcpServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const addresses = [`/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}`];
+  node.dial({ addresses }, { signal: AbortSignal.timeout(60_000) }).catch(() => {});
+  const [socket] = await once(server, "connection");
+  server.close();
+  return socket;
+}
+
+type Credentials = Awaited<ReturnType<typeof generateCertificate>>;
+
+/** A well-formed certificate of a new peer, which is padded with spaces. */
+async function credentials(options: {
+  paddingBytes?: number;
+  issuer?: Credentials;
+}): Promise<Credentials> {
+  const { paddingBytes = 1, issuer } = options;
+  const { cert, key } = await generateCertificate(await generateKeyPair("Ed25519"));
+  const certificate = AsnConvert.parse(new X509Certificate(cert).raw, Certificate);
+  const padding = AsnConvert.serialize(new OctetString(Buffer.alloc(paddingBytes, " ")));
+  certificate.tbsCertificate.extensions?.push(
+    new Extension({ extnID: "1.2.3", extnValue: new OctetString(padding) }),
+  );
+  certificate.tbsCertificateRaw = AsnConvert.serialize(certificate.tbsCertificate);
+  const signature = sign(
+    "sha256",
+    new Uint8Array(certificate.tbsCertificateRaw),
+    issuer?.key ?? key,
+  );
+  certificate.signatureValue = new Uint8Array(signature).buffer;
+  const own = new X509Certificate(new Uint8Array(AsnConvert.serialize(certificate)));
+  return { cert: `${own}${issuer?.cert ?? ""}`, key };
+}
 
 it("takes what TLS decrypts from the handle, past the queue of the stream", async () => {
   const server = createServer(await generateCertificate(await generateKeyPair("Ed25519")));
