@@ -394,19 +394,19 @@ importers:
   packages/adapters:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/functions':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../functions
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/store':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../store
       '@mosaik/streams':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../streams
       '@noble/ciphers':
         specifier: ^2.4.0
@@ -434,7 +434,7 @@ importers:
         specifier: 2.1.2
         version: 2.1.2(keyv@6.2.0)
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       '@types/express':
         specifier: 5.0.6
@@ -476,7 +476,7 @@ importers:
         specifier: 0.29.10
         version: 0.29.10
       mosaik:
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../mosaik
       pg:
         specifier: 8.23.1
@@ -509,28 +509,28 @@ importers:
         specifier: ^2.1.13
         version: 2.1.13(hono@5.0.3)
       '@mosaik/adapters':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../adapters
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/functions':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../functions
       '@mosaik/groups':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../groups
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/store':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../store
       '@mosaik/streams':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../streams
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       commander:
         specifier: ^15.1.0
@@ -539,7 +539,7 @@ importers:
         specifier: ^6.2.18
         version: 6.2.18
       mosaik:
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../mosaik
       valibot:
         specifier: ^1.5.0
@@ -549,7 +549,7 @@ importers:
         specifier: 1.1.0
         version: 1.1.0
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       '@types/compression':
         specifier: 1.8.1
@@ -594,10 +594,10 @@ importers:
   packages/discovery:
     dependencies:
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       jose:
         specifier: ^6.2.18
@@ -607,7 +607,7 @@ importers:
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       '@phala/dcap-qvl':
         specifier: 0.3.9
@@ -622,20 +622,20 @@ importers:
   packages/functions:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       zod:
         specifier: 4.6.7
@@ -644,20 +644,20 @@ importers:
   packages/groups:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       zod:
         specifier: 4.6.7
@@ -666,28 +666,28 @@ importers:
   packages/mosaik:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/functions':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../functions
       '@mosaik/groups':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../groups
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/store':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../store
       '@mosaik/streams':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../streams
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
     devDependencies:
       '@opentelemetry/api':
@@ -803,26 +803,26 @@ importers:
   packages/store:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/groups':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../groups
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/streams':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../streams
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       zod:
         specifier: 4.6.7
@@ -831,20 +831,20 @@ importers:
   packages/streams:
     dependencies:
       '@mosaik/discovery':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@mosaik/transport':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../transport
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       zod:
         specifier: 4.6.7
@@ -853,7 +853,7 @@ importers:
   packages/testing:
     dependencies:
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       vitest:
         specifier: '*'
@@ -895,7 +895,7 @@ importers:
         specifier: ^8.0.3
         version: 8.0.3
       '@mosaik/primitives':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../primitives
       '@multiformats/multiaddr':
         specifier: ^13.0.3
@@ -926,7 +926,7 @@ importers:
         specifier: 6.0.33
         version: 6.0.33
       '@mosaik/testing':
-        specifier: workspace:^
+        specifier: workspace:*
         version: link:../testing
       '@peculiar/asn1-schema':
         specifier: 2.11.1

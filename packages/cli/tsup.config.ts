@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { cp } from "node:fs/promises";
 import { defineConfig } from "tsup";
-import { buildTypes, listBundled } from "../../tooling/config/tsup.shared.ts";
+import { buildTypes, listBundled, versionGuard } from "../../tooling/config/tsup.shared.ts";
 
 /** The inspector's page, built before this package: it is served from here. */
 const page = new URL("../../apps/inspector/dist", import.meta.url);
@@ -18,6 +18,7 @@ export default defineConfig({
   clean: true,
   splitting: true,
   treeshake: false,
+  plugins: [versionGuard],
   esbuildPlugins: [listBundled],
   esbuildOptions(options) {
     // Stack traces need only the positions, and users do not step through a command as they do through a library.

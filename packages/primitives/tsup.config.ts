@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
+import { lazyBuiltins, library, versionGuard } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -9,6 +9,7 @@ const entries = {
   "sorted-tree": "src/sorted-tree.ts",
   system: "src/system/node.ts",
   runtime: "src/runtime.ts",
+  "loaded-versions": "src/loaded-versions.ts",
   "system-browser": "src/system/browser.ts",
   storage: "src/storage/index.ts",
   "storage-memory": "src/storage/memory/index.ts",
@@ -26,6 +27,6 @@ export default defineConfig({
     [entries.index, entries.internal],
     [entries["storage-node"], entries["internal-node"]],
   ]),
-  plugins: [lazyBuiltins],
+  plugins: [lazyBuiltins, versionGuard],
   noExternal: builtIn,
 });

@@ -1,5 +1,5 @@
 import { defineConfig } from "tsup";
-import { lazyBuiltins, library } from "../../tooling/config/tsup.shared.ts";
+import { lazyBuiltins, library, versionGuard } from "../../tooling/config/tsup.shared.ts";
 
 const entries = {
   index: "src/index.ts",
@@ -19,5 +19,5 @@ export default defineConfig({
     [entries.libp2p, entries["internal-libp2p"]],
     [entries["libp2p-browser"], entries["internal-libp2p-browser"]],
   ]),
-  plugins: [lazyBuiltins],
+  plugins: [lazyBuiltins, versionGuard],
 });

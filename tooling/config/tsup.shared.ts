@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { isBuiltin } from "node:module";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { rolldown } from "rolldown";
 import { type ESTree, parseSync } from "rolldown/utils";
 import { dts } from "rolldown-plugin-dts";
@@ -59,6 +59,28 @@ export const lazyBuiltins = {
       node.type === "ImportDeclaration" ? (asLazyImport(node) ?? []) : [],
     );
     return { code: applyEdits(code, edits), map: null }; // every line stays where it is
+  },
+};
+
+/**
+ * Makes each built file register the version of its package before its own code runs, so that a second version is
+ * refused. Doing so in the entry points or in one shared module would not be enough: with `sideEffects: false`, an
+ * application's bundler keeps only the files whose own exports are used.
+ */
+export const versionGuard = {
+  name: "version-guard",
+  renderChunk(code: string, { path }: { readonly path: string }) {
+    const file = basename(path);
+    // The guard must not import itself, nor be imported by esbuild's helpers, which every entry point imports.
+    const isHelpers = file.startsWith("chunk-") && !code.includes("// src/");
+    if (file === "loaded-versions.js" || isHelpers) return undefined;
+    const { name, version } = JSON.parse(readFileSync("package.json", "utf8"));
+    const guard =
+      name === "@mosaik/primitives"
+        ? "./loaded-versions.js"
+        : "@mosaik/primitives/internal/loaded-versions";
+    const call = `import { registerVersion as __registerVersion } from "${guard}"; __registerVersion("${name}", "${version}"); `;
+    return { code: code.replace(/^(#!.*\n)?/, `$&${call}`), map: null }; // every line stays where it is
   },
 };
 
@@ -135,6 +157,7 @@ export function library(entry: Entries, together?: readonly (readonly string[])[
     clean: true,
     splitting: true,
     treeshake: false,
+    plugins: [versionGuard],
     esbuildPlugins: [lightSources(together), listBundled],
     onSuccess: () => buildTypes(entry),
   };

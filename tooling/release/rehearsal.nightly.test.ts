@@ -1,10 +1,10 @@
 // A rehearsed release: `pnpm release:rehearse`. It versions a copy of the repository, and publishes it through
 // changesets to a registry on loopback. On each change, `installed.integration.test.ts` checks what users get.
-import { mkdir, mkdtemp, readFile, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { publishCopy } from "./src/publish.ts";
+import { publishCopy, publishPatch } from "./src/publish.ts";
 import { type Registry, startRegistry } from "./src/registry.ts";
 import { run } from "./src/run.ts";
 import { publishedPackages } from "./src/workspace.ts";
@@ -69,4 +69,60 @@ describe("the release", () => {
     const { findings } = await mosaik("doctor", "--timeout", "1s");
     expect(findings).toContainEqual(expect.objectContaining({ check: "packages", level: "ok" }));
   });
+});
+
+describe("a patch of @mosaik/groups", { timeout: installMs }, () => {
+  const managers = ["npm", "pnpm"];
+  let patched: ReadonlyMap<string, string>;
+
+  beforeAll(async () => {
+    for (const manager of managers) {
+      const home = join(folder, manager);
+      await mkdir(home);
+      await writeFile(join(home, "package.json"), "{}");
+      await writeFile(
+        join(home, "both.mjs"),
+        'import "mosaik"; import "@mosaik/adapters/postgres";',
+      );
+      await writeFile(
+        join(home, "groups.cjs"),
+        `const ofMosaik = require("node:module").createRequire(require.resolve("mosaik"));
+        require("mosaik");
+        process.stdout.write(ofMosaik("@mosaik/groups/package.json").version);`,
+      );
+      await asUser(`${manager} add mosaik @mosaik/adapters`, home);
+    }
+    patched = await publishPatch(join(folder, "repository"), registry, "@mosaik/groups");
+  }, publishMs);
+
+  it("releases the packages that depend on it, and no others", () => {
+    const released = [...packages.keys()].filter(
+      (name) => patched.get(name) !== versions.get(name),
+    );
+    expect(released.sort()).toEqual([
+      "@mosaik/adapters",
+      "@mosaik/cli",
+      "@mosaik/groups",
+      "@mosaik/store",
+      "mosaik",
+    ]);
+  });
+
+  it.each(managers)(
+    "comes and goes with mosaik, and never runs beside the old version: %s",
+    async (manager) => {
+      const inProject = (line: string) => asUser(line, join(folder, manager));
+      await inProject(`${manager} add mosaik@latest`);
+      expect(await inProject("node groups.cjs")).toBe(patched.get("@mosaik/groups"));
+
+      await expect(inProject("node both.mjs")).rejects.toThrow(
+        /two versions of @mosaik\/(store|groups)/,
+      );
+      await inProject(`${manager} add mosaik@latest @mosaik/adapters@latest`);
+      await inProject("node both.mjs");
+
+      await inProject(`${manager} add mosaik@${versions.get("mosaik")}`);
+      expect(await inProject("node groups.cjs")).toBe(versions.get("@mosaik/groups"));
+    },
+  );
 });

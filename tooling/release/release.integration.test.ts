@@ -40,6 +40,12 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
     expect(tarball(name).manifest).not.toMatch(/mosaik-source|"workspace:|"\.\/src/);
   });
 
+  it("needs exact versions of our packages, so that each of their releases releases it too", () => {
+    const { dependencies } = JSON.parse(tarball(name).manifest);
+    for (const need of packages.get(name)?.needs ?? [])
+      expect(dependencies[need], need).toBe(packages.get(need)?.version);
+  });
+
   it("has the entry points that it has in the repository", async () => {
     const source = await readFile(join(packages.get(name)?.folder ?? "", "package.json"), "utf8");
     const { exports } = JSON.parse(source, (key, value) =>

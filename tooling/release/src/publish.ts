@@ -14,8 +14,22 @@ import { root } from "./workspace.ts";
  */
 export async function publishCopy(copy: string, registry: Registry): Promise<Map<string, string>> {
   await copyWorkingTree(copy);
+  await pnpm(["install", "--frozen-lockfile", "--prefer-offline"], { cwd: copy });
+  return release(copy, registry);
+}
+
+/** Releases a patch of one package from a copy that {@link publishCopy} has made, and returns all versions by name. */
+export async function publishPatch(
+  copy: string,
+  registry: Registry,
+  name: string,
+): Promise<Map<string, string>> {
+  await writeFile(join(copy, ".changeset/patch.md"), `---\n"${name}": patch\n---\n\nA fix.\n`);
+  return release(copy, registry);
+}
+
+async function release(copy: string, registry: Registry): Promise<Map<string, string>> {
   const inCopy = { cwd: copy };
-  await pnpm(["install", "--frozen-lockfile", "--prefer-offline"], inCopy);
   // Directly after a release there are no changesets, and the present versions are published again.
   if (globSync(".changeset/*.md", inCopy).length > 0) await pnpm(["run", "version"], inCopy);
   // With the cache of the repository, a second rehearsal builds only what has changed.

@@ -89,6 +89,7 @@ function isolatedEnv(home: string): Env {
     NO_PROXY: "127.0.0.1",
     npm_config_fetch_retries: "0",
     pnpm_config_fetch_retries: "0",
+    pnpm_config_minimum_release_age: "0", // pnpm holds back new versions
     npm_config_audit: "false",
     npm_config_fund: "false",
     npm_config_update_notifier: "false",

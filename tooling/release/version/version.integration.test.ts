@@ -13,8 +13,8 @@ async function versionsAfter(version: string, bump: string): Promise<Record<stri
     await mkdir(dirname(join(cwd, file)), { recursive: true });
     await writeFile(join(cwd, file), text);
   };
-  for (const { name, needs } of (await publishedPackages()).values()) {
-    const dependencies = Object.fromEntries(needs.map((need) => [need, "workspace:^"]));
+  for (const { name, folder } of (await publishedPackages()).values()) {
+    const { dependencies } = JSON.parse(await readFile(join(folder, "package.json"), "utf8"));
     const manifest = JSON.stringify({ name, version, dependencies });
     await write(`packages/${name.replace("@mosaik/", "")}/package.json`, manifest);
   }
@@ -35,9 +35,9 @@ async function versionsAfter(version: string, bump: string): Promise<Record<stri
 test.each([
   { from: "0.1.0", bump: "minor", above: "0.2.0" },
   { from: "0.1.0", bump: "major", above: "0.2.0" },
-  { from: "0.1.0", bump: "patch", above: "0.1.0" },
+  { from: "0.1.0", bump: "patch", above: "0.1.1" },
   { from: "1.2.0", bump: "major", above: "2.0.0" },
-  { from: "1.2.0", bump: "minor", above: "1.2.0" },
+  { from: "1.2.0", bump: "minor", above: "1.2.1" },
 ])(
   "a $bump change at $from leaves the packages above at $above, and the others alone",
   async ({ from, bump, above }) => {

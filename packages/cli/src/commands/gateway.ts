@@ -9,6 +9,7 @@ import {
   type Gateway,
   type GatewayOptions,
 } from "@mosaik/adapters/gateway";
+import { isVersionConflict } from "@mosaik/primitives/internal/loaded-versions";
 import { createNode, type Node } from "mosaik";
 import { listenOn } from "mosaik/internal";
 import { drainOnClose, serveHealth, serveMetrics } from "mosaik/operations";
@@ -95,6 +96,12 @@ async function importExposed({ cwd }: Environment, module: string): Promise<Expo
   const { functions, queues, maps, eventLogs, streams }: Exposed = await import(
     pathToFileURL(path).href
   ).catch((cause: unknown) => {
+    if (isVersionConflict(cause)) {
+      throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause.conflict}`, {
+        cause,
+        hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then `npx mosaik gateway`",
+      });
+    }
     throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause}`, { cause });
   });
   if (functions ?? queues ?? maps ?? eventLogs ?? streams)
