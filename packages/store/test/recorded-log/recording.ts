@@ -15,7 +15,7 @@ import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, readCallCount, readTarget } from "../../src/engine/requests.ts";
 import { readChunk } from "../../src/engine/snapshot.ts";
 import * as texts from "../../src/engine/stored-texts.ts";
-import { builtInKinds } from "../../src/server/kinds.ts";
+import { builtInKinds, latestLevel } from "../../src/server/kinds.ts";
 
 /** The file with the recording of a level. */
 export function recordingFile(level: number): URL {
@@ -62,7 +62,7 @@ export class Replay {
   readonly #spaces = new Map<string, { machine: KeyspaceMachine; state: State }>();
 
   constructor(kinds: readonly Kind[] = builtInKinds) {
-    this.#registry = new Registry(kinds);
+    this.#registry = new Registry(kinds, latestLevel);
   }
 
   /** Applies the command in the first line of a paragraph, and returns the paragraph that the present code gives. */
