@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { version as mosaikVersion } from "mosaik/internal";
 import { expect, onTestFinished, test } from "vitest";
 import { version } from "../src/version.ts";
 import { invoke } from "./invoke.ts";
@@ -25,6 +26,6 @@ test("init names the project after its folder, and makes it depend on this relea
   expect(JSON.parse(readFileSync(join(cwd, "My Shop", "package.json"), "utf8"))).toMatchObject({
     name: "my-shop",
     version: "0.0.0", // `npm sbom` refuses a project without one
-    dependencies: { mosaik: `^${version}`, "@mosaik/cli": `^${version}` },
+    dependencies: { mosaik: `^${mosaikVersion}`, "@mosaik/cli": `^${version}` },
   });
 });

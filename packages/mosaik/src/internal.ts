@@ -69,3 +69,4 @@ export {
   isTrusted,
   trustedOffers,
 } from "./operations/trust/sources.ts";
+export { version } from "./version.ts";

@@ -1,4 +1,5 @@
-import { version } from "../../version.ts";
+import { version as mosaikVersion } from "mosaik/internal";
+import { version as cliVersion } from "../../version.ts";
 import backend from "./backend.json" with { type: "json" };
 
 /** The name of a template. */
@@ -44,7 +45,8 @@ function backendFiles(name: string): TemplateFiles["files"] {
     ...backend,
     "package.json": backend["package.json"]
       .replace("@mosaik/backend-template", packageName(name))
-      .replaceAll("workspace:^", `^${version}`),
+      .replace('"mosaik": "workspace:^"', `"mosaik": "^${mosaikVersion}"`)
+      .replace('"@mosaik/cli": "workspace:^"', `"@mosaik/cli": "^${cliVersion}"`),
   };
 }
 
@@ -59,7 +61,7 @@ function minimalFiles(name: string): TemplateFiles["files"] {
     private: true,
     type: "module",
     scripts: { test: "node --test" },
-    dependencies: { mosaik: `^${version}`, zod: "^4.6.7" },
+    dependencies: { mosaik: `^${mosaikVersion}`, zod: "^4.6.7" },
     devDependencies: { "@types/node": "^24.10.1" },
   };
   const compilerOptions = {
