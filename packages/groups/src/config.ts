@@ -272,11 +272,6 @@ export const pinnedSnapshotIdleMs = 30_000;
 export const capturesMax = 2;
 /** How often a client gets a sign of life while the state that it wants is being copied, in milliseconds. */
 export const capturePendingMs = 1_000;
-/**
- * A restored state gets a position that is a multiple of this, and at least this far ahead of the log.
- * So positions keep rising, although commands are committed while the state is uploaded.
- */
-export const restorePositionStep = 1_000_000_000;
 /** Conflicting clusters remembered in the status. */
 export const conflictsMax = 16;
 /** Heartbeats without contact after which a conflicting cluster counts as gone. */

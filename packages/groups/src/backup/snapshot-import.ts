@@ -89,7 +89,7 @@ class SnapshotImport {
   constructor(member: AnyMember, hash: Hash, { position, term }: SnapshotPart) {
     this.#member = member;
     this.#hash = hash;
-    this.#stage = member.operator.stageState(position, term, member.definition.latestLevel);
+    this.#stage = member.operator.stageState(position, term);
     this.#trial = startTrial(member, this.#stage);
     this.#trial.catch(() => {}); // `add` throws it
   }

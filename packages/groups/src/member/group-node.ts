@@ -443,6 +443,8 @@ export class GroupNode<Command, Result, Query, Answer> {
         return this.departure.announceLeft(event.member);
       case "throttled":
         return this.#logThrottling(event.member);
+      case "earlier-release":
+        return context.clock.soon(() => this.bonds.refuseEarlierRelease(event.member));
       case "useless-source":
         return this.bonds.replaceBond(event.member);
       case "configuration-changed":
@@ -461,6 +463,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     const { status } = this.#driver;
     // This aborts the runs of `lead` whose term is over, so it must come before their commands would be sent again.
     this.#showStatus();
+    this.bonds.requireLevels(status.committedConfiguration);
     this.#reportMix(status.mixedWith);
     this.departure.review();
     if (this.departure.hasGroupEnded && status.leader === undefined)
@@ -472,8 +475,8 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #membersChanged(): void {
     this.#discoveryWatch.reviewDomains();
-    const { level, machineLevel, settings } = this.#driver.status.configuration;
-    this.bonds.setMembers(this.#statusSource.peers, level, machineLevel);
+    const { settings } = this.#driver.status.configuration;
+    this.bonds.setMembers(this.#statusSource.peers);
     this.operator.compareSettings(settings);
   }
 
@@ -639,6 +642,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       ...this.#shared(),
       commands: this.requests.commands,
       status: this.status,
+      bonds: this.bonds,
       askLeader: (settings) => this.#leaderClient.configure(settings),
     });
   }

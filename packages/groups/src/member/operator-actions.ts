@@ -9,19 +9,22 @@ import {
 import { Deadline, encodeHex, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../client/client-sessions.ts";
-import { requestTimeoutMsOf, restorePositionStep, retryHeartbeats } from "../config.ts";
+import { requestTimeoutMsOf, retryHeartbeats } from "../config.ts";
 import { type GroupStatus, hasStopped } from "../groups.ts";
+import type { PeerLinks } from "../peers/peer-links.ts";
 import {
   firstLevel,
   type GroupSettings,
   positionMax,
   type RaftLimits,
+  restorePositionStep,
   settingNames,
   settingsOf,
   settingsProblem,
 } from "../raft/limits.ts";
 import type { SnapshotMeta } from "../raft/log.ts";
 import {
+  type Configuration,
   configuration,
   type InstanceId,
   type MemberId,
@@ -38,6 +41,8 @@ export interface OperatorActionsInit {
   readonly context: Pick<ServiceContext, "clock" | "random">;
   readonly storage: GroupLog;
   readonly driver: RaftDriver;
+  readonly definition: { readonly latestLevel?: number };
+  readonly bonds: Pick<PeerLinks, "commonMachineLevel">;
   /** The options of this member, which the settings of the group replace. */
   readonly limits: RaftLimits;
   readonly commands: Pick<ClientSessions<never>, "abandon">;
@@ -163,35 +168,39 @@ export class OperatorActions {
    * Stages a state that an operator is restoring. It gets a position beyond any that the group has
    * used, so that code which waits for a position or remembers one cannot confuse the two states.
    *
-   * @param latestLevel - The latest level of the machine that this member knows, if the machine has levels.
    * @throws `RangeError` if this member cannot lead.
    */
-  stageState(position: number, term: number, latestLevel = firstLevel): SnapshotStage {
+  stageState(position: number, term: number): SnapshotStage {
     const { id, kind, storage, isVolatile, driver } = this.#init;
     if (kind !== "data") throw new RangeError("an observer cannot restore a state");
     const own = { id, kind, voting: true, ...(isVolatile && { isVolatile }) } as const;
     const latest = Math.max(position, driver.status.lastIndex);
     const index = (Math.round(latest / restorePositionStep) + 2) * restorePositionStep;
     if (Math.max(index, term) >= positionMax) throw new RangeError("the state is damaged");
-    const present = driver.status.configuration;
-    // A member without a log has no level to keep, and begins like a lone founder.
-    const agreed =
-      present.members.length === 0 && latestLevel > firstLevel
-        ? { machineLevel: latestLevel }
-        : present;
     return storage.stageSnapshot({
       index,
       term,
-      configuration: configuration([own], agreed),
+      configuration: configuration([own], this.#keptByRestore()),
       configurationIndex: index,
     });
+  }
+
+  /** The levels and the settings of a state that is restored now (R20). */
+  #keptByRestore(): Omit<Configuration, "members"> {
+    const { driver, definition, bonds } = this.#init;
+    const present = driver.status.configuration;
+    if (present.members.length > 0 || definition.latestLevel === undefined) return present;
+    // A member without a log has no level to keep, and begins as if it founded the group with the nodes in sight.
+    const machineLevel = bonds.commonMachineLevel;
+    return machineLevel > firstLevel ? { machineLevel } : present;
   }
 
   /**
    * Replaces the state of the group by a staged one, in a new instance. Resolves with that instance
    * once the state is durable and in use here, or with `undefined` if this member stops before.
    *
-   * @throws RangeError synchronously if this member has stopped, or another restore came first: nothing was changed.
+   * @throws RangeError synchronously if this member has stopped, another restore came first, or a level has changed
+   *   since the state was staged: nothing was changed.
    */
   restoreState(snapshot: SnapshotMeta): Promise<InstanceId | undefined> {
     const { status, driver } = this.#init;
@@ -200,6 +209,10 @@ export class OperatorActions {
       throw new RangeError(`the member has stopped: ${reason ?? state}`);
     if (snapshot.index <= driver.status.lastIndex)
       throw new RangeError("another state was restored during this upload");
+    if (!haveSameLevels(snapshot.configuration, this.#keptByRestore()))
+      throw new RangeError(
+        "the level of the group has changed during this upload: restore the state again",
+      );
     return this.#whenInUse(this.continueAlone(snapshot), previous);
   }
 
@@ -216,6 +229,10 @@ export class OperatorActions {
     }
     return hasStopped(status.value) ? undefined : instance;
   }
+}
+
+function haveSameLevels(a: Partial<Configuration>, b: Partial<Configuration>): boolean {
+  return (a.level ?? firstLevel) === (b.level ?? firstLevel) && a.machineLevel === b.machineLevel;
 }
 
 function notConfigured({ leader }: GroupStatus): MosaikError {

@@ -13,7 +13,13 @@ import type {
 import { bondLimits } from "../config.ts";
 import type { GroupIdentity } from "../group-key.ts";
 import type { GroupPolicy } from "../machine/machine-definition.ts";
-import { type MemberId, type MemberKind, memberId } from "../raft/membership.ts";
+import { firstLevel } from "../raft/limits.ts";
+import {
+  type Configuration,
+  type MemberId,
+  type MemberKind,
+  memberId,
+} from "../raft/membership.ts";
 import type { BondMessage, GroupLink, GroupProtocol } from "../wire.ts";
 import { BondDialer, BondedPeers } from "./dialing.ts";
 import { decodeFrames, encodeFrame, encodeSharedFrame, type Frame } from "./frames.ts";
@@ -94,8 +100,10 @@ export class PeerLinks {
   /** Peers that are members according to the log or another member. */
   #recorded: readonly PeerId[] = [];
   /** The feature level of the group: members that do not know it are refused (R20). */
-  #level = 0;
+  #level: number = firstLevel;
   #machineLevel = 0;
+  /** Nodes of an earlier release whose hello has shown that their state is not that of another instance. */
+  readonly #ofThisInstance = new Map<PeerId, MemberId>();
   readonly #lists = new BondedPeers();
   #revision = 0;
   /** The offer in the catalog by which others find this member. An observer has none. */
@@ -272,15 +280,35 @@ export class PeerLinks {
     return this.#byMember.get(member)?.memberKind === "observer";
   }
 
-  /**
-   * Sets the members of the configuration: they are dialled even if the catalog does not list them.
-   * Closes bonds with members that do not know its levels.
-   */
-  setMembers(peers: readonly PeerId[], level = 0, machineLevel = 0): void {
+  /** Sets the members of the configuration: they are dialled even if the catalog does not list them. */
+  setMembers(peers: readonly PeerId[]): void {
     this.#recorded = peers;
+    this.review();
+  }
+
+  /**
+   * Refuses the members that do not know the levels of a configuration. It must be committed, because otherwise the
+   * leader that would truncate it could be among them (R20).
+   */
+  requireLevels({ level = firstLevel, machineLevel = 0 }: Configuration): void {
+    if (level === this.#level && machineLevel === this.#machineLevel) return;
     this.#level = level;
     this.#machineLevel = machineLevel;
-    this.review();
+    this.#init.context.clock.soon(() => this.review());
+  }
+
+  /** Requires the levels of a node that has turned out to belong to no other instance, on its later bonds too. */
+  refuseEarlierRelease(member: MemberId): void {
+    const bond = this.#byMember.get(member);
+    if (bond === undefined) return;
+    this.#ofThisInstance.set(bond.link.peer, member);
+    this.#refuseIfOutdated(bond);
+  }
+
+  /** The latest level of the machine that this node and all bonded nodes know. */
+  get commonMachineLevel(): number {
+    const levels = [...this.#bonds.values()].map(({ machineVersion }) => machineVersion);
+    return Math.min(this.#init.machine.latestVersion, ...levels);
   }
 
   /** Updates the peers to dial, and closes bonds that are no longer allowed. */
@@ -438,12 +466,14 @@ export class PeerLinks {
     return true;
   }
 
-  #whyOutdated({ link, machineVersion, holdsState }: PeerLink): string | undefined {
+  #whyOutdated({ link, member, machineVersion, holdsState }: PeerLink): string | undefined {
     if (link.version < this.#level)
       return `the group uses version ${this.#level} of its protocol, and this member knows ${link.version}`;
     if (machineVersion >= this.#machineLevel) return undefined;
+    const isOurs =
+      this.#recorded.includes(link.peer) || this.#ofThisInstance.get(link.peer) === member;
     // Two instances of a group must meet whatever their levels are, so that one gives way or both report the split.
-    if (holdsState && !this.#recorded.includes(link.peer)) return undefined;
+    if (holdsState && !isOurs) return undefined;
     return `the group is at level ${this.#machineLevel}, and this member knows ${machineVersion}`;
   }
 

@@ -1,3 +1,4 @@
+import { firstLevel } from "./limits.ts";
 import {
   type AcceptedGenesis,
   type Ballot,
@@ -517,7 +518,7 @@ export function continueAlone(core: Core, instance: InstanceId, snapshot?: Snaps
   core.leaving.clear();
   core.instance = instance;
   core.sentCommit = 0;
-  core.continuedAloneMs = core.now;
+  core.startedMs = core.now;
   core.acceptor = undefined;
   core.raiseTerm(Math.max(core.term, core.firstTerm, snapshot?.term ?? 0) + 1);
   if (snapshot) {
@@ -641,6 +642,10 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
     core.unmetMembers.add(from);
     core.events.push({ kind: "instance-conflict", from, instance, isLed });
   }
+  if (mine && !knowsLevels(core, from)) {
+    core.events.push({ kind: "earlier-release", member: from });
+    return;
+  }
   const isRoom = role.state === "leader" && role.joins.size < core.limits.membersMax;
   const { memberKind: kind, isVolatile } = message;
   const joins =
@@ -654,6 +659,14 @@ export function onHello(core: Core, from: MemberId, message: Hello): void {
     // A newcomer starts as a learner. With an empty log, its vote would only raise the majority.
     role.joins.set(from, { id: from, kind, voting: false, ...(isVolatile && { isVolatile }) });
   }
+}
+
+/** True if a bonded node knows the levels of the latest configuration, to which it would be added (R20). */
+function knowsLevels({ membership, levels, machineLevels }: Core, id: MemberId): boolean {
+  const { level = firstLevel, machineLevel = firstLevel } = membership.latest;
+  return (
+    level <= (levels.get(id) || firstLevel) && machineLevel <= (machineLevels.get(id) || firstLevel)
+  );
 }
 
 /** A node that has lost its log still has its place in a placed group, and takes it again unasked (R23). */

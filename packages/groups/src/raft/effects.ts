@@ -245,6 +245,8 @@ export type RaftEvent =
   | { readonly kind: "message-refused"; readonly from: MemberId; readonly reason: string }
   /** At the leader: a member that asked to leave was removed or demoted. */
   | { readonly kind: "left"; readonly member: MemberId }
+  /** A node that belongs to no other instance does not know the levels of this one (R20). */
+  | { readonly kind: "earlier-release"; readonly member: MemberId }
   /** At an observer: a member could not serve as its source for long. */
   | { readonly kind: "useless-source"; readonly member: MemberId }
   /**
@@ -290,6 +292,8 @@ export interface RaftStatus {
   readonly term: number;
   readonly leader: MemberId | undefined;
   readonly configuration: Configuration;
+  /** The latest configuration that this member knows to be committed. */
+  readonly committedConfiguration: Configuration;
   /** The settings of the group, once they are committed. */
   readonly settings: GroupSettings | undefined;
   /** The limits in use: the latest settings in the log replace the own options. */

@@ -179,10 +179,16 @@ export function settingsOf(limits: GivenSettings): Partial<GroupSettings> {
 export const firstLevel = 1;
 
 /**
- * For how long a member that continues a group alone leaves the machine's level as it is, in milliseconds. The other
+ * For how long the leader of a continued group leaves the machine's level as it is, in milliseconds. The other
  * members need a few seconds to join the new instance, and those of an earlier release would be locked out (R20).
  */
 export const rejoinMs = 60_000;
+
+/**
+ * A restored state gets a position that is a multiple of this, and at least this far ahead of the log.
+ * So positions keep rising, although commands are committed while the state is uploaded.
+ */
+export const restorePositionStep = 1_000_000_000;
 
 /** Upper limit for founders and voters: each voter adds a copy and a reply per commit. */
 export const foundersMax = 7;

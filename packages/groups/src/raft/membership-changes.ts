@@ -1,7 +1,14 @@
-import { firstLevel, rejoinMs, settingsOf, settingsProblem } from "./limits.ts";
+import {
+  firstLevel,
+  rejoinMs,
+  restorePositionStep,
+  settingsOf,
+  settingsProblem,
+} from "./limits.ts";
 import {
   type Configuration,
   configuration,
+  hasPredecessor,
   haveSameVoters,
   isLegalChange,
   isMajority,
@@ -338,11 +345,21 @@ const upgraded: Plan = function* (core, _leader, current) {
  */
 const machineUpgraded: Plan = function* (core, _leader, current) {
   const present = current.machineLevel ?? firstLevel;
-  if (core.machineLevel <= present || core.now < core.continuedAloneMs + rejoinMs) return;
+  if (core.machineLevel <= present || awaitsMembers(core)) return;
   if (current.members.some(({ id }) => id !== core.id && !core.machineLevels.has(id))) return;
   const machineLevel = Math.min(core.machineLevel, ...core.machineLevels.values());
   if (machineLevel > present) yield [{ ...current, machineLevel }, core.limits.minVoters];
 };
+
+/**
+ * True while members that a restore or a recovery has dropped may still be on their way back. The log does not say
+ * when that happened, so each member counts from its own start. A state that was restored before any bootstrap has no
+ * predecessor, and shows only by its position.
+ */
+function awaitsMembers(core: Core): boolean {
+  if (core.now >= core.startedMs + rejoinMs) return false;
+  return hasPredecessor(core.instance) || core.commit >= restorePositionStep;
+}
 
 const configured: Plan = function* (core, { wanted }, current) {
   const settings = current.settings && { ...current.settings, ...wanted };

@@ -51,6 +51,11 @@ export function successorName(
   return instanceName(bornMs, [drawn, ...ancestors].join("."), isInMemory);
 }
 
+/** True if an instance has continued or replaced another one. */
+export function hasPredecessor(instance: string): boolean {
+  return ancestorsOf(instance).length > 0;
+}
+
 /** True if an instance succeeds another instance, directly or not. */
 export function isSuccessor(instance: string, other: string): boolean {
   return ancestorsOf(instance).includes(digitsOf(other)) || hasReplaced(instance, other);

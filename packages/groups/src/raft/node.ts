@@ -512,13 +512,15 @@ function obstacleOf(core: Core): string | undefined {
 
 function statusOf(core: Core): RaftStatus {
   const { role, instance, term, leader, membership, log, commit, sentCommit, halted } = core;
+  const committedConfiguration = membership.committed(commit);
   return {
     role: role.state,
     instance,
     term,
     leader,
     configuration: membership.latest,
-    settings: membership.committed(commit).settings,
+    committedConfiguration,
+    settings: committedConfiguration.settings,
     limits: core.limits,
     isChanging: membership.voterSets(commit).length > 1,
     configurationIndex: membership.latestIndex,

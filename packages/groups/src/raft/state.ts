@@ -77,8 +77,8 @@ export class Core {
   /** The latest level of the state machine at this member, and at each node with a bond. */
   readonly machineLevel: number;
   readonly machineLevels = new Map<MemberId, number>();
-  /** When this member last continued the group alone. */
-  continuedAloneMs: number = Number.NEGATIVE_INFINITY;
+  /** When this member started, or last continued the group alone. */
+  startedMs: number;
   /**
    * Members whose bond was lost and has not come back. This suggests a crash long before a timeout
    * would.
@@ -200,6 +200,7 @@ export class Core {
     this.term = init.term ?? 0;
     this.obstacle = init.obstacle;
     this.now = init.nowMs;
+    this.startedMs = init.nowMs;
     this.leaderContactMs = Number.NEGATIVE_INFINITY;
     this.joins = init.joins;
     this.joinsOnly = init.joinsOnly === true || init.joins !== undefined;

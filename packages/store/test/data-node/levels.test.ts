@@ -7,15 +7,17 @@ import { expect, test } from "vitest";
 import type { NodeInit } from "../../../discovery/test/simulated-network.ts";
 import { modelEngine } from "../../src/engine/disk/memory/index.ts";
 import { call } from "../../src/engine/operation.ts";
+import { Registry } from "../../src/engine/registry.ts";
 import { defineMap, keyspaceClient } from "../../src/index.ts";
 import { type DataNodeWiring, wiredDataNode } from "../../src/internal.ts";
-import { latestLevel } from "../../src/server/kinds.ts";
+import { builtInKinds, latestLevel } from "../../src/server/kinds.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
-import { type Cluster, inCluster, type Server } from "../cluster.ts";
+import { type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
 import { newWrite, nextLevel, nextRelease } from "./next-release.ts";
 
 const Stock = defineMap("stock", { schema: v.number() });
 const next = { registry: nextRelease };
+const previous = { registry: new Registry(builtInKinds, latestLevel) };
 
 /** Starts a data node that can take and restore backups. */
 function startInspectable(cluster: Cluster, options: DataNodeWiring, init?: NodeInit) {
@@ -48,7 +50,10 @@ async function backUp(node: Inspectable): Promise<Uint8Array[]> {
   return parts;
 }
 
-async function restore(node: Inspectable, backup: Uint8Array[]): Promise<void> {
+async function restore(
+  node: Inspectable,
+  backup: Uint8Array[] | AsyncIterable<Uint8Array>,
+): Promise<void> {
   await using inspection = await node.diagnostics.inspect(node.peer);
   await uploadSnapshot(inspection, node.dataNode.group.id, backup);
 }
@@ -140,3 +145,132 @@ test("an unused key space in memory gives way to a key space of an earlier level
     await untilSettled(cluster, old, alone);
     expect(levelOf(alone)).toBe(latestLevel);
   }));
+
+test("a leader that has stored a raise alone drops it when the others have gone back", () =>
+  inCluster(
+    async (cluster) => {
+      const nodes: Server[] = [await cluster.dataNode(next), await cluster.dataNode(next)];
+      const old = await cluster.dataNode();
+      await untilSettled(cluster, ...nodes, old);
+      await old.close();
+      await cluster.sleep(5_000);
+      const leader = leaderOf(nodes);
+      const { status } = leader.dataNode.group;
+      const beforeRaise = status.value.lastPosition;
+      const others: Server[] = [
+        ...nodes.filter((one) => one !== leader),
+        await cluster.restart(old, {}, next),
+      ];
+      await cluster.until(() => status.value.lastPosition > beforeRaise, 20_000);
+      for (const node of others) cluster.kill(node);
+      await cluster.sleep(100);
+      cluster.kill(leader);
+      const back = await Promise.all(others.map((node) => cluster.restart(node, {}, previous)));
+      await cluster.within(30_000, Promise.all(back.map((node) => node.data.list())));
+      await expect(cluster.restart(leader, {}, previous)).rejects.toThrow("knows only level");
+
+      const returned = await cluster.restart(leader, {}, next);
+      await untilSettled(cluster, returned, ...back);
+      await returned.close();
+      back.push(await cluster.restart(leader, {}, previous));
+      await untilSettled(cluster, ...back);
+      expect(back.map(levelOf)).toEqual([latestLevel, latestLevel, latestLevel]);
+    },
+    { latencyMs: [20, 25] },
+  ));
+
+test("a former member of the previous release is not added again, and is told why", () =>
+  inCluster(async (cluster) => {
+    const old = await cluster.dataNode({ founders: 1, storage: memoryStorage() });
+    await untilSettled(cluster, old);
+    const start = () => cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() });
+    const nodes = [await start(), await start(), await start()];
+    await untilSettled(cluster, old, ...nodes);
+    await cluster.sleep(5_000);
+    cluster.pause(old);
+    await cluster.until(() => nodes.every((node) => levelOf(node) === nextLevel), 120_000);
+    const sizes = new Set([3]);
+    leaderOf(nodes).dataNode.group.status.subscribe(({ members }) => sizes.add(members.length));
+    cluster.resume(old);
+    await cluster.sleep(30_000);
+    expect([...sizes]).toEqual([3]);
+    expect(old.dataNode.group.status.value.alarms[0]?.reason).toContain(
+      `the group is at level ${nextLevel}`,
+    );
+  }));
+
+test("a restore is refused if the level rises during its upload", () =>
+  inCluster(async (cluster) => {
+    const node = await startInspectable(cluster, { ...next, founders: 2 });
+    const old = await cluster.dataNode({ founders: 2 });
+    await untilSettled(cluster, node, old);
+    const backup = await backUp(node);
+    async function* slowly() {
+      yield* backup.slice(0, -1);
+      await cluster.sleep(500);
+      await old.close();
+      await cluster.restart(old, {}, next);
+      await cluster.until(() => levelOf(node) === nextLevel, 20_000);
+      yield* backup.slice(-1);
+    }
+    await expect(restore(node, slowly())).rejects.toThrow("has changed during this upload");
+    await restore(node, backup);
+    expect(levelOf(node)).toBe(nextLevel);
+  }));
+
+test.each([
+  ["with a log", 1],
+  ["without a log", 3],
+])(
+  "a restore on a data node %s waits for an old one, even across a restart",
+  async (_, founders) => {
+    let backup: Uint8Array[] = [];
+    await inCluster(async (cluster) => {
+      const source = await startInspectable(cluster, { founders: 1 });
+      await (await source.open(Stock)).set("nail", 1);
+      backup = await backUp(source);
+    });
+    await inCluster(async (cluster) => {
+      const old = await cluster.dataNode({ founders });
+      await cluster.sleep(5_000);
+      const options = { ...next, founders, storage: cluster.newStorage() };
+      const init = { secretKey: new Uint8Array(32).fill(7) };
+      const node = await startInspectable(cluster, options, init);
+      await cluster.sleep(15_000);
+      cluster.pause(old);
+      await restore(node, backup);
+      cluster.kill(old);
+      expect(levelOf(node)).toBe(latestLevel);
+      await node.close();
+      const restarted = await startInspectable(cluster, options, init);
+      await cluster.sleep(20_000);
+      expect(levelOf(restarted)).toBe(latestLevel);
+      await cluster.until(() => levelOf(restarted) === nextLevel, 60_000);
+    });
+  },
+);
+
+test.each(["is upgraded", "gets a rival"])(
+  "a space keeps its only replica until the old target of its copy %s",
+  (how) =>
+    inCluster(async (cluster) => {
+      const options = { founders: 1, replicas: 1, replaceAfterMs: 10_000 };
+      const holder = await cluster.dataNode({ ...options, ...next });
+      const stock = await (await cluster.client()).open(Stock);
+      await stock.set("nail", 1);
+      const old = await cluster.dataNode(options);
+      await cluster.sleep(5_000);
+      const leaving = holder.dataNode.leave();
+      await cluster.sleep(25_000);
+      expect(old.dataNode.spaces.has("default")).toBe(true);
+      expect(holder.dataNode.group.status.value.members).toMatchObject([{ peer: holder.peer }]);
+      await stock.set("nail", 2);
+      if (how === "is upgraded") {
+        await old.close();
+        await cluster.restart(old, {}, next);
+      } else await cluster.dataNode({ ...options, ...next });
+      await cluster.within(60_000, leaving);
+      await holder.close();
+      expect(await stock.get("nail")).toBe(2);
+    }),
+);
