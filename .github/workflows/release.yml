@@ -72,7 +72,7 @@ jobs:
           }
       - run: pnpm run build
       - name: Members of the last release can be upgraded one by one
-        run: pnpm upgrade-test --json
+        run: pnpm upgrade-test --json # Porcupine needs Go, which the image of the runner has
       - uses: changesets/action/publish@v2
       - name: Each release gets its SBOM, the list of all packages that it installs or bundles
         run: |

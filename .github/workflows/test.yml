@@ -43,4 +43,4 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # the last release is started from its commit
       - uses: ./.github/actions/install
-      - run: pnpm upgrade-test --short
+      - run: pnpm upgrade-test --short # Porcupine needs Go, which the image of the runner has

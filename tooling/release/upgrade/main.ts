@@ -3,32 +3,26 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { createProcessReaper } from "@mosaik/testing/internal/processes";
+import { present, type Release } from "../../../packages/mosaik/test/soak/release.ts";
 import { root } from "../src/workspace.ts";
-import { Cluster } from "./cluster.ts";
-import {
-  checkOut,
-  findCommit,
-  lastRelease,
-  next,
-  packAndInstall,
-  present,
-  type Release,
-} from "./releases.ts";
-import { type Step, shortPlan, upgrade, wholePlan } from "./upgrade.ts";
+import { next } from "./next-release.ts";
+import { checkOut, findCommit, lastRelease, packAndInstall } from "./releases.ts";
+import { shortPlan, upgrade, wholePlan } from "./upgrade.ts";
 
 /*
- * Upgrades a cluster of real processes under load from an earlier release to the present code, member by
- * member, with one of them back and forth:
+ * Upgrades data nodes and clients from an earlier release to the present code, one process at a time, with crashes
+ * and rollbacks on the way. The load and the checks are those of `pnpm soak all`, so it needs Go:
  *
  *   pnpm upgrade-test [--from COMMIT] [--seconds 5] [--sources] [--short] [--json]
  *
  * `--from`: a commit or a tag; by default the last release. If there is none yet, the present code is upgraded to
  * a made-up next release instead. `--seconds`: the time under load between two steps.
  * `--sources`: run both from their sources, instead of building, packing and installing what is published.
- * `--short`: from their sources, until most members have the present code, and one step back. It is not part of
- * the tests: members elect a new leader after half a second of silence, which a machine full of tests causes.
- * Fails if something acknowledged is lost, if a stream stops for longer than a restart, or if there is no write
- * for longer than an election timeout, and the time for which a busy machine let members wait.
+ * `--short`: from their sources, until most data nodes have the later release, and one step back.
+ *
+ * It also fails if a clean restart stops a stream for longer than the restart takes, or all writes for longer than an
+ * election timeout and the time for which a busy machine let the processes wait. That is why it is not part of the
+ * tests: data nodes elect a new leader after half a second of silence, which a machine full of tests causes.
  */
 const { values } = parseArgs({
   options: {
@@ -47,21 +41,18 @@ if (wanted !== undefined && commit === undefined) {
   process.exit(2);
 }
 const say = (line: string): boolean => process.stderr.write(`${line}\n`);
-const onStep = ({ step, writesMs, itemsMs, restartMs, lost }: Step): void => {
-  const pauses = `${writesMs} ms without a write, ${itemsMs} ms without an item of a stream`;
-  say(`${step}: ready after ${restartMs} ms, ${pauses}, ${lost.length} losses`);
-};
 const folder = await mkdtemp(join(tmpdir(), "mosaik-upgrade-"));
 const reaper = createProcessReaper("upgrade test", folder);
 try {
   const [from, to] = await releases();
   const loadMs = Number(values.seconds) * 1_000;
   const plan = values.short ? shortPlan : wholePlan;
-  const report = await upgrade(new Cluster(folder, reaper), { from, to, plan, loadMs, onStep });
-  for (const problem of report.problems) say(problem);
+  const report = await upgrade({ from, to, plan, loadMs });
+  for (const pause of report.longPauses) say(pause);
+  const hasPassed = report.violations.length === 0 && report.longPauses.length === 0;
   process.stdout.write(values.json ? `${JSON.stringify(report)}\n` : "");
-  say(report.problems.length === 0 ? "the releases can be mixed" : "FAILED");
-  process.exitCode = report.problems.length === 0 ? 0 : 1;
+  say(hasPassed ? "the releases can be mixed" : "FAILED");
+  process.exitCode = hasPassed ? 0 : 1;
 } finally {
   await reaper.close();
 }

@@ -1,33 +1,8 @@
-import { copyFile, mkdir, rm, writeFile } from "node:fs/promises";
+import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import type { Release } from "../../../packages/mosaik/test/soak/release.ts";
 import { CommandError, pnpm, run } from "../src/run.ts";
 import { packAll } from "../src/tarball.ts";
-
-/** A release whose members can be started. */
-export interface Release {
-  /** `present`, `next`, or the commit. */
-  readonly name: string;
-  /** The program of a member, beside the packages that it imports. */
-  readonly program: string;
-  /** Arguments of Node.js. */
-  readonly execArgv: readonly string[];
-}
-
-const program = join(import.meta.dirname, "member.ts");
-
-/** The code of the working tree, from its sources. */
-export const present: Release = {
-  name: "present",
-  program,
-  execArgv: ["--conditions=mosaik-source"],
-};
-
-/** A made-up next release: the code of the working tree, with every protocol one version later. */
-export const next: Release = {
-  name: "next",
-  program,
-  execArgv: [...present.execArgv, "--import", import.meta.resolve("./next-release.ts")],
-};
 
 /** The tag of the last release; `undefined` if there is none yet. */
 export function lastRelease(): Promise<string | undefined> {
@@ -64,11 +39,9 @@ export async function checkOut(
   await run("git", ["archive", "--output", archive, commit]);
   await run("tar", ["-xf", archive, "-C", folder]);
   await rm(archive);
-  const part = tools ? [] : ["--filter", "@mosaik/examples..."];
+  const part = tools ? [] : ["--filter", "mosaik..."];
   await pnpm([...part, "install", "--frozen-lockfile", "--prefer-offline"], { cwd: folder });
-  const copy = join(folder, "examples", "upgraded-member.ts"); // where all packages can be imported
-  await copyFile(program, copy);
-  return { name: commit.slice(0, 7), program: copy, execArgv: present.execArgv };
+  return { name: commit.slice(0, 7), folder: join(folder, "packages", "mosaik") };
 }
 
 /** Packages as they would be published from the sources in a folder: built, packed and installed into a new one. */
@@ -81,10 +54,8 @@ export async function packAndInstall(
   await pnpm(["run", "build", "--filter=mosaik"], { cwd: sources });
   const tarballs = await packAll(folder, { cwd: sources, filter: "mosaik..." });
   const ours = tarballs.map((one) => [one.name, `file:${one.file}`]);
-  const dependencies = { ...Object.fromEntries(ours), zod: "4" };
+  const dependencies = Object.fromEntries(ours);
   await writeFile(join(folder, "package.json"), JSON.stringify({ type: "module", dependencies }));
   await run("npm", ["install", "--no-audit", "--no-fund", "--prefer-offline"], { cwd: folder });
-  const copy = join(folder, "member.ts");
-  await copyFile(program, copy);
-  return { name, program: copy, execArgv: [] };
+  return { name, folder, isPacked: true };
 }

@@ -1,89 +1,153 @@
-import { setTimeout as pause } from "node:timers/promises";
-import type { Cluster, Pauses } from "./cluster.ts";
-import type { Release } from "./releases.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Mover } from "../../../packages/mosaik/test/soak/mover.ts";
+import type { Release } from "../../../packages/mosaik/test/soak/release.ts";
+import { runSoak } from "../../../packages/mosaik/test/soak/run.ts";
+import { storm } from "../../../packages/mosaik/test/soak/storm.ts";
+import type { Scene, SoakStory } from "../../../packages/mosaik/test/soak/story.ts";
+import { expectDifferences } from "./differences.ts";
+import { next } from "./next-release.ts";
+import { PauseMeter, type Pauses } from "./pauses.ts";
 
-/** One election timeout of the members, ms: the longest time without a write that a stop may cause. */
+/** One election timeout of the data nodes, ms: the longest time without a write that a clean stop may cause. */
 const electionMs = 450;
 
-/** Members that a write passes, one after the other: each may wait for a busy machine. */
-const membersPerWrite = 3;
+/** Processes that a write passes, one after the other: each may wait for a busy machine. */
+const processesPerWrite = 3;
+
+/** A process is ended, and starts again with the later release or the earlier one. */
+interface Restart {
+  readonly of: "dataNodes" | "clients";
+  readonly index: number;
+  readonly how: "close" | "kill";
+  readonly release: "from" | "to";
+}
+
+/** As far as most data nodes have the later release, and one step back. */
+export const shortPlan: readonly Restart[] = [
+  { of: "dataNodes", index: 0, how: "close", release: "to" },
+  { of: "clients", index: 0, how: "close", release: "to" },
+  { of: "dataNodes", index: 1, how: "close", release: "to" },
+  // For a while only the later release runs. It must not switch, and must write nothing that the earlier one misreads.
+  { of: "dataNodes", index: 2, how: "kill", release: "from" },
+  { of: "dataNodes", index: 1, how: "close", release: "from" },
+];
+
+/** The whole upgrade. Some clients keep the earlier release to the end. */
+export const wholePlan: readonly Restart[] = [
+  ...shortPlan,
+  { of: "dataNodes", index: 1, how: "close", release: "to" },
+  // The earlier release replays a log that the later one has applied.
+  { of: "dataNodes", index: 0, how: "kill", release: "from" },
+  { of: "dataNodes", index: 0, how: "close", release: "to" },
+  { of: "dataNodes", index: 2, how: "close", release: "to" },
+  { of: "clients", index: 1, how: "close", release: "to" },
+  { of: "clients", index: 3, how: "close", release: "to" },
+];
+
+interface UpgradeOptions {
+  readonly from: Release;
+  readonly to: Release;
+  readonly plan: readonly Restart[];
+  /** The time under load before the first step and after each, in milliseconds. */
+  readonly loadMs: number;
+}
 
 /** The result of one restart under load. */
-export interface Step extends Pauses {
+interface Step extends Pauses {
   readonly step: string;
-  /** Acknowledged items that are missing, by member and collection. */
-  readonly lost: readonly string[];
+  readonly how: Restart["how"];
+  /** From the stop of the process until the data nodes have settled and the clients write, in milliseconds. */
+  readonly restartMs: number;
 }
 
 /** The result of an upgrade under load. */
-export interface UpgradeReport {
+interface UpgradeReport {
   readonly from: string;
   readonly to: string;
-  /** The longest time without a write while no member was stopped: what the machine costs. */
+  /** The longest time without a write while no process was stopped: what the machine costs. */
   readonly steadyMs: number;
   readonly steps: readonly Step[];
-  /** Violations of what an upgrade promises, in words; empty where the releases can be mixed. */
-  readonly problems: readonly string[];
+  /** How often the workloads have done each thing. */
+  readonly counts: Readonly<Record<string, number>>;
+  /** The promises that were broken. No busy machine excuses them. */
+  readonly violations: readonly string[];
+  /** The pauses that were longer than a clean restart may cause. */
+  readonly longPauses: readonly string[];
 }
 
-/** Restarts of members, by their position: to the later release, or back to the earlier one. */
-type Plan = readonly (readonly [member: 0 | 1 | 2, release: "from" | "to"])[];
-
-/** The whole upgrade, with one step back on the way. */
-export const wholePlan: Plan = [
-  [0, "to"],
-  [1, "to"],
-  [1, "from"],
-  [1, "to"],
-  [2, "to"],
-];
-/** As far as most members have the later release, and one step back. */
-export const shortPlan: Plan = wholePlan.slice(0, 3);
-
-/**
- * Replaces members of a cluster one after the other while they write.
- *
- * @param loadMs - Time under load before the first step, and after each.
- */
-export async function upgrade(
-  cluster: Cluster,
-  init: {
-    readonly from: Release;
-    readonly to: Release;
-    readonly plan: Plan;
-    readonly loadMs: number;
-    readonly onStep?: (step: Step) => void;
-  },
-): Promise<UpgradeReport> {
-  const { from, to, plan, loadMs, onStep } = init;
-  await cluster.begin(from);
-  await pause(loadMs);
-  const { writesMs: steadyMs } = cluster.takePauses();
+/** Restarts one process after the other, under the workloads and the checks of `pnpm soak all`. */
+export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
+  const { from, to, plan, loadMs } = options;
   const steps: Step[] = [];
-  for (const [member, which] of plan) {
-    const [name = "", release] = [cluster.names[member], init[which]];
-    await cluster.replace(name, release);
-    await pause(loadMs);
-    const lost = await cluster.findLost();
-    const step = { step: `${name} to ${release.name}`, ...cluster.takePauses(), lost };
-    onStep?.(step);
-    steps.push(step);
-  }
-  const problems = steps.flatMap((step) => problemsOf(step, steadyMs));
-  return { from: from.name, to: to.name, steadyMs, steps, problems };
+  let steadyMs = 0;
+  const story: SoakStory = {
+    ...storm,
+    dataNodes: 3,
+    founders: () => 3,
+    canLosePower: false,
+    // Two processes have a pulse, so that one of them always runs.
+    clients: storm.clients.map((clients, index) => (index < 2 ? [...clients, ["pulse"]] : clients)),
+    faults: [],
+    async play(scene) {
+      const { cluster, node } = scene;
+      const meter = new PauseMeter(cluster);
+      cluster.models.push(meter);
+      // Both spaces get a part of the load.
+      const [set] = cluster.models.flatMap((model) => model.set ?? []);
+      await cluster.setWriting(true);
+      if (set !== undefined) await new Mover(cluster, node).move(set);
+      if (to === next) await expectDifferences(scene);
+      steadyMs = (await meter.during(() => sleep(loadMs))).writesMs;
+      for (const planned of plan) steps.push(await restart(scene, meter, planned, options));
+      await scene.audit();
+    },
+  };
+  const { violations, counts } = await runSoak(story, { release: from, seed: 1 });
+  const longPauses = steps.flatMap((step) => longPausesOf(step, steadyMs));
+  return { from: from.name, to: to.name, steadyMs, steps, counts, violations, longPauses };
 }
 
-function problemsOf(
-  { step, writesMs, itemsMs, restartMs, stallMs, lost }: Step,
+async function restart(
+  scene: Scene,
+  meter: PauseMeter,
+  { of, index, how, release }: Restart,
+  options: UpgradeOptions,
+): Promise<Step> {
+  const { cluster } = scene;
+  const host = cluster[of][index];
+  if (host === undefined) throw new RangeError(`the ${of} have no process ${index}`);
+  const isMadeUp = options.to === next;
+  let restartMs = 0;
+  const pauses = await meter.during(async () => {
+    const stoppedAt = cluster.now;
+    await host.stop(how);
+    if (isMadeUp && how === "kill") await expectDifferences(scene);
+    host.release = options[release];
+    await host.start();
+    await Promise.all([cluster.settle(), meter.expectWrites()]);
+    restartMs = Math.round(cluster.now - stoppedAt);
+    if (isMadeUp) await expectDifferences(scene);
+    await sleep(options.loadMs);
+  });
+  const step = `${host.name} ${how === "kill" ? "crashes" : "closes"} and starts as ${host.release.name}`;
+  scene.note(
+    step,
+    `ready after ${restartMs} ms, ${pauses.writesMs} ms without a write, ${pauses.itemsMs} ms without an item of a stream`,
+  );
+  return { step, how, restartMs, ...pauses };
+}
+
+function longPausesOf(
+  { step, how, writesMs, itemsMs, restartMs, stallMs }: Step,
   steadyMs: number,
 ): string[] {
-  const writesMsMax = electionMs + steadyMs + membersPerWrite * stallMs;
+  const writesMsMax = electionMs + steadyMs + processesPerWrite * stallMs;
   return [
-    ...lost.map((line) => `${step}: ${line}`),
     ...(itemsMs > restartMs
       ? [`${step}: a stream stopped for ${itemsMs} ms, longer than the restart`]
       : []),
-    ...(writesMs > writesMsMax
+    // A leader that crashes hands over to nobody, and an election may take several rounds.
+    ...(how === "close" && writesMs > writesMsMax
       ? [`${step}: no write for ${writesMs} ms, at most ${writesMsMax} ms were expected`]
       : []),
   ];

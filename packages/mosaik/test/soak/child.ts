@@ -109,8 +109,16 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
 }
 
 function replicaOf(status: GroupStatus): Replica {
-  const { online, state, reason, instance, alarms, role, term, members, settings } = status;
-  const replica = { online, state, reason, instance, alarms: alarms.map((one) => one.reason) };
+  const { online, state, reason, instance, version, alarms, role, term, members, settings } =
+    status;
+  const replica = {
+    online,
+    state,
+    reason,
+    instance,
+    version,
+    alarms: alarms.map((one) => one.reason),
+  };
   if (role !== "leader" || settings === undefined) return replica;
   const voters = members.filter(({ voting, bonded }) => voting && bonded).length;
   return { ...replica, leads: { term, voters, target: settings.maxVoters } };

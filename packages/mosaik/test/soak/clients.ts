@@ -1,11 +1,12 @@
 import { seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import { Dice } from "@mosaik/simulator";
+import { Dice } from "@mosaik/simulator/dice";
 import { createNode } from "mosaik";
 import { Program, type Role, roles } from "../../../store/test/simulation/program.ts";
 import type { BackgroundRole, Launch, Line, Running } from "./messages.ts";
 import { append, consume, follow } from "./workloads/event-log.ts";
 import { call, serve, stream, topic } from "./workloads/messaging.ts";
+import { pulse } from "./workloads/pulse.ts";
 import { fulfil } from "./workloads/shop-worker.ts";
 import type { Player } from "./workloads/workload.ts";
 
@@ -19,6 +20,7 @@ const backgroundPrograms: Record<BackgroundRole, (player: Player) => Promise<voi
   topic,
   serve,
   call,
+  pulse,
   "old-shop": (player) => fulfil(player, "old"),
   "new-shop": (player) => fulfil(player, "new"),
 };

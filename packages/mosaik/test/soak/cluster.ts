@@ -25,6 +25,7 @@ import {
   type Replica,
 } from "./messages.ts";
 import { buildUndoLibrary, Disk } from "./power/disk.ts";
+import { present, type Release } from "./release.ts";
 import type { Model } from "./workloads/workload.ts";
 
 /** The time in which anything must work again, in milliseconds. It is many times what a quiet machine needs. */
@@ -47,7 +48,9 @@ export class Cluster {
   readonly reaper: ProcessReaper;
   readonly journal: Journal = new Journal();
   /** What all processes have in common. */
-  readonly shared: Pick<Launch, "network" | "secret" | "journal" | "originMs" | "planted">;
+  readonly shared: Pick<Launch, "network" | "secret" | "journal" | "originMs">;
+  /** The release that a new machine has. */
+  readonly release: Release;
   readonly spaces: readonly string[];
   /** They get every line of the journal. */
   readonly models: Model[] = [];
@@ -74,14 +77,15 @@ export class Cluster {
     random: Random,
     reaper: ProcessReaper,
     setup: Setup,
-    planted: Launch["planted"],
+    release: Release,
   ) {
     this.folder = folder;
     this.random = random;
     this.reaper = reaper;
     const secret = randomBytes(32).toString("hex");
     const journal = join(folder, "journal");
-    this.shared = { network: "soak", secret, journal, originMs: machineMs(), planted };
+    this.shared = { network: "soak", secret, journal, originMs: machineMs() };
+    this.release = release;
     this.spaces = setup.spaces;
     this.#log = new Console(createWriteStream(join(folder, "output-of-checker")));
     this.#journalFile = new GrowingFile(journal);
@@ -293,6 +297,7 @@ export class Cluster {
         case "function":
         case "step":
         case "effect":
+        case "pulse":
           break;
         default:
           if (line.kind === "held") this.count(line.name);
@@ -341,6 +346,8 @@ export class Cluster {
 export class Host {
   readonly name: string;
   readonly part: Part;
+  /** What its process loads when it starts. */
+  release: Release;
   /** The latest word of its present process. */
   heartbeat: Heartbeat | undefined;
   /** Set if its process has ended by itself. */
@@ -360,6 +367,7 @@ export class Host {
     this.#cluster = cluster;
     this.name = name;
     this.part = part;
+    this.release = cluster.release;
   }
 
   get status(): Heartbeat["dataNode"] {
@@ -396,6 +404,7 @@ export class Host {
     const launch: Launch = {
       ...cluster.shared,
       ...this.part,
+      release: this.release,
       seeds: cluster.seeds,
       blocked: cluster.blockedFor(this),
       life: ++this.#lives,
@@ -403,10 +412,10 @@ export class Host {
     };
     const output = openSync(this.output.path, "a");
     const child = fork(join(import.meta.dirname, "launch.ts"), [JSON.stringify(launch)], {
-      execArgv: ["--conditions=mosaik-source"],
+      execArgv: this.release.isPacked ? [] : ["--conditions=mosaik-source"],
       env: {
         NODE_COMPILE_CACHE: processEnv["NODE_COMPILE_CACHE"],
-        ...(launch.planted === undefined ? process.env : withSources()),
+        ...(this.release === present ? process.env : withSources()),
         ...this.#disk?.env,
       },
       stdio: ["ignore", output, output, "ipc"],

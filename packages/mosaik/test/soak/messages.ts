@@ -1,7 +1,7 @@
-import type { Patch } from "@mosaik/simulator/plant";
 import type { Effect } from "../../../store/test/jobs/workflow/simulation/shop/books.ts";
 import type { Event } from "../../../store/test/simulation/events.ts";
 import type { Role } from "../../../store/test/simulation/program.ts";
+import type { Release } from "./release.ts";
 
 /** The argument of a process, as JSON. */
 export type Launch = {
@@ -14,8 +14,7 @@ export type Launch = {
   readonly originMs: number;
   /** The ports that it cannot reach at its start. */
   readonly blocked: readonly number[];
-  /** The patches of a bug to plant. */
-  readonly planted: readonly Patch[] | undefined;
+  readonly release: Release;
   readonly life: number;
   readonly seed: number;
 } & Part;
@@ -49,6 +48,7 @@ export type BackgroundRole =
   | "topic"
   | "serve"
   | "call"
+  | "pulse"
   | "old-shop"
   | "new-shop";
 
@@ -91,6 +91,8 @@ export interface Replica {
   readonly state: string;
   readonly reason: string | undefined;
   readonly instance: string;
+  /** The version of the protocol on which the members have agreed (rule R20 of groups). */
+  readonly version: number;
   readonly alarms: readonly string[];
   /** Set if it leads the space: its term, how many voters answer, and how many there should be. */
   readonly leads?: { readonly term: number; readonly voters: number; readonly target: number };
@@ -102,6 +104,7 @@ export type Line =
   | EventLogLine
   | CallLine
   | ShopLine
+  | PulseLine
   | { readonly kind: "count"; readonly what: string; readonly times?: number }
   | {
       readonly kind: "stall";
@@ -137,6 +140,12 @@ export interface CallLine {
   readonly id: string;
   readonly fate: "ran" | "refused" | "answered";
 }
+
+/** A client's write was acknowledged, or it has received an item from the client `producer`. */
+type PulseLine = { readonly kind: "pulse"; readonly process: number; readonly at: number } & (
+  | { readonly of: "writes" }
+  | { readonly of: "items"; readonly producer: number }
+);
 
 /** An entry in the books of an order. */
 type ShopLine = { readonly order: number } & (

@@ -1,6 +1,6 @@
 // The list, the set and the priority queue of the simulation: their calls, their models, and the check against the log.
 import { isDeepStrictEqual } from "node:util";
-import { overlaps } from "@mosaik/simulator";
+import { overlaps } from "@mosaik/simulator/period";
 import { defineList, definePriorityQueue, defineSet } from "mosaik";
 import { z } from "zod";
 import type { Step, StructureCall, StructureOperation, StructureResult } from "./events.ts";

@@ -1,6 +1,6 @@
 import { seededRandom } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
-import { Dice } from "@mosaik/simulator";
+import { Dice } from "@mosaik/simulator/dice";
 import { Books, type Effect } from "../../../../store/test/jobs/workflow/simulation/shop/books.ts";
 import {
   drawOrder,

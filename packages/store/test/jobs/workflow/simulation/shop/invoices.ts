@@ -3,8 +3,8 @@ import { isMosaikError } from "@mosaik/primitives";
 import { invariant, isSameValue } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineList, defineMap } from "../../../../../src/index.ts";
-import type { Step } from "../../../../../src/work/jobs/index.ts";
+import { defineList, defineMap } from "@mosaik/store";
+import type { Step } from "@mosaik/store/jobs";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({

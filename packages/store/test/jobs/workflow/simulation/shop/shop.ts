@@ -3,7 +3,7 @@ import { type Clock, isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineMap } from "../../../../../src/index.ts";
+import { defineMap } from "@mosaik/store";
 import {
   defineQueue,
   defineSignal,
@@ -11,7 +11,7 @@ import {
   PermanentError,
   RetryLaterError,
   type Step,
-} from "../../../../../src/work/jobs/index.ts";
+} from "@mosaik/store/jobs";
 import type { Books, Effect, Receipt } from "./books.ts";
 import { markPaid } from "./invoices.ts";
 import type { Flaw, Order, Plan, Release } from "./plan.ts";
