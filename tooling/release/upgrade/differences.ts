@@ -20,7 +20,10 @@ export async function expectDifferences({ cluster, node, note }: Scene): Promise
   const isUpgraded = dataNodes.every(({ release }) => release === next);
   const level = isUpgraded ? 2 : 1;
   const replicas = () => dataNodes.flatMap(({ status }) => Object.values(status?.holds ?? {}));
-  const hasLevel = () => replicas().every(({ version }) => version === level);
+  const hasLevel = () =>
+    replicas().every(
+      ({ version, machineVersion }) => version === level && machineVersion === level,
+    );
   if (isUpgraded) await cluster.expect("all spaces have switched", hasLevel);
   ok(hasLevel(), `a space has switched too early: ${JSON.stringify(replicas())}`);
 

@@ -117,6 +117,7 @@ function replicaOf(status: GroupStatus): Replica {
     reason,
     instance,
     version,
+    machineVersion: status.machineVersion,
     alarms: alarms.map((one) => one.reason),
   };
   if (role !== "leader" || settings === undefined) return replica;

@@ -93,6 +93,8 @@ export interface Replica {
   readonly instance: string;
   /** The version of the protocol on which the members have agreed (rule R20 of groups). */
   readonly version: number;
+  /** The level of the store's rules. */
+  readonly machineVersion: number | undefined;
   readonly alarms: readonly string[];
   /** Set if it leads the space: its term, how many voters answer, and how many there should be. */
   readonly leads?: { readonly term: number; readonly voters: number; readonly target: number };
