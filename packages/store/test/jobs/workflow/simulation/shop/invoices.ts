@@ -2,9 +2,9 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { invariant, isSameValue } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import { z } from "zod";
 import { defineList, defineMap } from "@mosaik/store";
 import type { Step } from "@mosaik/store/jobs";
+import { z } from "zod";
 import type { Order, Release } from "./plan.ts";
 
 const OldInvoice = z.object({

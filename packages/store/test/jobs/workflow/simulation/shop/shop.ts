@@ -2,7 +2,6 @@
 import { type Clock, isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import { z } from "zod";
 import { defineMap } from "@mosaik/store";
 import {
   defineQueue,
@@ -12,6 +11,7 @@ import {
   RetryLaterError,
   type Step,
 } from "@mosaik/store/jobs";
+import { z } from "zod";
 import type { Books, Effect, Receipt } from "./books.ts";
 import { markPaid } from "./invoices.ts";
 import type { Flaw, Order, Plan, Release } from "./plan.ts";
