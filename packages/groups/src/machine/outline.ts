@@ -2,7 +2,7 @@
 // would find fields missing in the stored state, or send commands that other members cannot apply.
 
 import { MosaikError } from "@mosaik/primitives";
-import { codecDepthMax, isPlainObject } from "@mosaik/primitives/internal";
+import { codecDepthMax, hashText, isPlainObject } from "@mosaik/primitives/internal";
 import type { VersionOutline } from "../raft/log.ts";
 
 interface Definition {
@@ -14,10 +14,13 @@ interface Definition {
 
 /** How many names an error lists. A state may have thousands of keys. */
 const listedNamesMax = 8;
+/** Paths with more characters than this are replaced by a digest, because the log stores them with each hard state. */
+const pathsLengthMax = 4_096;
+const digestPrefix = "\0digest:";
 
 /**
  * The sorted paths of the fields of a state and of its nested plain objects, such as `totals` and `totals.tips`. An
- * array, a map or a set has items instead of fields.
+ * array, a map or a set has items instead of fields. A long list is replaced by its digest.
  */
 export function fieldPathsOf(state: unknown): string[] {
   const root: object = Object(state);
@@ -35,7 +38,8 @@ export function fieldPathsOf(state: unknown): string[] {
         found.set(value, { prefix: `${prefix}${key}.`, depth: depth + 1 });
     }
   }
-  return paths.sort();
+  const text = JSON.stringify(paths.sort());
+  return text.length > pathsLengthMax ? [`${digestPrefix}${text.length}:${hashText(text)}`] : paths;
 }
 
 /** The outlines of the versions that have one, oldest first. */
@@ -66,6 +70,8 @@ export function describeChanges(
   before: readonly string[],
   now: readonly string[],
 ): string[] {
+  if ([before, now].some(([first]) => first?.startsWith(digestPrefix)))
+    return before[0] === now[0] ? [] : [`has other ${noun}s (there are too many to name them)`];
   const describe = (verb: string, all: readonly string[], except: Set<string>): string[] => {
     const names = all.filter((name) => !except.has(name)).map((name) => JSON.stringify(name));
     if (names.length === 0) return [];

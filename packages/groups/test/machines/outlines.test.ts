@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMachine, readSnapshot } from "../../src/index.ts";
+import { fieldPathsOf } from "../../src/machine/outline.ts";
 import { testKey } from "../cluster.ts";
 import { withHosts } from "./hosts.ts";
 import { backUp, restore, Till, TillWithTips, tillRules } from "./till.ts";
@@ -151,6 +152,17 @@ describe("nested fields", () => {
     expect(upgrade({ ann: 0 }, { bob: 0 })).toThrow(
       'adds the field "shop.bob" and lacks the field "shop.ann", so it needs `migrate`',
     );
+  });
+
+  it("are stored as a digest if they are many, and each of them still counts", () => {
+    const seats = (last: object) => ({
+      ...Array.from({ length: 3_000 }, () => ({ price: 0 })),
+      last,
+    });
+    expect(JSON.stringify(fieldPathsOf(seats({}))).length).toBeLessThan(100);
+    expect(upgrade(seats({ a: 0 }), seats({ a: 1 }))).not.toThrow();
+    expect(upgrade(seats({ a: 0 }), seats({ b: 0 }))).toThrow("has other fields");
+    expect(upgrade({}, seats({}))).toThrow("has other fields");
   });
 
   it("do not count inside arrays, maps, sets and bytes", () => {
