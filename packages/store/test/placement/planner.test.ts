@@ -312,3 +312,22 @@ describe("the assertions", () => {
     expect(() => assertMayFound("events", known)).toThrow(rule);
   });
 });
+
+describe("levels", () => {
+  const risen = { a: ledBy({ voters: "ab", level: 2 }), b: follower, c: node() };
+
+  test("a data node that does not know the level of a space is passed over", () => {
+    expect(ordersOf({ ...risen, d: node([], { latestLevel: 2 }) })).toEqual(["d: hold events"]);
+  });
+
+  test("a planned copy is given up when the level rises beyond its target", () => {
+    const before = round({ ...oneShort, c: node() });
+    expect(ordersIn(before, round(risen))).toEqual([["c: hold events"], []]);
+  });
+
+  test("a space that has only an old data node to go to names it, and is not intact", () => {
+    const { obstacles, intact } = newPlanner().plan(round(risen));
+    expect(obstacles[0]?.message).toContain("level 2, which the release of c does not know");
+    expect(intact).toEqual([]);
+  });
+});

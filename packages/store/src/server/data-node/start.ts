@@ -12,9 +12,11 @@ import type { ProblemReporter, Service } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placementOffer } from "../../client/offers.ts";
 import { placement, requestTimeoutMs } from "../../config.ts";
+import { firstLevel } from "../../engine/head.ts";
 import { keepData } from "../../engine/rights.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { DataNodeSection } from "../diagnostics/sections.ts";
+import { latestLevel } from "../kinds.ts";
 import { Coordinator, notThePlanner, stillHasData } from "../placement/coordinator.ts";
 import {
   blankFile,
@@ -383,6 +385,7 @@ export class RunningDataNode implements DataNode {
   #report(): PlacementNodeReport {
     const { context, discovery, options, storage } = this.#init;
     const { founders, replicas } = options;
+    const knownLevel = options.registry?.latestLevel ?? latestLevel;
     const holds = this.#replicas.describe();
     const failureDomain = failureDomainOf(discovery.catalog.value.me.tags);
     const isStrained = [...this.#replicas.held.values()].some(({ running }) =>
@@ -395,6 +398,7 @@ export class RunningDataNode implements DataNode {
       spaces: this.#listed,
       isDurable: storage.durable,
       quotaBytes: this.#replicas.quotaBytes,
+      ...(knownLevel > firstLevel && { latestLevel: knownLevel }),
       founders:
         typeof founders === "number"
           ? founders

@@ -3,6 +3,7 @@ import { formatBytes, invariant, isSameValue } from "@mosaik/primitives/internal
 import type { ProblemReporter } from "@mosaik/transport";
 import { withFacts } from "@mosaik/transport/internal";
 import { placement, quotaBytesDefault } from "../../config.ts";
+import { firstLevel } from "../../engine/head.ts";
 import { keyspaceMachineName } from "../../engine/spaces/machine-names.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { mergeRecords, recordIn, type SpaceRecord } from "../../engine/spaces/records.ts";
@@ -475,7 +476,7 @@ function demandOf({ running, reservedBytes = 0 }: LocalReplica): StorageDemand {
 function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaReport["leads"] {
   const { role, term, lastPosition, members, settings, settled } = group.status.value;
   if (role !== "leader" || settings === undefined || !isServing) return undefined;
-  const { move } = machine.head;
+  const { move, level } = machine.head;
   const voters = members.filter(({ voting, bonded }) => voting && bonded);
   return {
     term,
@@ -486,5 +487,6 @@ function leaderReportOf({ group, machine, isServing }: RunningSpace): ReplicaRep
     isEmpty: machine.store.inventory.totals.collections === 0,
     ...(move && { moving: [move.from, move.to] }),
     quotaBytes: machine.quota.limitBytes,
+    ...(level > firstLevel && { level }),
   };
 }

@@ -1,4 +1,5 @@
 import { placement } from "../../../config.ts";
+import { firstLevel } from "../../../engine/head.ts";
 import type { LeaderReport, PlacementNodeReport, ReplicaReport } from "./reports.ts";
 
 /** A space on disk that has a leader, as that leader reports it. */
@@ -79,9 +80,15 @@ export class ClusterState {
       return (
         !space.holders.includes(peer) &&
         !isForeign &&
+        this.knowsLevel(peer, space) &&
         this.roomFor(peer, space) >= space.neededBytes
       );
     });
+  }
+
+  /** True if the release of a data node knows the level of a space. Otherwise the holders would refuse it. */
+  knowsLevel(peer: string, { level = firstLevel }: ActiveSpace): boolean {
+    return level <= (this.nodes.get(peer)?.latestLevel ?? firstLevel);
   }
 
   /** How much of a data node's quota its other spaces do not need, in bytes. */
@@ -168,7 +175,8 @@ export function isIntact(space: ActiveSpace, cluster: ClusterState): boolean {
   const { name, holders, replicas, isComplete } = space;
   const isSound = (peer: string): boolean =>
     cluster.replicaOf(peer, name)?.isOnline === true && !cluster.nodes.get(peer)?.isClosing;
-  // A network with fewer machines than `replicas` is never complete. A machine that is too small or sick is no excuse.
+  // A network with fewer machines than `replicas` is never complete. A machine that is too small, sick or of an
+  // earlier release is no excuse, or a rollout of such machines would replace every holder.
   const lacksMachines =
     holders.length < replicas &&
     [...cluster.nodes].every(

@@ -420,6 +420,9 @@ function whyNoTarget(space: ActiveSpace, cluster: ClusterState): string {
   const { name, holders, neededBytes } = space;
   const others = cluster.eligible(name).filter((peer) => !holders.includes(peer));
   const start = `the space "${name}" needs another data node for its ${desiredReplicas(space, cluster)} replicas`;
+  const outdated = others.find((peer) => !cluster.knowsLevel(peer, space));
+  if (outdated !== undefined)
+    return `${start}. It is at level ${space.level}, which the release of ${outdated} does not know: upgrade that data node`;
   const small = others.find((peer) => cluster.roomFor(peer, space) < neededBytes);
   if (small !== undefined) {
     const room = formatBytes(Math.max(0, cluster.roomFor(small, space)));

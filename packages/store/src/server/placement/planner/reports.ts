@@ -64,6 +64,8 @@ const leaderReport = v.object({
   /** The source and the target of the move of data in which the space takes part. */
   moving: v.optional(v.array(text)),
   quotaBytes: count,
+  /** The level of the space. Absent at the first level. */
+  level: v.optional(count),
 });
 
 const replica = v.object({
@@ -99,6 +101,8 @@ export const nodeReportSchema = v.object({
   /** A data node in memory holds every space that it lists, and takes no orders. */
   isDurable: v.boolean(),
   quotaBytes: count,
+  /** The latest level that its release knows. Absent if that is the first level. */
+  latestLevel: v.optional(count),
   /** How many founders its option `founders` asks for. */
   founders: count,
   /** True if that option is a number and `joinOnly` is off, so that any data nodes may found the default space. */
