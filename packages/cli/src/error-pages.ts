@@ -115,7 +115,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   INCOMPATIBLE: {
     meaning:
       "The peer's version, or the JavaScript runtime, is incompatible with this version of mosaik, or a state machine cannot continue the state of its group, or lacks a command or query until its rollout is complete.",
-    hint: "run the same major version of mosaik on both sides",
+    hint: "read the message, and upgrade the side that is behind; mosaik peers ls shows the release of each node",
   },
   UNSUPPORTED: {
     meaning: "The node does not run the requested service.",

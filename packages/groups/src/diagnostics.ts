@@ -1,4 +1,4 @@
-import type { GroupId, Infer } from "@mosaik/primitives";
+import { type GroupId, type Infer, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { summarizeValue } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { type Action, defineAction, defineSection } from "@mosaik/transport";
@@ -314,8 +314,15 @@ export function describeGroups(
   diagnostics.addTransfer(
     SnapshotUpload,
     async (head, stream) => {
-      const instance = await uploads.receive(memberOf(head.group), head, stream);
-      return instance === undefined ? {} : { instance };
+      try {
+        const instance = await uploads.receive(memberOf(head.group), head, stream);
+        return instance === undefined ? {} : { instance };
+      } catch (cause) {
+        if (!isMosaikError(cause, "INCOMPATIBLE")) throw cause;
+        // The operator would otherwise take "this release" for the release of the tool.
+        const message = `on ${context.names.of(context.peer)}, ${cause.message}`;
+        throw new MosaikError("INCOMPATIBLE", message, { cause });
+      }
     },
     isPrivate,
   );

@@ -80,7 +80,8 @@ type SnapshotFile = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
  * @throws `UNKNOWN_OUTCOME` if the member stopped or the connection ended at the last moment. If
  * the state was replaced, `status.instance` changes. After any other error, the group is unchanged.
  * @throws `CORRUPT_DATA` if the file is incomplete or damaged.
- * @throws `HANDLER_FAILED` if the member refuses the file, for example because it belongs to
+ * @throws `INCOMPATIBLE` if the file needs a later release than some members of the group run.
+ * @throws `HANDLER_FAILED` if the member refuses the file otherwise, for example because it belongs to
  * another machine.
  * @throws `NOT_ALLOWED` without the grant `operate:node`, or `UNAVAILABLE` if the connection ended
  * earlier.

@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import {
   ByteWriter,
   concatBytes,
@@ -456,15 +457,17 @@ function* inTurn<Item>(...all: readonly Iterable<Item>[]): Generator<Item> {
   for (const records of all) yield* records;
 }
 
-/** Refuses a backup that some members of the group might not understand (R20). @throws RangeError */
+/** Refuses a backup that some members of the group might not understand (R20). @throws `INCOMPATIBLE` */
 export function checkImportedLevel(
   { level = firstLevel }: Pick<AnyMachine, "level">,
   { configuration }: SnapshotMeta,
 ): void {
   const { machineLevel = firstLevel } = configuration;
   if (level <= machineLevel) return;
-  throw new RangeError(
+  throw new MosaikError(
+    "INCOMPATIBLE",
     `the backup is at level ${level}, but its destination is still at level ${machineLevel}: start the new release on all members first`,
+    { detail: "format" },
   );
 }
 

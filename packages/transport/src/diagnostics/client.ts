@@ -189,6 +189,7 @@ export class DiagnosticsClient implements AsyncDisposable {
    * @throws `NOT_ALLOWED` if this node lacks the grant `operate:node`.
    * @throws `UNKNOWN_OUTCOME` if the connection ends after the request was sent, so the action may
    * have run.
+   * @throws `INCOMPATIBLE` if the action fails with that code.
    * @throws The other errors of {@link read}.
    */
   async act<Input, Output>(
@@ -421,6 +422,7 @@ const errorKinds: Readonly<Record<(typeof failures)[number], readonly [ErrorCode
     failed: ["HANDLER_FAILED"],
     "too-large": ["TOO_LARGE"],
     busy: ["OVERLOADED"],
+    incompatible: ["INCOMPATIBLE"],
   };
 
 function failureOf(message: DiagnosticsMessage): MosaikError {

@@ -132,6 +132,7 @@ export class DiagnosticsResponder {
       for (const section of this.#sections.values()) this.#cacheOf(section).made = undefined; // it may show
       return { ok: true, value: output as Plain }; // the encoder refuses what is not
     } catch (error) {
+      if (isMosaikError(error, "INCOMPATIBLE")) return failed("incompatible", textOf(error));
       return failed(isBadInput(error) ? "malformed" : "failed", textOf(error));
     }
   }

@@ -48,6 +48,8 @@ export const failures = [
   "too-large",
   /** Too many requests at once. */
   "busy",
+  /** The action needs another release or version than the node has. */
+  "incompatible",
 ] as const;
 
 const id = { id: count };
