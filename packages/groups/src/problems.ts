@@ -32,6 +32,13 @@ export const GroupOffline = defineProblem<{ group: string; machine: string }>("g
   remedy: "start the other members, and check the connections between them",
 });
 
+/** The other members refuse this member, because its release does not know the level of the group. */
+export const GroupRefused = defineProblem<{ group: string; machine: string }>("group.refused", {
+  severity: "warning",
+  title: ({ machine }, node) => `The release of ${node} is too old for ${machine}`,
+  remedy: "install the release of the other members on that node",
+});
+
 /** The machine of the member `peer` has another first version, codecs, fields or commands, and neither side must give way. */
 export const GroupMismatch = defineProblem<{ group: string; machine: string; peer: string }>(
   "group.mismatch",

@@ -348,6 +348,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       drained: () => this.#snapshots.drained(),
       candidatesChanged: () => this.#discoveryWatch.review(),
       alarm: (peer, reason) => this.#statusSource.raiseAlarm(peer, "peer", reason),
+      refused: (reason) => this.#init.listener.refused(reason),
     };
   }
 

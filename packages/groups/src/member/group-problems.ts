@@ -7,6 +7,7 @@ import {
   GroupHalted,
   GroupMixedStorage,
   GroupOffline,
+  GroupRefused,
   GroupSplit,
 } from "../problems.ts";
 import { ancestorsMax, areTooFarApart, type MemberId, peerOf } from "../raft/membership.ts";
@@ -47,6 +48,7 @@ export class GroupProblems {
       this.#offline?.cancel();
       this.#offline = undefined;
       problems.clear(GroupOffline);
+      problems.clear(GroupRefused);
     } else {
       // A member that waited for the others may have found them, and is catching up now.
       if (problems.has(GroupOffline)) this.#reportOffline(status.value);
@@ -72,7 +74,15 @@ export class GroupProblems {
     this.#problems.set(GroupMixedStorage, this.#facts, this.#context.names.inText(text));
   }
 
+  /** Shows why the others refuse this member (R20), for as long as it is offline. */
+  showRefusal(reason: string): void {
+    if (this.#offline === undefined) return;
+    this.#problems.clear(GroupOffline);
+    this.#problems.set(GroupRefused, this.#facts, `the other members refuse this node: ${reason}`);
+  }
+
   #reportOffline(status: GroupStatus): void {
+    if (this.#problems.has(GroupRefused)) return; // starting other members would not help
     // An observer cannot tell whether the group has begun.
     const text = (this.#isObserver ? status.reason : undefined) ?? offlineText(status);
     this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(text));

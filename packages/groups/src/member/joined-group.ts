@@ -303,6 +303,7 @@ export class JoinedGroup {
       member = create(opened, predecessor, joinsOnly, {
         conflict: (conflict) => this.#met(member, conflict),
         mixed: (other) => this.#problems.showMix(other, this.storage.durable),
+        refused: (reason) => this.#problems.showRefusal(reason),
         outdated: () => this.#rejoin(member),
         groupEnded: () => this.#forgetGroup(member),
         needsSuccessor: (cause, mayContinue) => this.#reopen(member, cause, mayContinue),

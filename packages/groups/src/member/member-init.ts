@@ -32,6 +32,8 @@ export interface MemberListener {
   conflict(conflict: Conflict): void;
   /** Another member cannot be in this group because of its kind of storage (R25). `undefined` ends the report. */
   mixed(other: MemberId | undefined): void;
+  /** Another member has refused this member because of its release (R20). */
+  refused(reason: string): void;
   /** The stored data is older than what the member had confirmed. */
   outdated(): void;
   /** The end of the group was announced, and its leader is gone. */

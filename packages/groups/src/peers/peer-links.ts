@@ -52,6 +52,8 @@ export interface PeerLinksListener {
   candidatesChanged(): void;
   /** A peer violated the protocol. */
   alarm(peer: PeerId, reason: string): void;
+  /** An authenticated member has refused this node because of its release (R20). */
+  refused(reason: string): void;
 }
 
 export interface PeerLinksInit {
@@ -571,6 +573,7 @@ export class PeerLinks {
     const wasPending = this.#pending.delete(bond);
     if (reason.name === "incompatible" && reason.by === "remote") {
       this.#init.listener.alarm(peer, reason.text);
+      if (bond.member !== undefined) this.#init.listener.refused(reason.text);
     }
     if (isViolation(reason)) this.#countViolation(peer, reason, bond.member !== undefined);
     const wasBonded = this.#forget(bond);

@@ -1,6 +1,7 @@
 import { discovery } from "@mosaik/discovery";
 import { downloadSnapshot, groups, uploadSnapshot } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
+import { createLogger } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import * as v from "valibot";
 import { expect, test } from "vitest";
@@ -87,10 +88,16 @@ test.each(["disk", "memory"])(
       const upgraded = await startInspectable(cluster, { ...next, ...storage(), founders: 2 });
       const stock = await old.open(Stock);
       await stock.set("nail", 1);
-      await expect(restore(old, later)).rejects.toThrow(
-        `this release knows only level ${latestLevel}`,
-      );
-      await expect(restore(upgraded, later)).rejects.toThrow(`is still at level ${latestLevel}`);
+      await expect(restore(old, later)).rejects.toMatchObject({
+        code: "INCOMPATIBLE",
+        message: expect.stringMatching(
+          `^on ${old.peer.slice(0, 8)}.* this release knows only level ${latestLevel}`,
+        ),
+      });
+      await expect(restore(upgraded, later)).rejects.toMatchObject({
+        code: "INCOMPATIBLE",
+        message: expect.stringContaining(`is still at level ${latestLevel}`),
+      });
       await restore(upgraded, await backUp(upgraded));
       await cluster.sleep(70_000);
       await untilSettled(cluster, old, upgraded);
@@ -251,26 +258,62 @@ test.each([
 );
 
 test.each(["is upgraded", "gets a rival"])(
-  "a space keeps its only replica until the old target of its copy %s",
+  "a space keeps its only replica until the old data node that could take it %s",
   (how) =>
     inCluster(async (cluster) => {
-      const options = { founders: 1, replicas: 1, replaceAfterMs: 10_000 };
+      const options = { founders: 1, replicas: 1 };
       const holder = await cluster.dataNode({ ...options, ...next });
       const stock = await (await cluster.client()).open(Stock);
       await stock.set("nail", 1);
       const old = await cluster.dataNode(options);
       await cluster.sleep(5_000);
-      const leaving = holder.dataNode.leave();
-      await cluster.sleep(25_000);
-      expect(old.dataNode.spaces.has("default")).toBe(true);
+      await expect(holder.dataNode.leave()).rejects.toThrow("upgrade that data node");
+      expect(old.dataNode.spaces.has("default")).toBe(false);
       expect(holder.dataNode.group.status.value.members).toMatchObject([{ peer: holder.peer }]);
       await stock.set("nail", 2);
       if (how === "is upgraded") {
         await old.close();
         await cluster.restart(old, {}, next);
       } else await cluster.dataNode({ ...options, ...next });
-      await cluster.within(60_000, leaving);
+      await cluster.within(60_000, holder.dataNode.leave());
       await holder.close();
       expect(await stock.get("nail")).toBe(2);
     }),
 );
+
+test("an old holder that has missed a restore and the rise is told why it gets no copy", () =>
+  inCluster(async (cluster) => {
+    const node = await startInspectable(cluster, { ...next, founders: 2 });
+    const old = await cluster.dataNode({ founders: 2 });
+    await untilSettled(cluster, node, old);
+    const backup = await backUp(node);
+    cluster.kill(old);
+    await restore(node, backup);
+    await cluster.until(() => levelOf(node) === nextLevel, 90_000);
+    const lines: string[] = [];
+    const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
+    const returned = await cluster.restart(old, { log });
+    await cluster.sleep(70_000);
+    expect(lines.join()).toContain(`the group is at level ${nextLevel}`);
+    expect(lines.join()).not.toContain("start the other");
+    await returned.close();
+    const upgraded = await cluster.restart(old, {}, next);
+    await cluster.until(
+      () => upgraded.dataNode.spaces.get("default")?.group.status.value.online === true,
+      30_000,
+    );
+  }));
+
+test("an old data node in memory logs its refusal once, and does not ask for other members", () =>
+  inCluster(async (cluster) => {
+    await untilSettled(
+      cluster,
+      await cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() }),
+    );
+    const lines: string[] = [];
+    const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
+    await cluster.dataNode({ storage: memoryStorage() }, { log });
+    await cluster.sleep(70_000);
+    expect(lines.filter((line) => line.includes("is at level"))).toHaveLength(1);
+    expect(lines.join()).not.toContain("start the other");
+  }));
