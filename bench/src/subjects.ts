@@ -3,7 +3,6 @@ import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
 import { benchCases as failoverCases } from "./failover/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
-import { benchCases as greedyCases } from "./greedy/bench.ts";
 import { benchCases as linkCases } from "./links/bench.ts";
 import { benchCases as machineCases } from "./machines/bench.ts";
 import type { BenchOptions } from "./options.ts";
@@ -97,29 +96,14 @@ export const subjects: Readonly<Record<string, Subject>> = {
     hasRoundsOption: true,
   },
   cliffs: {
-    summary: "Ordinary loads that can cost far too much, compared with an earlier commit",
+    summary: "Backups, restores and large machines, compared with an earlier commit",
     ...eachOf(cliffCases),
     quick: cliffCases.map(({ name }) => name),
     titles: {
-      "failing-steps": "A healthy workflow behind 1,100 failing steps",
-      "busy-transactions": "Transactions on one key",
-      "busy-transactions-N-clients": "Transactions on one key, from N clients",
-      "busy-transactions-with-check": "Transactions on one key that first read another key",
-      "busy-acknowledge": "A consumer group adds up its events in one key",
-      "outbox-commits": "Commits with an outbox",
-      "outbox-commits-N-processes": "Commits with an outbox, from N processes",
-      "sleep-loop": "A workflow that sleeps in a loop",
-      "rich-stream": "A stream of orders with bigints, bytes and a date",
-      "transaction-misses": "A transaction reads missing keys of a busy map",
       backup: "A backup of a data node",
       restore: "A restore over the same data",
       "machine-backup": "A backup of a state machine",
       "commands-large-state": "Commands on a large state",
-      "log-readers": "A thousand readers on one node follow a log",
-      "guard-lone-transactions": "Transactions, one at a time",
-      "guard-spread-transactions": "Transactions on 200 keys",
-      "guard-outbox-latency": "The delay of a quiet outbox",
-      "guard-plain-stream": "A stream of orders as text",
       "guard-writes-beside-backup": "Writes during a backup",
     },
     sides: { baseline: speedSides.baseline },
@@ -239,22 +223,6 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "grow-and-drain": "Twelve spaces on three machines, then six, then three",
     },
     sides: { oneSpace: "mosaik with one space", backup: "Backup and restore" },
-    packages: [],
-  },
-  greedy: {
-    summary: "A polite client beside a client that floods the data node",
-    ...eachOf(greedyCases),
-    quick: greedyCases.map(({ name }) => name),
-    titles: {
-      "small-writes": "Small writes, 4,096 at a time",
-      "bulk-writes": "Writes of 1,000 entries, 64 at a time",
-      "large-writes": "Writes of 400 kB, 16 at a time",
-      "list-writes": "Writes to the middle of a list of 30,000 values, 256 at a time",
-      "small-reads": "Small reads, 4,096 at a time",
-      "bulk-reads": "Reads of 1,000 entries, 64 at a time",
-      watches: "2,000 watches of the polite client's map",
-    },
-    sides: {},
     packages: [],
   },
   overload: {

@@ -1,13 +1,4 @@
 // What the loads have in common.
-import { defineMap, defineQueue } from "mosaik";
-import { z } from "zod";
-
-/** The last number of each series. */
-export const Counters = defineMap("counters", { schema: z.number() });
-/** The invoice number of each order. */
-export const Invoices = defineMap("invoices", { schema: z.number() });
-/** The queue of the workflows and of the outbox. */
-export const Jobs = defineQueue("jobs", { schema: z.number() });
 
 /** The numbers from 0 to `count - 1`. */
 export function range(count: number): number[] {
@@ -20,7 +11,7 @@ export function ownCpuUs(): number {
   return user + system;
 }
 
-/** Makes `count` calls, one at a time in each lane. Unlike `keepPending`, it also works in virtual time. */
+/** Makes `count` calls, one at a time in each lane. */
 export async function inLanes(
   count: number,
   lanes: number,

@@ -1,19 +1,13 @@
-// A process of any case. It loads the test kit, the outbox and the machine only if its case needs them.
+// A process of any case. It loads the machine only if its case needs it.
 import { createNode, type Node } from "mosaik";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
 import type { BankAnswers } from "./bank.ts";
 import type { Calls, Place } from "./calls.ts";
-import { missingKeys, openLoops, openStreams } from "./cpu-time.ts";
-import { followers } from "./followers.ts";
 import { ownCpuUs } from "./loads.ts";
 import { checkNotes, deleteNote, fillNotes, keepWriting } from "./notes.ts";
-import type { OutboxAnswers } from "./outbox.ts";
 
 let node: Node;
-let loop: Answers<Calls>["loop"];
-let stream: Answers<Calls>["stream"];
-let outbox: OutboxAnswers;
 let bank: BankAnswers;
 const writing = new AbortController();
 
@@ -23,30 +17,11 @@ function startNode(place: Place): Promise<Node> {
 }
 
 const answers: Answers<Calls> = {
-  invoices: async (load) => (await import("./virtual-time.ts")).invoices(load),
-  acknowledge: async () => (await import("./virtual-time.ts")).acknowledge(),
-  failingSteps: async () => (await import("./virtual-time.ts")).failingSteps(),
   async join(place) {
     node = await startNode(place);
     return node.invite();
   },
   cpuUs: async () => ownCpuUs(),
-  missingKeys: () => missingKeys(node),
-  async openLoops() {
-    loop = await openLoops(node);
-  },
-  loop: (load) => loop(load),
-  async openStreams(place) {
-    stream = openStreams(node, await startNode(place));
-  },
-  stream: () => stream(null),
-  async openOutbox(config) {
-    outbox = (await import("./outbox.ts")).openOutbox(node, config);
-  },
-  relay: () => outbox.relay(null),
-  commit: (load) => outbox.commit(load),
-  started: (count) => outbox.started(count),
-  followers,
   fillNotes: (count) => fillNotes(node, count),
   checkNotes: (count) => checkNotes(node, count),
   deleteNote: (n) => deleteNote(node, n),
@@ -61,7 +36,4 @@ const answers: Answers<Calls> = {
   total: () => bank.total(null),
 };
 
-serveCalls<Calls>(
-  async () => answers,
-  ["invoices", "acknowledge", "failingSteps", "followers", "join"],
-);
+serveCalls<Calls>(async () => answers, ["join"]);

@@ -21,22 +21,13 @@ export const labels: Readonly<Record<string, string>> = {
   firstWritesMs: "Time for 1,000 writes (ms)",
   corePercent: "CPU use of all processes (% of a core)",
   serversCorePercent: "CPU use of the servers (% of a core)",
+  writeAloneP50us: "Median write alone (µs)",
+  writeBesideP50us: "Median write beside the flood (µs)",
+  writeSlowdown: "Median write beside the flood ÷ alone",
 
   // cliffs
-  healthyMs: "Virtual time until the healthy workflow ends, at most 20,000 (ms)",
-  virtualMs: "Virtual time per transaction (ms)",
-  callbacks: "Runs of the callback per transaction",
-  commitMs: "Time per commit with a job (ms)",
-  plainCommitMs: "Time per commit without a job (ms)",
-  medianDelayMs: "Median time from adding a job to its start (ms)",
-  longestDelayMs: "Longest time from adding a job to its start (ms)",
-  passes: "Passes through the loop per iteration, with replays",
-  shortLoopCpuUs: "CPU time per iteration in loops of ten (µs)",
-  quietMapCpuUs: "CPU time per read if nothing has changed (µs)",
   commandSeconds: "Time from the start of the command to its end (s)",
   statusSeconds: "The same for `mosaik data status` (s)",
-  eventBytes: "Traffic per event (bytes)",
-  changeBytes: "Traffic per change of a map with as many watches (bytes)",
 
   // data
   clientCpuUs: "Client CPU time per operation (µs)",
@@ -117,21 +108,6 @@ export const labels: Readonly<Record<string, string>> = {
   threeCpuMsPerSecond: "CPU time of the busiest of three machines (ms per second)",
   sixCpuMsPerSecond: "CPU time of the busiest of six machines (ms per second)",
   cpuShare: "CPU time at six ÷ at three",
-
-  // greedy
-  writeAloneP50us: "Median write alone (µs)",
-  writeBesideP50us: "Median write beside the flood (µs)",
-  writeSlowdown: "Median write beside the flood ÷ alone",
-  writeAloneP99us: "p99 write alone (µs)",
-  writeBesideP99us: "p99 write beside the flood (µs)",
-  readAloneP50us: "Median read alone (µs)",
-  readBesideP50us: "Median read beside the flood (µs)",
-  readSlowdown: "Median read beside the flood ÷ alone",
-  readAloneP99us: "p99 read alone (µs)",
-  readBesideP99us: "p99 read beside the flood (µs)",
-  greedyPerSecond: "Calls of the greedy client per second",
-  longestTurnMs: "CPU time of the data node's longest turn (ms)",
-  peakMegabytes: "Peak memory of the data node (MB)",
 
   // overload
   recoveredShare: "Share of requests that succeed 30 to 40 s after the spike",
