@@ -21,16 +21,7 @@ export const layers: Layers = {
   "packages/groups/src/": [
     ["raft/"],
     ["machine/"],
-    [
-      "storage/",
-      "config.ts",
-      "group-key.ts",
-      "groups.ts",
-      "problems.ts",
-      "version.ts",
-      "wire.ts",
-      "write-buffers.ts",
-    ],
+    ["storage/", "config.ts", "group-key.ts", "groups.ts", "problems.ts", "version.ts", "wire.ts"],
     ["peers/"],
     ["snapshots/"],
     ["replica/"],

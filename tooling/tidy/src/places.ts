@@ -19,7 +19,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
-  "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],
+  "packages/groups/src/storage/write-buffers.ts": ["@mosaik/primitives"],
   "packages/groups/src/peers/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/replica.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/sessions.ts": ["@mosaik/primitives", "@mosaik/transport"],

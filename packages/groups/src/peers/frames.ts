@@ -28,7 +28,7 @@ import { type GroupSettings, settingNames } from "../raft/limits.ts";
 import type { InstanceId, MemberId } from "../raft/membership.ts";
 import type { InstallSnapshot, Message } from "../raft/messages.ts";
 import type { LeaveRequest, Refusal } from "../raft/node.ts";
-import { writeBuffers } from "../write-buffers.ts";
+import { writeBuffers } from "../storage/write-buffers.ts";
 
 /** The identity of a snapshot. */
 export interface SnapshotName {

@@ -8,7 +8,7 @@ import { entryBytes, rangeBytes } from "../raft/log.ts";
 import type { SnapshotProgress } from "../snapshots/snapshot-transfer.ts";
 import { TimeSlicer } from "../snapshots/time-slicer.ts";
 import { type GroupLog, snapshotBufferBytes } from "../storage/port.ts";
-import { writeBuffers } from "../write-buffers.ts";
+import { writeBuffers } from "../storage/write-buffers.ts";
 import type { Checkpoints, SnapshotLoader } from "./checkpoints.ts";
 import type { CrashNote } from "./crash-note.ts";
 import type { Applied, Replica } from "./replica.ts";

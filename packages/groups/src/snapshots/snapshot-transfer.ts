@@ -28,7 +28,7 @@ import {
   snapshotChunkBytesMax,
 } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import { writeBuffers } from "../write-buffers.ts";
+import { writeBuffers } from "../storage/write-buffers.ts";
 import { ChunkScheduler } from "./chunk-scheduler.ts";
 import { TimeSlicer } from "./time-slicer.ts";
 

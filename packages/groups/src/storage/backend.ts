@@ -1,9 +1,9 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { ByteWriter, decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import type { Directory, OpenFile } from "@mosaik/primitives/storage";
-import { writeBuffers } from "../write-buffers.ts";
 import { snapshotBufferBytes } from "./port.ts";
 import { markBytes } from "./records.ts";
+import { writeBuffers } from "./write-buffers.ts";
 
 /** A record found in the backend. `bytes` is undefined if it is incomplete. */
 export interface StoredLogRecord {

@@ -17,7 +17,7 @@ import {
   type SnapshotMeta,
 } from "../raft/log.ts";
 import type { Configuration } from "../raft/membership.ts";
-import { writeBuffers } from "../write-buffers.ts";
+import { writeBuffers } from "./write-buffers.ts";
 
 /*
  * The encoding of a record: a batch, linked to all earlier records by a hash chain.

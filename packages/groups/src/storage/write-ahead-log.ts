@@ -5,7 +5,6 @@ import { cannotContinue } from "../machine/signature.ts";
 import { differOnlyInCommit, type RaftEntry, type SnapshotMeta } from "../raft/log.ts";
 import { noInstance } from "../raft/membership.ts";
 import type { StoredState } from "../raft/node.ts";
-import { writeBuffers } from "../write-buffers.ts";
 import { type ChunkStore, type LogBackend, storageFailure } from "./backend.ts";
 import { ChunkDigests, type ChunkHashing } from "./chunk-digests.ts";
 import { changedOnDisk, LogReader } from "./log-reader.ts";
@@ -33,6 +32,7 @@ import {
   sealRecord,
 } from "./records.ts";
 import { LogManifest, LogRecovery, type RecoveredLog } from "./recovery.ts";
+import { writeBuffers } from "./write-buffers.ts";
 
 /** Options for opening a write-ahead log. */
 export interface WriteAheadLogInit extends LogOpening, ChunkHashing {

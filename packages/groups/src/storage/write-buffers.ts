@@ -1,6 +1,6 @@
 import { BufferPool } from "@mosaik/primitives/internal";
-import { snapshotDiskChunks } from "./config.ts";
-import { snapshotBufferBytes } from "./storage/port.ts";
+import { snapshotDiskChunks } from "../config.ts";
+import { snapshotBufferBytes } from "./port.ts";
 
 /**
  * The buffers in which all groups of this process encode frames and log records, and move the chunks of snapshots. It
