@@ -59,7 +59,7 @@ import {
 } from "./jobs/workflow/operations/step-operations.ts";
 import {
   familyOf,
-  stepLogsOf,
+  stepWriterOf,
   WorkflowExtension,
 } from "./jobs/workflow/operations/workflow-extension.ts";
 
@@ -141,9 +141,9 @@ function wake(queue: QueueWrite): void {
     const job = queue.indexedJob(id);
     queue.move(id, job, { ...job, state: "waiting" });
   }
-  for (const id of queue.dueJobs("sleeping", 0)) stepLogsOf(queue).wake(id);
+  for (const id of queue.dueJobs("sleeping", 0)) stepWriterOf(queue).wake(id);
   expireDeclinedJobs(queue);
-  stepLogsOf(queue).sweep();
+  stepWriterOf(queue).sweep();
   familyOf(queue).resume();
   expireEndedJobs(queue);
 }

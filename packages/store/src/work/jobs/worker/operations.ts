@@ -31,7 +31,7 @@ import {
   stepLogChangeLayout,
   stepReceiptLayout,
 } from "../workflow/operations/step-report.ts";
-import { leftoversIn, stepLogsOf } from "../workflow/operations/workflow-extension.ts";
+import { leftoversIn, stepWriterOf } from "../workflow/operations/workflow-extension.ts";
 
 /**
  * Applies the reports of a worker. Returns the time, whether the worker is still registered, and a receipt for each step.
@@ -92,7 +92,7 @@ export const reportRuns: WriteOperation<
       if (storesData(reports, steps)) checkWorkerQuota(context);
       for (const run of started) confirmStart(queue, run);
       for (const log of logs) storeLines(queue, worker, log);
-      const receipts = stepLogsOf(queue).report(worker, steps);
+      const receipts = stepWriterOf(queue).report(worker, steps);
       const deferred = deferredRuns(steps, receipts);
       const due =
         deferred.size === 0 ? reports : reports.filter(({ token }) => !deferred.has(token));

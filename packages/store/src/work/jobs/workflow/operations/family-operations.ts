@@ -32,7 +32,7 @@ import { retryJob } from "../../queue/operations/transitions/managing.ts";
 import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { decodeChild, relativeLayout } from "./family-layout.ts";
 import { readStepRecord } from "./step-layout.ts";
-import { flowOf } from "./step-logs.ts";
+import { flowOf } from "./step-writer.ts";
 import { familyOf } from "./workflow-extension.ts";
 
 /** A child that a run starts. */

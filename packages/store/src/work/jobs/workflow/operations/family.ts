@@ -40,7 +40,7 @@ import {
   relativeKey,
   relativeLayout,
 } from "./family-layout.ts";
-import { flowOf, type StepLogs } from "./step-logs.ts";
+import { flowOf, type StepWriter } from "./step-writer.ts";
 
 /** How a child has ended. */
 export type ChildEnd =
@@ -61,16 +61,16 @@ export class Family {
   readonly #context: WriteContext;
   readonly #host: QueueWrite;
   readonly #relay: NoticeRelay;
-  readonly #stepLogs: StepLogs;
+  readonly #stepWriter: StepWriter;
   readonly #familyOf: (queue: QueueWrite) => Family;
 
   /** @param familyOf - finds the family of a queue to which a notice is delivered. */
-  constructor(host: QueueWrite, stepLogs: StepLogs, familyOf: (queue: QueueWrite) => Family) {
+  constructor(host: QueueWrite, stepWriter: StepWriter, familyOf: (queue: QueueWrite) => Family) {
     this.#table = host.table;
     this.#context = host.context;
     this.#host = host;
     this.#relay = host.relay;
-    this.#stepLogs = stepLogs;
+    this.#stepWriter = stepWriter;
     this.#familyOf = familyOf;
   }
 
@@ -90,7 +90,7 @@ export class Family {
         "let one parent start them one after the other";
       throw new MosaikError("TOO_LARGE", message, { data: { field: "ancestors" } });
     }
-    if (!this.#stepLogs.beginChild(parent.id, name, encodeChild(child))) {
+    if (!this.#stepWriter.beginChild(parent.id, name, encodeChild(child))) {
       const message =
         `a job may have at most ${queueLimits.steps} steps, waits and children, with ${queueLimits.stepLogBytes} ` +
         "bytes in all; let each of several children start a part of the others";
@@ -228,7 +228,7 @@ export class Family {
     const { parent, child, stepLog, name } = link;
     this.#unlink(childKey(link), link);
     const job = this.#host.job(parent.id);
-    if (job?.flow?.stepLog === stepLog) this.#stepLogs.abandonChild(job, name);
+    if (job?.flow?.stepLog === stepLog) this.#stepWriter.abandonChild(job, name);
     this.#relay.notices.push({
       queue: child.queue,
       deliver: (other) => this.#familyOf(other).#cancel(child),
@@ -272,7 +272,7 @@ export class Family {
     if (flow?.stepLog !== stepLog || job?.state === "completed") return;
     const bytes = "output" in reported ? (reported.output?.byteLength ?? 0) : 0;
     const end = bytes > 0 && flow.bytes + bytes > queueLimits.stepLogBytes ? tooLarge : reported;
-    this.#stepLogs.end(
+    this.#stepWriter.end(
       parent.id,
       name,
       "output" in end

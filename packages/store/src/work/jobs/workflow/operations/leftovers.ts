@@ -28,7 +28,7 @@ import { storeSuccessor } from "../../queue/operations/records/successors.ts";
 import { type NewJob, newJobLayout, placeOf } from "../../queue/operations/transitions/adding.ts";
 import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { readStepRecords, sectionPrefix } from "./step-layout.ts";
-import { flowOf } from "./step-logs.ts";
+import { flowOf } from "./step-writer.ts";
 
 /** The signals that stay with a job whose handler has returned. */
 export interface Leftovers {

@@ -13,8 +13,8 @@ import { retryJob } from "../../queue/operations/transitions/managing.ts";
 import type { QueueWrite } from "../../queue/operations/transitions/queue-write.ts";
 import { childrenPrefix } from "./family-layout.ts";
 import { type ListedRecord, readStepRecords } from "./step-layout.ts";
-import { flowOf } from "./step-logs.ts";
-import { familyOf, stepLogsOf } from "./workflow-extension.ts";
+import { flowOf } from "./step-writer.ts";
+import { familyOf, stepWriterOf } from "./workflow-extension.ts";
 
 /** One write of a restart. The first has an empty `start`. */
 export interface Restart {
@@ -78,7 +78,7 @@ function restartSome(queue: QueueWrite, restart: Restart): RestartPage | null {
   );
   if (flowOf(job).hasUndone && discarded.some(([, { arrival }]) => arrival > 0))
     noteDiscardedSignals(queue.table, queue.context, id);
-  for (const [name, record] of discarded) stepLogsOf(queue).retire(id, name, record);
+  for (const [name, record] of discarded) stepWriterOf(queue).retire(id, name, record);
   if (next === undefined) {
     const { generation, movedOnAfter } = flowOf(job);
     const kept = restartFrom === 0 ? 0 : movedOnAfter;
@@ -112,7 +112,7 @@ function firstDiscarded(queue: QueueWrite, job: JobRecord, { fromStep }: Restart
     throw new MosaikError("REJECTED", message, { data: { reason: "undone" } });
   }
   // An earlier write of this restart, or of one that was interrupted, may have discarded the step already.
-  const numbers = [stepLogsOf(queue).read(job, fromStep)?.number, restartFrom ?? undefined];
+  const numbers = [stepWriterOf(queue).read(job, fromStep)?.number, restartFrom ?? undefined];
   const first = Math.min(...numbers.filter((number) => number !== undefined));
   if (Number.isFinite(first)) return first;
   const message = "the job has no step or wait with the name of fromStep; steps() lists its names";

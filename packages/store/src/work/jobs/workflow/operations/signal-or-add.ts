@@ -17,7 +17,7 @@ import {
 } from "../../queue/operations/transitions/adding.ts";
 import { change } from "../../queue/operations/transitions/change.ts";
 import { keepNextJob } from "./leftovers.ts";
-import { stepLogsOf } from "./workflow-extension.ts";
+import { stepWriterOf } from "./workflow-extension.ts";
 
 /** Signals the unfinished job with the id of `job`, and adds `job` first if there is none. A duplicate does neither. */
 export const signalOrAddJob: WriteOperation<
@@ -42,7 +42,7 @@ export const signalOrAddJob: WriteOperation<
       if (isNew) checkIdOwner(job, collection, context);
       // A replacement is never a duplicate, so the signal has a job to go to even within the duplicate window.
       if (isNew) enqueue(queue, { ...job, replace: true });
-      const isSent = stepLogsOf(queue).signal(job.id, sent, true);
+      const isSent = stepWriterOf(queue).signal(job.id, sent, true);
       invariant(isSent, "an unfinished job that is not compensating accepts signals");
       keepNextJob(queue, job);
       return { isNew, version: context.version, hasOtherValue: false };

@@ -34,14 +34,14 @@ import {
   stepLayout,
   unindexedOutcomes,
 } from "./step-layout.ts";
-import { flowOf } from "./step-logs.ts";
 import {
   type StepChange,
   type StepReceipt,
   stepChangeLayout,
   stepReceiptLayout,
 } from "./step-report.ts";
-import { stepLogsOf } from "./workflow-extension.ts";
+import { flowOf } from "./step-writer.ts";
+import { stepWriterOf } from "./workflow-extension.ts";
 
 /** Some records of a step log. If more may follow, `next` is the `start` of the next page. */
 export interface StepPage {
@@ -100,7 +100,7 @@ export const commitStep: WriteOperation<
     heldJob(table, input, context.peer);
     checkWorkerQuota(context);
     const receipt = change(table, context, (queue) =>
-      stepLogsOf(queue).record(input.id, input.change),
+      stepWriterOf(queue).record(input.id, input.change),
     );
     if (receipt.outcome === "stored") return receipt;
     if (receipt.outcome === "ignored") {
@@ -131,7 +131,7 @@ export const signalJob: WriteOperation<
   run: (table, { id, ...sent }, context) => {
     const original = findSentSignal(table, context, id, sent);
     if (original !== undefined) return { hasOtherValue: original.hasOtherValue };
-    const isSent = change(table, context, (queue) => stepLogsOf(queue).signal(id, sent, false));
+    const isSent = change(table, context, (queue) => stepWriterOf(queue).signal(id, sent, false));
     if (isSent) return { hasOtherValue: false };
     const message = "the job has ended or is undoing its steps, so the signal was not sent";
     if (readJobRecord(table, id)?.successorIn) {

@@ -10,11 +10,11 @@ import type { QueueWrite } from "../../queue/operations/transitions/queue-write.
 import { applyCompensations } from "./compensation.ts";
 import { Family } from "./family.ts";
 import { type Leftovers, leftoversOf, settleOwedSignals, warnOfSignals } from "./leftovers.ts";
-import { StepLogs } from "./step-logs.ts";
+import { StepWriter } from "./step-writer.ts";
 
 /** What turns the jobs of a queue into workflows: steps, waits, children and compensations. */
 export class WorkflowExtension implements QueueExtension {
-  readonly stepLogs: StepLogs;
+  readonly stepWriter: StepWriter;
   readonly family: Family;
   /** The signals that stay with the jobs whose handlers have returned in this write. */
   readonly leftovers: Leftovers[] = [];
@@ -22,8 +22,8 @@ export class WorkflowExtension implements QueueExtension {
 
   constructor(queue: QueueWrite) {
     this.#queue = queue;
-    this.stepLogs = new StepLogs(queue.table, queue.context, queue);
-    this.family = new Family(queue, this.stepLogs, familyOf);
+    this.stepWriter = new StepWriter(queue.table, queue.context, queue);
+    this.family = new Family(queue, this.stepWriter, familyOf);
   }
 
   /** A job that has steps to undo waits for the runs that undo them, instead of ending. */
@@ -56,12 +56,12 @@ export class WorkflowExtension implements QueueExtension {
     if (job.flow === null) return;
     // A job that had ended before it was replaced has listed its signals, and they were not meant for the new job.
     const isContinued = how === "replaced" && (job.successorIn > 0 || !hasEnded(job.state));
-    if (isContinued) this.stepLogs.carryOver(id, job);
+    if (isContinued) this.stepWriter.carryOver(id, job);
     else {
       warnOfSignals(this.#queue, id, job, "deleted");
       if (job.state !== "completed" && job.flow.inbox !== 0)
         noteDiscardedSignals(this.#queue.table, this.#queue.context, id);
-      this.stepLogs.discard(job);
+      this.stepWriter.discard(job);
     }
     this.family.gone(job, how);
   }
@@ -75,21 +75,21 @@ export class WorkflowExtension implements QueueExtension {
   }
 
   suspend(id: Key, suspension: Suspension): void {
-    this.stepLogs.suspend(id, suspension);
+    this.stepWriter.suspend(id, suspension);
   }
 
   promote(id: Key, job: JobRecord): boolean {
-    if (this.stepLogs.endBackoffs(id)) return true;
+    if (this.stepWriter.endBackoffs(id)) return true;
     if (job.state !== "sleeping") return false;
     // A new release may no longer have the wait in which the job sleeps, and only a run can find that out.
-    this.stepLogs.wake(id);
+    this.stepWriter.wake(id);
     return true;
   }
 }
 
 /** The steps, waits and signals of the jobs of a queue. */
-export function stepLogsOf(queue: QueueWrite): StepLogs {
-  return queue.extension(WorkflowExtension).stepLogs;
+export function stepWriterOf(queue: QueueWrite): StepWriter {
+  return queue.extension(WorkflowExtension).stepWriter;
 }
 
 /** The signals that jobs have left in this write, for their worker to log. */

@@ -46,7 +46,7 @@ import type {
 /** How a wait has ended. */
 export type WaitOutcome = Pick<StepRecord, "state"> & Partial<StepRecord>;
 
-/** What {@link StepLogs} need of the write that they are a part of. */
+/** What {@link StepWriter} needs of the write that it is a part of. */
 export interface StepLogHost {
   readonly head: QueueHead;
   job(id: Key): JobRecord | undefined;
@@ -66,7 +66,7 @@ export interface StepLogHost {
  *    waits its handler has, and which values it can read.
  * 4. A job that takes the place of an unfinished job, or is its successor, takes over the signals that are left.
  */
-export class StepLogs {
+export class StepWriter {
   readonly #table: Table;
   readonly #context: WriteContext;
   readonly #host: StepLogHost;
