@@ -235,7 +235,7 @@ describe("the verdict names cause and remedy within 3 s, as one problem, until i
 
 // On every change, each test above checks that there is no problem before its fault, and no other after it.
 test("a healthy cluster has no problem", { tags: "nightly" }, async () => {
-  // `pnpm sim plant` watches more of them, and for longer
+  // `pnpm sim false-alarms` watches more of them, and for longer
   expect(await watchHealthy(2, 60_000)).toEqual({ summary: healthySummary, problems: [] });
 });
 

@@ -7,7 +7,7 @@ import { findBug } from "./planted-bugs.ts";
 /** The simulations that have a harness and options of their own. */
 const separate: Readonly<Record<string, string>> = {
   raft: "../../../packages/groups/test/sim/main.ts",
-  plant: "../../../packages/cli/test/plant/main.ts",
+  "false-alarms": "../../../packages/cli/test/plant/main.ts",
   sweep: "./sweep/main.ts",
 };
 

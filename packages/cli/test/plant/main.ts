@@ -6,11 +6,11 @@ import { playTrial } from "./trial.ts";
  * Watches plants without a fault for five minutes each, in virtual time. Any problem that the verdict
  * reports is a false alarm:
  *
- *   pnpm sim plant [--from 1] [--seeds 10]
+ *   pnpm sim false-alarms [--from 1] [--seeds 10]
  *
  * Prints a line for each seed with a false alarm, and their number.
  *
- *   pnpm sim plant --trials 1 [--from 1]
+ *   pnpm sim false-alarms --trials 1 [--from 1]
  *
  * Prints the first screen of a plant that does not process all orders, for you to find out why. Each
  * seed hides one of eight faults. The last line says which, and whether following the screen cured it.

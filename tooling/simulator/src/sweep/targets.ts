@@ -48,10 +48,10 @@ const raft: RunnableTarget = {
   },
 };
 
-const plant: RunnableTarget = {
-  name: "plant",
+const falseAlarms: RunnableTarget = {
+  name: "false-alarms",
   faults: [],
-  replayCommand: (seed) => `pnpm sim plant --from ${seed} --seeds 1`,
+  replayCommand: (seed) => `pnpm sim false-alarms --from ${seed} --seeds 1`,
   async run(seed) {
     const { summary, problems } = await watchHealthy(seed, 300_000);
     const wrongSummary = summary === healthySummary ? undefined : `the summary is "${summary}"`;
@@ -62,7 +62,7 @@ const plant: RunnableTarget = {
 export const targets: readonly RunnableTarget[] = [
   raft,
   ...Array.from(scenarios, ([name, workloads]) => ofScenario(name, workloads)),
-  plant,
+  falseAlarms,
 ];
 
 /** @throws `RangeError` if no scenario has the name. */
