@@ -71,6 +71,8 @@ const unused: Step = {
   program: tools.knip,
   args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
 };
+const checks = [lint, typecheck, unused];
+
 const bundle: Step = {
   name: "bundle",
   program: "tooling/scripts/processes/bundle.ts",
@@ -99,7 +101,7 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
         ],
       ];
     case "--check":
-      return [[lint, typecheck, unused]];
+      return [checks];
     case "--slow":
       return [
         [bundle],
@@ -167,8 +169,8 @@ async function report(step: Step): Promise<void> {
   const verdict = passed ? "ok    " : "FAILED";
   print(`${verdict} ${step.name} in ${seconds} s${counts ? ` (${formatCounts(counts)})` : ""}`);
   if (step === browserTests && findChromium() === undefined) print(`       ${enableBrowserTests}`);
-  total.passed += counts?.passed ?? 0;
-  // Lint and the type checker count nothing, but their failure must show in the total.
+  // A check has no tests, and counts as one. A build counts only if it fails.
+  total.passed += counts?.passed ?? (passed && checks.includes(step) ? 1 : 0);
   total.failed += Math.max(passed ? 0 : 1, counts?.failed ?? 0);
   total.skipped += counts?.skipped ?? 0;
   if (!passed) process.exitCode = 1;
