@@ -117,9 +117,12 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
     case "--nightly":
       return [[bundle], [vitest("nightly tests", "--project=nightly")]];
     default:
-      return [[bundle], [vitest("tests", ...args)]];
+      // Processes load the sources. A test that needs the bundle makes it, with `bundleArguments`.
+      return [[vitest("tests", ...args)]];
   }
 }
+
+const stages = stagesOf(process.argv.slice(2));
 
 /** Runs a step, prints its progress, and collects the rest of its output. */
 function run({ name, program, args }: Step): Promise<Outcome> {
@@ -127,7 +130,7 @@ function run({ name, program, args }: Step): Promise<Outcome> {
   const env = {
     ...process.env,
     GOGC: "400", // the compiler, which is written in Go, would collect garbage for a third of its time
-    MOSAIK_BUNDLED: join(bundled, "entries.json"),
+    ...(stages.flat().includes(bundle) && { MOSAIK_BUNDLED: join(bundled, "entries.json") }),
     NODE_PATH: nodePath,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     ...(process.stdout.isTTY ? { FORCE_COLOR: "1" } : { NO_COLOR: "1" }),
@@ -176,7 +179,7 @@ async function report(step: Step): Promise<void> {
   if (!passed) process.exitCode = 1;
 }
 
-for (const steps of stagesOf(process.argv.slice(2))) {
+for (const steps of stages) {
   print(`Running: ${steps.map((step) => step.name).join(", ")}`);
   await Promise.all(steps.map(report));
   // The tests cannot run without the bundle. Other stages do not depend on each other.

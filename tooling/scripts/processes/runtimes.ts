@@ -42,7 +42,7 @@ export function oldestNode(): string {
 
 /**
  * Returns the arguments with which Node.js 22 loads our packages. It cannot parse their sources, so it gets the output of
- * `bundle.ts`. If vitest was started without `tooling/scripts/test.ts`, the first call bundles them.
+ * `bundle.ts`. Unless `tooling/scripts/test.ts` has bundled them for a whole tier, the first call does so.
  */
 export function bundleArguments(): string[] {
   const { MOSAIK_BUNDLED, VITEST_POOL_ID } = process.env;
