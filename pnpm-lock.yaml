@@ -771,12 +771,6 @@ importers:
       '@standard-schema/spec':
         specifier: ^1.1.0
         version: 1.1.0
-      croner:
-        specifier: ^11.2.0
-        version: 11.2.0
-      sorted-btree:
-        specifier: ^2.1.0
-        version: 2.1.0
       superjson:
         specifier: ^2.2.7
         version: 2.2.7
@@ -817,6 +811,12 @@ importers:
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../transport
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
+      sorted-btree:
+        specifier: ^2.1.0
+        version: 2.1.0
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)

@@ -5,8 +5,6 @@ const entries = {
   index: "src/index.ts",
   internal: "src/internal.ts",
   "internal-node": "src/storage/node/internal.ts",
-  cron: "src/cron.ts",
-  "sorted-tree": "src/sorted-tree.ts",
   system: "src/system/node.ts",
   runtime: "src/runtime.ts",
   "loaded-versions": "src/loaded-versions.ts",

@@ -16,5 +16,7 @@ const entries = {
 
 export default defineConfig({
   ...library(entries),
+  // This entry is not exported. In a file of its own, bundlers can leave it and croner out of a page without schedules.
+  entry: { ...entries, cron: "src/work/jobs/schedule/cron.ts" },
   external: ["#threads"], // another module in browsers
 });

@@ -288,9 +288,10 @@ describe("the mosaik command, installed into an empty folder", () => {
     onTestFinished(() => void vi.unstubAllEnvs());
     const page = join(home, "page.mts");
     await copyFile(join(root, "tooling/bundle/src/data-client.ts"), page);
-    const { ofNode, gzipped } = await bundle(page, home);
+    const { ofNode, gzipped, modules } = await bundle(page, home);
     expect(ofNode).toEqual([]);
     expect(gzipped).toBeLessThan(315_000);
+    expect(modules.filter((path) => path.includes("croner"))).toEqual([]);
   });
 
   const mosaik = (...args: readonly string[]): Promise<string> =>

@@ -30,11 +30,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
-  "packages/store/src/engine/": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/internal/sorted-tree",
-    "valibot",
-  ],
+  "packages/store/src/engine/": ["@mosaik/primitives", "sorted-btree", "valibot"],
   // It uses `Sessions`, which is pure code of the groups.
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/store/src/server/kinds.ts": [],

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
+import { SortedTree } from "./sorted-tree.ts";
 import { boundsUnder, compareKeys, type Entry, type Key, type Range } from "./table.ts";
 
 /**

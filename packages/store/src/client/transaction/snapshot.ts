@@ -1,6 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
 import { inBatches } from "@mosaik/primitives/internal";
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import {
   bookkeepingBytes,
   firstFetchEntries,
@@ -14,6 +13,7 @@ import { type Bounds, noBounds } from "../../engine/bounds.ts";
 import { countEntries, readPage } from "../../engine/common-operations.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadPoint } from "../../engine/requests.ts";
+import { SortedTree } from "../../engine/sorted-tree.ts";
 import { afterAllKeys, compareKeys, type Entry, type Key, keyAfter } from "../../engine/table.ts";
 import { fetchEntries } from "../../engine/transaction/operations.ts";
 import { allKeys, type KeySpan, RangeSet, spanOf } from "../../engine/transaction/range-set.ts";

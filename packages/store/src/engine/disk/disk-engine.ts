@@ -1,8 +1,8 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { allocateBytes, invariant } from "@mosaik/primitives/internal";
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import { bookkeepingBytes, type DiskLimits, largeValueBytes } from "../../config.ts";
 import type { Engine, EngineSnapshot } from "../engine.ts";
+import { SortedTree } from "../sorted-tree.ts";
 import {
   afterAllKeys,
   boundsUnder,

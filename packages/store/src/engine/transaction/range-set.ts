@@ -1,4 +1,4 @@
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
+import { SortedTree } from "../sorted-tree.ts";
 import { afterAllKeys, compareKeys, type Key, keyAfter } from "../table.ts";
 
 /** The keys from `start` (included) to `end` (excluded). */

@@ -1,6 +1,6 @@
 import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
-import { type KeyRange, SortedTree } from "@mosaik/primitives/internal/sorted-tree";
+import { type KeyRange, SortedTree } from "../../engine/sorted-tree.ts";
 import { compareKeys } from "../../engine/table.ts";
 import { copyEvent, copyOf, frozenEvent, isBuiltFrom, sharedObjects } from "./copies.ts";
 import { removeEntry } from "./define-view.ts";

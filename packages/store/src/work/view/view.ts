@@ -6,9 +6,9 @@ import {
   WatchSource,
 } from "@mosaik/primitives";
 import { changeStream, checkOptions, OncePerTurn, waitOptions } from "@mosaik/primitives/internal";
-import type { KeyRange } from "@mosaik/primitives/internal/sorted-tree";
 import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
 import type { WaitOptions } from "../../client/client.ts";
+import type { KeyRange } from "../../engine/sorted-tree.ts";
 import { watchedKeysMax } from "./config.ts";
 import { type AnyViewDefinition, Entries } from "./entries.ts";
 

@@ -1,4 +1,4 @@
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
+import { SortedTree } from "../../../engine/sorted-tree.ts";
 import {
   compareKeys,
   counterKey,

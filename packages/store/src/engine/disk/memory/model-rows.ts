@@ -1,6 +1,6 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { SortedTree } from "@mosaik/primitives/internal/sorted-tree";
 import type { Directory } from "@mosaik/primitives/storage";
+import { SortedTree } from "../../sorted-tree.ts";
 import { compareKeys, type Key, readKey, writeKey } from "../../table.ts";
 import { damaged, type RowChange, type RowReader, type RowStore } from "../row-store.ts";
 

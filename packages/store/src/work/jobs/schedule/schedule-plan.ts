@@ -1,7 +1,7 @@
 import type { Logger } from "@mosaik/primitives";
 import { formatIsoTime } from "@mosaik/primitives/internal";
-import { CronTimes } from "@mosaik/primitives/internal/cron";
 import { scheduleLateMs, scheduleRewindMs } from "../../../config.ts";
+import { CronTimes } from "./cron.ts";
 import {
   noNextMs,
   type ScheduleProgress,

@@ -1,12 +1,5 @@
-/**
- * {@link SortedTree}, a sorted map that can be cloned in constant time. State machines use it to take snapshots
- * without pausing.
- *
- * @module
- */
-
+import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import sorted from "sorted-btree";
-import { checkOptions, type OptionNames } from "./options.ts";
 
 type Tree<Key, Value> = InstanceType<typeof sorted.default<Key, Value>>;
 
@@ -27,7 +20,7 @@ const rangeOptions: OptionNames<KeyRange<unknown>> = { start: true, end: true, r
 
 /**
  * A sorted map, implemented as a B+ tree. Cloning takes constant time, because clones share the
- * nodes that neither has changed.
+ * nodes that neither has changed, so a snapshot needs no pause.
  */
 export class SortedTree<Key, Value> {
   readonly #tree: Tree<Key, Value>;

@@ -1,10 +1,3 @@
-/**
- * {@link CronTimes} computes when a cron expression is due in a time zone. Cron jobs and the schedules of queues
- * use it.
- *
- * @module
- */
-
 import { Cron } from "croner";
 
 /** No time zone changes its offset twice within a day, or by more than a day. */
@@ -21,14 +14,6 @@ const searchStepsMax = 40;
  * Daylight saving time follows Vixie cron. If the expression names its times of day, a time that the clocks skip in
  * spring moves to the end of the gap, and a time that occurs twice in autumn counts only the first time. An expression
  * with a wildcard or a step in its second, minute or hour keeps its rhythm in real time.
- *
- * @example
- * ```ts
- * import { CronTimes } from "@mosaik/primitives/internal/cron";
- *
- * const next = new CronTimes("0 3 * * *", "Europe/Berlin").next(Date.UTC(2026, 6, 1));
- * console.log(new Date(next).toISOString()); // 2026-07-01T01:00:00.000Z
- * ```
  */
 export class CronTimes {
   /** It matches only the readings of the local clocks. Time zones are applied here, at a bounded cost. */
