@@ -1,5 +1,5 @@
+import { networkId } from "@mosaik/primitives";
 import { expect, test } from "vitest";
-import { networkId } from "../src/advanced.ts";
 import { createTestCluster } from "../src/testing.ts";
 
 test("nodes share `network` and `networkId`, and have no `id` or `name` to mistake for `peer`", async () => {
