@@ -17,6 +17,6 @@ else {
   const { bug } = parseArgs({ args, options: { bug: { type: "string" } }, strict: false }).values;
   const checkPlanted = typeof bug === "string" ? plant((await findBug(bug)).patches) : undefined;
   const { runScenario } = await import("./run-scenario.ts");
-  process.exitCode = await runScenario(name, args, Object.keys(separate));
+  process.exitCode = await runScenario(name, args);
   checkPlanted?.(); // some sources are not loaded until a node needs them
 }

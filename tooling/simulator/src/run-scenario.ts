@@ -4,31 +4,39 @@ import { hunt } from "./hunt.ts";
 import { findBug } from "./planted-bugs.ts";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
+import { summaryOf } from "./summaries.ts";
 import type { Workload } from "./workload.ts";
 
-const usage = `usage: pnpm sim ${[...scenarios.keys()].join("|")} [options]
+const names = [...scenarios.keys(), "raft", "false-alarms"].sort();
+const width = Math.max(...names.map((name) => name.length));
 
+const usage = `usage: pnpm sim SCENARIO [options]
+
+Scenarios:
+${names.map((name) => `  ${name.padEnd(width)}  ${summaryOf(name)}`).join("\n")}
+
+Options (tooling/simulator/README.md says how raft and false-alarms differ):
   --seeds 200 [--from 1]  run many seeds
   --seed 7 [--trace]      run one seed
   --seed 7 --stacks       give errors their stacks, which may change the course of the seed
   --bug NAME              plant a bug
 
+pnpm sim sweep [--minutes 30] runs new seeds of all scenarios.
 pnpm sim planted --bug NAME [--seeds 200] searches for a seed in which the model catches a planted bug.`;
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const note = (line: string): void => void process.stderr.write(`${line}\n`);
 
-/** Runs the scenario of a command line, and returns the exit code. The usage also names the `separate` simulations. */
-export async function runScenario(
-  name: string,
-  args: string[],
-  separate: readonly string[],
-): Promise<number> {
+/** Runs the scenario of a command line, and returns the exit code. Without a name, it lists the scenarios. */
+export async function runScenario(name: string, args: string[]): Promise<number> {
   if (name === "planted") return (await huntBug(args)) ? 0 : 1;
   const workloads = scenarios.get(name);
   if (workloads !== undefined) return (await run(workloads, args)) ? 0 : 1;
-  note(usage);
-  note(`\npnpm sim ${separate.join("|")} has other options, which CONTRIBUTING.md describes.`);
+  if (name === "" || name === "--help") {
+    say(usage);
+    return 0;
+  }
+  note(`There is no scenario "${name}". pnpm sim lists them.`);
   return 2;
 }
 

@@ -1,0 +1,54 @@
+/** What each scenario simulates. The variants `-moved` and `-placed` need no entry. */
+const summaries: Readonly<Record<string, string>> = {
+  all: "The workloads that can share a cluster, together",
+  budgets: "The order of writes when most entries of the log are cut short",
+  contention: "Transactions that compete with each other and with busy writers",
+  data: "Data nodes and their clients",
+  definitions:
+    "A script with old definitions, beside a service and an operator who configures its collections",
+  events: "Event logs, their readers and their consumer groups",
+  "false-alarms": "Healthy clusters, in which any reported problem is a false alarm",
+  "first-node": "Data nodes in memory whose only seed restarts",
+  greedy: "Clients that flood the data nodes, beside a polite client",
+  "group-output":
+    "A group that publishes its results to an event log, through failovers and outages",
+  interruptions: "Jobs that must not start again after an interruption",
+  isolation: "A healthy space beside one that is down, full or flooded",
+  levels: "Upgrades and rollbacks of data nodes",
+  lifetimes: "Short answers, closing producers, and the problems that too many consumers cause",
+  liveness: "How soon writes resume when data nodes are starved, cut off or have slow disks",
+  machines: "A state machine through deploys, rollbacks and crashes",
+  "many-spaces": "The same as moves, with 30 spaces",
+  "move-promises":
+    "Slow copies, killed and paused movers, and moves beside running jobs and held locks",
+  "move-races": "A client that hears nothing while its data is moved",
+  moves: "Data and locks that are moved between three spaces",
+  names: "Releases that create one name in different spaces, with drops, moves and a restore",
+  outbox: "PostgreSQL outboxes, with late commits, and failing relays and databases",
+  placement: "Where replicas live while machines are added, drained, restarted and lost",
+  queue: "Job queues with misbehaving handlers",
+  quota: "The quota, collection limits and eviction",
+  raft: "The members of Raft groups",
+  reconnect: "Clients behind DNS or a load balancer, through resets, new addresses and failovers",
+  restores: "Crashes and power failures during a restore",
+  rollout: "The probes, the verdict and a rolling restart, with one sick data node",
+  sequencer:
+    "Fenced and aborted commands, an overload, and observers beside a member that is catching up",
+  shop: "A shop whose workflows go through deploys, a bad release and its rollback",
+  "slow-links": "Streams and calls on a link of 1 Mbit/s, and on a link that turns slow",
+  streams: "Streams, their late consumers and consumer groups",
+  topics: "Topics and presence",
+  updates: "Bursts of update calls of one key, with callbacks that misbehave",
+  verdict: "Work that stops and must be reported in time, beside work that waits on purpose",
+  "web-clients": "Clients of Socket.IO and of gateways that move between web servers",
+  "web-stores": "Logouts beside slow requests, and a cache whose writes fail",
+  workflows: "Workflows, with faults between their steps",
+};
+
+/** The line with which `pnpm sim` lists a scenario, or `undefined` if it has none. */
+export function summaryOf(name: string): string | undefined {
+  const [, base, variant] = /^(.+)-(moved|placed)$/.exec(name) ?? [];
+  if (variant === "moved") return `The same as ${base}, while its data is moved between spaces`;
+  if (variant === "placed") return `The same as ${base}, in a space whose holders are drained`;
+  return summaries[name];
+}
