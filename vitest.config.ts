@@ -3,7 +3,7 @@ import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
 import shared from "./tooling/config/vitest.shared.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
 
-// The name of a test file says when it runs. CONTRIBUTING.md explains the tiers.
+// The name of a test file says when it runs. tooling/scripts/README.md explains the tiers.
 const named = (suffix: string): string => `{apps,examples,packages,tooling}/**/*${suffix}`;
 const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");

@@ -1,4 +1,4 @@
-// `pnpm soak <what> [options]` runs a soak test in real processes. CONTRIBUTING.md describes the
+// `pnpm soak <what> [options]` runs a soak test in real processes. README.md in this folder describes the
 // options.
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// Runs one tier of tests. CONTRIBUTING.md says which test belongs to which tier.
+// Runs one tier of tests. README.md in this folder says which test belongs to which tier.
 //
 //   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
 //   pnpm check              lint, types, and unused exports and dependencies

@@ -8,6 +8,7 @@ export const projectDocuments = [
   "{ARCHITECTURE,CONTRIBUTING,SECURITY,STYLE}.md",
   "bench/README.md",
   "packages/*/README.md",
+  "tooling/{doctest,release,scripts,simulator}/README.md",
 ];
 
 /** The page of the site that shows a file of the repository, such as `guides/index.md`, if there is such a page. */
