@@ -1,4 +1,4 @@
-// Runs one tier of tests. CONTRIBUTING.md says which test belongs to which tier.
+// Runs one tier of tests. README.md in this folder says which test belongs to which tier.
 //
 //   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
 //   pnpm check              lint, types, and unused exports and dependencies
@@ -71,6 +71,8 @@ const unused: Step = {
   program: tools.knip,
   args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
 };
+const checks = [lint, typecheck, unused];
+
 const bundle: Step = {
   name: "bundle",
   program: "tooling/scripts/processes/bundle.ts",
@@ -99,7 +101,7 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
         ],
       ];
     case "--check":
-      return [[lint, typecheck, unused]];
+      return [checks];
     case "--slow":
       return [
         [bundle],
@@ -115,9 +117,12 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
     case "--nightly":
       return [[bundle], [vitest("nightly tests", "--project=nightly")]];
     default:
-      return [[bundle], [vitest("tests", ...args)]];
+      // Processes load the sources. A test that needs the bundle makes it, with `bundleArguments`.
+      return [[vitest("tests", ...args)]];
   }
 }
+
+const stages = stagesOf(process.argv.slice(2));
 
 /** Runs a step, prints its progress, and collects the rest of its output. */
 function run({ name, program, args }: Step): Promise<Outcome> {
@@ -125,7 +130,7 @@ function run({ name, program, args }: Step): Promise<Outcome> {
   const env = {
     ...process.env,
     GOGC: "400", // the compiler, which is written in Go, would collect garbage for a third of its time
-    MOSAIK_BUNDLED: join(bundled, "entries.json"),
+    ...(stages.flat().includes(bundle) && { MOSAIK_BUNDLED: join(bundled, "entries.json") }),
     NODE_PATH: nodePath,
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     ...(process.stdout.isTTY ? { FORCE_COLOR: "1" } : { NO_COLOR: "1" }),
@@ -167,14 +172,14 @@ async function report(step: Step): Promise<void> {
   const verdict = passed ? "ok    " : "FAILED";
   print(`${verdict} ${step.name} in ${seconds} s${counts ? ` (${formatCounts(counts)})` : ""}`);
   if (step === browserTests && findChromium() === undefined) print(`       ${enableBrowserTests}`);
-  total.passed += counts?.passed ?? 0;
-  // Lint and the type checker count nothing, but their failure must show in the total.
+  // A check has no tests, and counts as one. A build counts only if it fails.
+  total.passed += counts?.passed ?? (passed && checks.includes(step) ? 1 : 0);
   total.failed += Math.max(passed ? 0 : 1, counts?.failed ?? 0);
   total.skipped += counts?.skipped ?? 0;
   if (!passed) process.exitCode = 1;
 }
 
-for (const steps of stagesOf(process.argv.slice(2))) {
+for (const steps of stages) {
   print(`Running: ${steps.map((step) => step.name).join(", ")}`);
   await Promise.all(steps.map(report));
   // The tests cannot run without the bundle. Other stages do not depend on each other.

@@ -7,7 +7,7 @@ import { findBug } from "./planted-bugs.ts";
 /** The simulations that have a harness and options of their own. */
 const separate: Readonly<Record<string, string>> = {
   raft: "../../../packages/groups/test/sim/main.ts",
-  plant: "../../../packages/cli/test/plant/main.ts",
+  "false-alarms": "../../../packages/cli/test/plant/main.ts",
   sweep: "./sweep/main.ts",
 };
 
@@ -17,6 +17,6 @@ else {
   const { bug } = parseArgs({ args, options: { bug: { type: "string" } }, strict: false }).values;
   const checkPlanted = typeof bug === "string" ? plant((await findBug(bug)).patches) : undefined;
   const { runScenario } = await import("./run-scenario.ts");
-  process.exitCode = await runScenario(name, args, Object.keys(separate));
+  process.exitCode = await runScenario(name, args);
   checkPlanted?.(); // some sources are not loaded until a node needs them
 }

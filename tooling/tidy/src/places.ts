@@ -19,7 +19,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/functions/src/caller/handler-clock.ts": [],
   "packages/functions/src/frame-writer.ts": ["@mosaik/primitives"],
   "packages/functions/src/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
-  "packages/groups/src/write-buffers.ts": ["@mosaik/primitives"],
+  "packages/groups/src/storage/write-buffers.ts": ["@mosaik/primitives"],
   "packages/groups/src/peers/frames.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/replica.ts": ["@mosaik/primitives", "@mosaik/transport"],
   "packages/groups/src/replica/sessions.ts": ["@mosaik/primitives", "@mosaik/transport"],
@@ -30,11 +30,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/groups/src/raft/": ["@mosaik/primitives"],
   "packages/groups/src/storage/records.ts": ["@mosaik/primitives"],
   "packages/groups/src/storage/recovery.ts": ["@mosaik/primitives"],
-  "packages/store/src/engine/": [
-    "@mosaik/primitives",
-    "@mosaik/primitives/internal/sorted-tree",
-    "valibot",
-  ],
+  "packages/store/src/engine/": ["@mosaik/primitives", "sorted-btree", "valibot"],
   // It uses `Sessions`, which is pure code of the groups.
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/store/src/server/kinds.ts": [],
