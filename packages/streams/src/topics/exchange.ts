@@ -190,6 +190,8 @@ export class Exchange {
     }
     const { codec } = publisher.topic;
     if (codec.id !== message.codec) {
+      const warning = "a subscriber uses another codec for this topic, so it gets no messages";
+      publisher.warnings.warn(warning, { peer: link.peer, codec: message.codec });
       publisher.attached(link.peer);
       return void link.close("incompatible", codec.id);
     }

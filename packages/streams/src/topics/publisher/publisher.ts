@@ -60,13 +60,13 @@ export class Publisher {
   /** Resolves when the subscribers that existed at the start have attached, or are no longer waited for. */
   readonly ready: Promise<void>;
   readonly overflow: Overflow;
+  readonly warnings: Warnings;
   readonly #links = new Map<PeerId, SubscriberLink>();
   readonly #interests = new PatternMap<PatternLinks>();
   readonly #init: PublisherInit;
   readonly #offer: Disposable;
   readonly #search: Disposable;
   readonly #reviews: Disposable;
-  readonly #warnings: Warnings;
   readonly #turnEnd: OncePerTurn;
   readonly #meter: MeterScope;
   readonly #counters: { readonly published: Counter; readonly dropped: Counter };
@@ -107,7 +107,7 @@ export class Publisher {
     this.#held = init.state === undefined ? [] : undefined;
     this.#offer = discovery.offer(offerKinds.publish, topic.id);
     this.#search = discovery.holdSearch(offerKinds.subscribe, topic.id);
-    this.#warnings = new Warnings(context, topic);
+    this.warnings = new Warnings(context, topic);
     this.#turnEnd = new OncePerTurn(context.clock, () => this.#endTurn());
     this.#meter = context.meter.scope();
     this.#counters = {
@@ -181,6 +181,12 @@ export class Publisher {
     if (interest.links.length === 0) this.#interests.delete(pattern);
   }
 
+  /** The nodes that have a pattern which matches a subject. */
+  subscribersOf(subject: string): PeerId[] {
+    const links = this.#interests.match(subject).flatMap(({ links }) => links);
+    return [...new Set(links.map(({ peer }) => peer))];
+  }
+
   /** Counts a message that a link does not get, for each of the link's patterns that it matches. */
   drop(link: SubscriberLink, subject: string): void {
     this.#dropped++;
@@ -207,7 +213,7 @@ export class Publisher {
 
   /** Logs that a subscriber does not accept this node's messages for a pattern. */
   warnRefused(peer: PeerId, pattern: string): void {
-    this.#warnings.warn(
+    this.warnings.warn(
       "a subscriber discards the messages of this node: it must match allow.publish, and have the grant if the network checks grants",
       { peer, grant: grantFor(this.topic, "publish", pattern) },
     );
@@ -223,7 +229,7 @@ export class Publisher {
     const { context, discovery } = this.environment;
     const isStillAlone = this.#isAlone && discovery.catalog.value.peers.size === 0;
     if (!context.isDiscovering || !isStillAlone || this.#hadOwnSubscriber) return;
-    this.#warnings.warn(
+    this.warnings.warn(
       "this node closes without having found another by mDNS, so nobody has received its messages: check the network's name, or pass seeds",
       { published: this.#published },
     );
@@ -266,7 +272,7 @@ export class Publisher {
     this.#meter[Symbol.dispose]();
     for (const link of [...this.#links.values()]) {
       const message = "the node closes before a subscriber has confirmed its last messages";
-      this.#warnings.warn(message, { peer: link.peer, ...link.describe() });
+      this.warnings.warn(message, { peer: link.peer, ...link.describe() });
       link.close("going-away", this.#unknownOutcome(link.peer, closedEarly));
     }
   }
