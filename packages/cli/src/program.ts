@@ -5,6 +5,7 @@ import {
   Help,
 } from "@commander-js/extra-typings";
 import { createCommands } from "./commands/all-commands.ts";
+import { refuseEmptyArguments } from "./config/empty-arguments.ts";
 import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
 import type { Environment } from "./environment.ts";
@@ -20,6 +21,7 @@ export function createProgram(environment: Environment): AnyCommand {
   for (const command of createCommands(environment)) {
     program.addCommand(command, { hidden: command.name() === "names" }); // only completion calls it
   }
+  program.hook("preAction", (_, command) => refuseEmptyArguments(command));
   program.hook("preAction", (_, command) => fillFromSources(environment, command));
   for (const command of withSubcommands(program)) {
     command

@@ -1,0 +1,27 @@
+import type { CommandUnknownOpts as Command } from "@commander-js/extra-typings";
+import { CliError } from "../errors.ts";
+
+/** The arguments that `lock` and `collections watch` pass on to another program. */
+const passedOn = ["command", "rest"];
+
+/**
+ * Refuses an empty string on the command line. It usually comes from a shell variable that is not set, and as a prefix
+ * or a filter it would select everything.
+ *
+ * @throws `USAGE`.
+ */
+export function refuseEmptyArguments(command: Command): void {
+  for (const [at, argument] of command.registeredArguments.entries()) {
+    const name = argument.name();
+    if (!passedOn.includes(name)) refuseEmpty(`the argument <${name}>`, command.processedArgs[at]);
+  }
+  for (const option of command.options)
+    refuseEmpty(`the option ${option.long}`, command.getOptionValue(option.attributeName()));
+}
+
+function refuseEmpty(what: string, given: unknown): void {
+  if (![given].flat().includes("")) return;
+  throw new CliError("USAGE", `${what} is an empty string, so nothing was done`, {
+    hint: `check that its shell variable is set; an empty string in JSON is written '""'`,
+  });
+}
