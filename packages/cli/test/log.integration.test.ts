@@ -86,6 +86,25 @@ test("events are appended, and a group is moved and deleted", async () => {
   expect((await orders.status()).groups).toEqual([]);
 });
 
+test("reading begins at the last events, or at a time", async () => {
+  const log = await node.open(defineEventLog("steps", { schema: z.number() }));
+  await log.append(1);
+  const [first] = await Array.fromAsync(log.read({ start: "first", follow: false }));
+  const later = new Date(Number(first?.at) + 1);
+  // The clock of the data node may differ from this one by a few milliseconds.
+  await expect.poll(() => Date.now()).toBeGreaterThan(later.getTime() + 20);
+  await log.appendMany([{ value: 2 }, { value: 3 }]);
+  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
+  const read = (...args: string[]) =>
+    invoke(["event-logs", "read", "steps", "-o", "value", ...args, ...join]);
+  expect((await read("--last", "1")).out).toBe("3\n");
+  expect((await read("--last", "9")).out).toBe("1\n2\n3\n");
+  expect((await read("--since", later.toISOString())).out).toBe("2\n3\n");
+  expect((await read("--since", "1h")).out).toBe("1\n2\n3\n");
+  for (const wrong of ["--since 2030", "--last 1 --since 1h", "--last 1 --from 0"])
+    expect(await read(...wrong.split(" "))).toMatchObject({ exitCode: 2, out: "" });
+});
+
 test("with --follow, events are printed as they are appended", async () => {
   const orders = await node.open(defineEventLog("ticks", { schema: z.number() }));
   await orders.append(1);

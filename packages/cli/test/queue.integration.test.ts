@@ -9,7 +9,7 @@ import {
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
-import { asAuthority } from "./invoke.ts";
+import { asAuthority, invoke } from "./invoke.ts";
 import { golden as goldenAt, type Site } from "./transcript.ts";
 
 const Mails = defineQueue("mails", {
@@ -205,4 +205,27 @@ test("the jobs of one key are listed, retried, cancelled and removed", async () 
   expect((await hooks.page({ idPrefix: "" })).jobs).toMatchObject([
     { key: "bob", state: "failed" },
   ]);
+});
+
+test("jobs that are not named by their ids are changed only after a confirmation", async () => {
+  const bills = await node.open(
+    defineQueue("bills", { schema: z.number(), retry: { attempts: 1 } }),
+  );
+  const failing = bills.work(() => Promise.reject("no card"));
+  for (const id of ["a", "b"])
+    await bills.waitFor(await bills.add(1, { id, key: "ann" })).catch(String);
+  await failing.close();
+  const args = (line: string) => ["queues", ...line.split(" "), ...asAuthority, ...site().join];
+  const env = { MOSAIK_KEY: "ann" };
+  expect(await invoke(args("retry bills a"), { env })).toMatchObject({ exitCode: 0 });
+  for (const line of ["retry bills", "retry bills --key ann", "cancel bills --key ann"])
+    expect((await invoke(args(line))).err).toContain("a confirmation is needed");
+  expect(await bills.counts()).toMatchObject({ failed: 1, waiting: 1 });
+  const asked = await invoke(args("retry bills"), {
+    columns: 80,
+    isInteractive: true,
+    input: "y\n",
+  });
+  expect(asked.err).toContain("retry all failed jobs in 'bills'?");
+  expect(await bills.counts()).toMatchObject({ failed: 0, waiting: 2 });
 });

@@ -25,6 +25,7 @@ import {
   parseFounders,
   parsePosition,
   parsePriority,
+  parseSince,
   parseSize,
   parseSpaces,
   printing,
@@ -333,6 +334,23 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .addOption(codecOption())
         .addHelpText("after", examples('mosaik streams pub sensor.command \'{"do":"reset"}\''))
         .action(run(async () => (await import("./streams/pub.ts")).publish)),
+    ]),
+
+    area("topics", "publish and subscribe to pub/sub topics", [
+      command("sub", joining, "subscribe to a topic and print its messages (Ctrl-C to stop)")
+        .argument("<topic>", "name of the topic")
+        .argument("[pattern]", "subjects to print; * is one token, and a final > is the rest", ">")
+        .option("--limit <number>", "stop after this many messages", parseCount)
+        .addOption(codecOption("superjson"))
+        .addHelpText("after", examples("mosaik topics sub chat 'room.*'"))
+        .action(run(async () => (await import("./topics.ts")).subscribeToTopic)),
+      command("pub", joining, "publish a message; only its subscribers check it against the schema")
+        .argument("<topic>", "name of the topic")
+        .argument("<subject>", "subject of the message, such as room.42")
+        .argument("<value>", "value as JSON, or - for stdin")
+        .addOption(codecOption("superjson"))
+        .addHelpText("after", examples('mosaik topics pub chat room.42 \'{"text":"hello"}\''))
+        .action(run(async () => (await import("./topics.ts")).publishToTopic)),
     ]),
 
     area("functions", "list and call functions", [
@@ -668,7 +686,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "cancelled",
           ] as const),
         )
-        .option("--key <key>", "list only the jobs with this key")
+        .addOption(jobKeyOption("list only the jobs with this key"))
         .option("--limit <number>", "maximum number of jobs to print (default: 64)", parseCount)
         .action(run(async () => (await import("./queue/show.ts")).listJobs)),
       command("show", inspecting, "show a job with its error, attempts, signals, steps and log")
@@ -682,7 +700,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "add a job to a queue; only its worker checks the value against the schema",
       )
         .argument("<name>", queueText)
-        .argument("[value]", "value of the job as JSON")
+        .argument("[value]", "value of the job as JSON, or - for stdin")
         .option("--id <id>", "job id, used for deduplication (default: a new id)")
         .option("--key <key>", "jobs with the same key run in order, and keys take turns")
         .option(
@@ -700,7 +718,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", queueText)
         .argument("<job>", "id of the job")
         .argument("<signal>", "name of the signal")
-        .argument("[value]", "value of the signal as JSON")
+        .argument("[value]", "value of the signal as JSON, or - for stdin")
         .option("--id <id>", "id of the signal; a signal with the same id is sent only once")
         .action(run(async () => (await import("./queue/change.ts")).sendSignal)),
       command(
@@ -709,8 +727,8 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "retry failed or cancelled jobs; a workflow keeps its completed steps",
       )
         .argument("<name>", queueText)
-        .argument("[jobs...]", "ids of the jobs (default: all failed jobs)")
-        .option("--key <key>", "retry the failed jobs with this key")
+        .argument("[jobs...]", "ids of the jobs (default: all failed jobs, after a confirmation)")
+        .addOption(jobKeyOption("retry the failed jobs with this key"))
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("retry"))),
       command(
         "restart",
@@ -728,12 +746,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("cancel", acting, "cancel jobs but keep their records; running jobs are aborted")
         .argument("<name>", queueText)
         .argument("[jobs...]", "ids of the jobs")
-        .option("--key <key>", "cancel the unfinished jobs with this key")
+        .addOption(jobKeyOption("cancel the unfinished jobs with this key"))
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("cancel"))),
       command("remove", acting, "remove jobs from a queue; running jobs are aborted")
         .argument("<name>", queueText)
         .argument("[jobs...]", "ids of the jobs")
-        .option("--key <key>", "remove all jobs with this key, in any state")
+        .addOption(jobKeyOption("remove all jobs with this key, in any state"))
         .action(run(async () => (await import("./queue/change.ts")).changeJobs("remove"))),
       command("pause", acting, "pause a queue: no new jobs start, and running jobs continue")
         .argument("<name>", queueText)
@@ -756,11 +774,24 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("read", inspecting, "print the events of a log")
         .argument("<name>", logText)
         .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)
+        .addOption(
+          new CommandLineOption("--last <number>", "begin with this many of the newest events")
+            .argParser(parseCount)
+            .conflicts(["from", "since"]),
+        )
+        .addOption(
+          new CommandLineOption(
+            "--since <time>",
+            "begin at a time in ISO 8601, or this long ago, such as 10m",
+          )
+            .argParser(parseSince)
+            .conflicts("from"),
+        )
         .option("--follow", "keep printing new events (Ctrl-C to stop)")
         .action(run(async () => (await import("./log/show.ts")).printLogEvents)),
       command("append", acting, "append an event; only its readers check it against the schema")
         .argument("<name>", logText)
-        .argument("<value>", "value of the event as JSON")
+        .argument("<value>", "value of the event as JSON, or - for stdin")
         .option("--id <id>", "event id; a repetition within the duplicate window appends nothing")
         .option("--key <key>", "a group handles the events with the same key in order")
         .action(run(async () => (await import("./log/change.ts")).appendEvent)),
@@ -929,7 +960,11 @@ export function createCommands(environment: Environment): AnyCommand[] {
       run(async () => (await import("./version.ts")).printVersion),
     ),
 
-    command("names", inspecting, "print the names of all peers, groups, streams or collections")
+    command(
+      "names",
+      inspecting,
+      "print the names of all peers, groups, streams, topics or collections",
+    )
       .addArgument(createArgument("<kind>", "what to list").choices(namedThings))
       .action(run(async () => (await import("./names.ts")).printNames)),
   ];
@@ -957,11 +992,14 @@ function examples(...lines: readonly string[]): string {
   return `\n${title}:\n${lines.map((line) => `  ${line}`).join("\n")}`;
 }
 
-function codecOption() {
-  return new Option(
-    "--codec <codec>",
-    "encoding of items (default: the codec that the stream's nodes use)",
-  ).choices(["superjson", "json", "raw"] as const);
+function codecOption(byDefault = "the codec that the stream's nodes use") {
+  const text = `encoding of the values (default: ${byDefault})`;
+  return new Option("--codec <codec>", text).choices(["superjson", "json", "cbor", "raw"] as const);
+}
+
+/** `collections watch` sets `MOSAIK_KEY` for the scripts that it runs, and that must not select their jobs. */
+function jobKeyOption(description: string) {
+  return new CommandLineOption("--key <key>", description);
 }
 
 function spacesOption() {

@@ -24,6 +24,7 @@ const namesByArea: Readonly<Record<string, string>> = {
   "event-logs": "collections",
   collections: "collections",
   streams: "streams",
+  topics: "topics",
 };
 
 /** Returns the shell command that asks the network for names. */

@@ -1,6 +1,8 @@
 import { inventoryPages } from "@mosaik/store/internal";
+import { TopicsSection } from "@mosaik/streams/internal";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
+import { readFromAll } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
@@ -25,6 +27,12 @@ export async function printNames(
       streams: async () => {
         const { streams } = await readStreams(environment, options, session);
         return streams.map(({ name }) => name);
+      },
+      topics: async () => {
+        const { answers } = await readFromAll(environment, options, session, TopicsSection);
+        return answers
+          .flatMap(({ value }) => Object.values({ ...value?.published, ...value?.subscribed }))
+          .flatMap(({ kind, name }) => (kind === "topic" ? [name] : []));
       },
       collections: async () => {
         const spaces = await connectToSpaces(environment, options, session, "list");

@@ -4,14 +4,14 @@ import {
   InvalidArgumentError,
   Option,
 } from "@commander-js/extra-typings";
-import { tryParseDuration, tryParseSize } from "@mosaik/primitives/internal";
+import { parseIsoTime, tryParseDuration, tryParseSize } from "@mosaik/primitives/internal";
 import { CliError } from "../errors.ts";
 
 /** Output formats. */
 export const formats = ["table", "json", "ndjson", "value"] as const;
 
 /** The things whose names completion offers. */
-export const namedThings = ["peers", "groups", "streams", "collections"] as const;
+export const namedThings = ["peers", "groups", "streams", "topics", "collections"] as const;
 
 /** The headings in the help of a command. Its own options come first. */
 export const optionGroups = {
@@ -253,6 +253,18 @@ export function parsePosition(text: string): "first" | "latest" | number {
   if (text === "first" || text === "latest") return text;
   if (/^\d{1,15}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("expected first, latest or an offset.");
+}
+
+/** Parses a time in ISO 8601, or a duration such as `10m`, which means that long ago. */
+export function parseSince(text: string): Date {
+  // A plain number could be a year, a timestamp or seconds.
+  const agoMs = /[a-z]$/.test(text) ? tryParseDuration(text) : undefined;
+  const since =
+    agoMs === undefined ? parseIsoTime(text) : new Date(Math.max(0, Date.now() - agoMs));
+  if (since !== undefined) return since;
+  throw new InvalidArgumentError(
+    "expected a time such as 2030-01-31T12:00:00Z, or a duration such as 10m.",
+  );
 }
 
 /** Parses an integer, which may be negative. */

@@ -1,18 +1,17 @@
 import { clampedDate, durationMsMax, parseIsoTime, parseJson } from "@mosaik/primitives/internal";
-import { type EntryEdit, type EntryReport, valueText } from "@mosaik/store/internal";
+import type { EntryEdit, EntryReport } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 import type { Facts } from "../../output/printer.ts";
+import { valueField } from "../../output/values.ts";
 
 /**
  * An entry as JSON, as `export` prints it and `import` reads it. A key that JSON cannot represent, such as the bigint
  * `7n`, is in `keyText` instead of `key`.
  */
-export function factsOf({ key, value: stored, priority, expiresAt }: EntryReport): Facts {
-  const { value, shown } = valueText(stored);
+export function factsOf({ key, value, priority, expiresAt }: EntryReport): Facts {
   return {
     ...(key !== undefined && keyFacts(key)),
-    ...(value !== undefined && { value: parseJson(value) }),
-    ...(shown !== undefined && { shown }),
+    ...valueField("value", value),
     ...(priority !== undefined && { priority }),
     ...(expiresAt !== undefined && { expiresAt: clampedDate(expiresAt) }),
   };

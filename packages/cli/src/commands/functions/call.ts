@@ -9,8 +9,9 @@ import {
 import { functionId } from "@mosaik/functions/internal";
 import { isMosaikError } from "@mosaik/primitives";
 import { nameWithoutZone } from "@mosaik/primitives/internal";
+import { parseTypedValue } from "@mosaik/store/internal";
 import { composeNode, diagnostics } from "@mosaik/transport";
-import { parseJson, readArgument, readLines } from "../../config/input.ts";
+import { readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
@@ -23,6 +24,7 @@ import {
 } from "../../network/join.ts";
 import { isSelected, peerLabel } from "../../output/peer-label.ts";
 import { type Column, jsonOf, Printer } from "../../output/printer.ts";
+import { printedValue, valueField } from "../../output/values.ts";
 import { codecOf } from "../streams/definition.ts";
 import { readFunctions } from "./list.ts";
 
@@ -46,7 +48,7 @@ export async function callFunction(
 ): Promise<void> {
   checkZonePeer(name, options.peer);
   const printer = new Printer(environment, options, "value");
-  if (given !== undefined && given !== "-") parseJson(given); // fails early if it is not valid
+  if (given !== undefined && given !== "-") parseTypedValue(given); // fails early if it is not valid
   await withCustomNode(environment, options, startFunctionNode, async (session) => {
     const definition = await findDefinition(environment, name, options, session);
     const input = await inputOf(environment, definition, given);
@@ -59,7 +61,7 @@ export async function callFunction(
       const results = await session.node.functions.callAll(definition, input, call);
       const rows = results.map((result) =>
         result.ok
-          ? { peer: result.peer, output: result.value }
+          ? { peer: result.peer, ...valueField("output", result.value) }
           : { peer: result.peer, error: String(result.error) },
       );
       return printer.list("answers", rows, answerColumns);
@@ -71,12 +73,7 @@ export async function callFunction(
 }
 
 function print(printer: Printer, output: unknown): void {
-  const json = jsonOf(output);
-  printer.item(
-    { output },
-    () => [{ text: json }],
-    () => json,
-  );
+  printer.whole(valueField("output", output), printedValue(output));
 }
 
 interface AnswerRow {
@@ -132,7 +129,7 @@ async function inputOf(
 ): Promise<unknown> {
   if (definition.input !== undefined) return itemsFrom(environment, given);
   if (given === undefined) return undefined;
-  return parseJson(await readArgument(environment, given));
+  return parseTypedValue(await readArgument(environment, given));
 }
 
 /** The items of a streamed input: lines of standard input, or the one that was given. */
@@ -140,9 +137,9 @@ async function* itemsFrom(
   environment: Environment,
   given: string | undefined,
 ): AsyncGenerator<unknown> {
-  if (given !== undefined && given !== "-") return yield parseJson(given);
+  if (given !== undefined && given !== "-") return yield parseTypedValue(given);
   for await (const line of readLines(environment)) {
-    if (line.trim() !== "") yield parseJson(line);
+    if (line.trim() !== "") yield parseTypedValue(line);
   }
 }
 
@@ -165,6 +162,6 @@ function explained(error: unknown): never {
     });
   }
   if (declared === undefined) throw error;
-  const message = `the function returned an error: ${jsonOf(declared)}`;
+  const message = `the function returned an error: ${printedValue(declared)}`;
   throw new CliError("HANDLER_FAILED", message, { hint: "correct the input", cause: error });
 }

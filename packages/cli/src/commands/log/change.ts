@@ -4,6 +4,7 @@ import {
   parseTypedValue,
 } from "@mosaik/store/internal";
 import { countOf } from "mosaik/internal";
+import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -21,7 +22,7 @@ export async function appendEvent(
   options: ActFlags & { readonly id?: string | undefined; readonly key?: string | undefined },
 ): Promise<void> {
   const { id, key } = options;
-  const event = parseTypedValue(value);
+  const event = parseTypedValue(await readArgument(environment, value));
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { formatBytes, parseJson } from "@mosaik/primitives/internal";
-import type { EventGap, LoggedEvent } from "@mosaik/store/event-log";
+import { formatBytes } from "@mosaik/primitives/internal";
+import type { EventGap, EventStart, LoggedEvent } from "@mosaik/store/event-log";
 import {
   type CollectionReport,
   type ConsumerGroupReport,
@@ -15,6 +15,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { type Column, notice, Printer } from "../../output/printer.ts";
+import { valueField } from "../../output/values.ts";
 import { printListing } from "../collections/list.ts";
 import { connectToData } from "../data/data-nodes.ts";
 
@@ -73,19 +74,14 @@ export async function showLog(
 export async function printLogEvents(
   environment: Environment,
   name: string,
-  options: InspectFlags & {
-    readonly from?: "first" | "latest" | number | undefined;
-    readonly follow?: boolean | undefined;
-  },
+  options: InspectFlags & StartFlags & { readonly follow?: boolean | undefined },
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "read");
     const log = await openLog(session, name);
-    const { from = "first", follow = false } = options;
-    const { nextOffset } = await log.status({ signal: session.deadline });
-    if (typeof from === "number" && from > nextOffset) throw noOffset(name, from, nextOffset);
-    const start = typeof from === "number" ? { offset: from } : from;
+    const { follow = false } = options;
+    const start = startOf(name, options, await log.status({ signal: session.deadline }));
     const onGap = (gap: EventGap) =>
       notice(
         environment,
@@ -95,6 +91,25 @@ export async function printLogEvents(
     for await (const event of log.read({ start, follow, onGap, signal: session.signal }))
       printEvent(printer, event);
   });
+}
+
+/** Where reading begins. The command line allows only one of these. */
+interface StartFlags {
+  readonly from?: "first" | "latest" | number | undefined;
+  readonly last?: number | undefined;
+  readonly since?: Date | undefined;
+}
+
+function startOf(
+  log: string,
+  { from = "first", last, since }: StartFlags,
+  { firstOffset, nextOffset }: Pick<LogStatus, "firstOffset" | "nextOffset">,
+): EventStart {
+  if (since !== undefined) return { since };
+  if (last !== undefined) return { offset: Math.max(firstOffset, nextOffset - last) };
+  if (typeof from !== "number") return from;
+  if (from > nextOffset) throw noOffset(log, from, nextOffset);
+  return { offset: from };
 }
 
 /** The error for an offset beyond the end of a log. */
@@ -108,7 +123,7 @@ function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
   const { value = "", shown } = valueText(event.value);
   const names = { ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
   printer.item(
-    { offset, at, ...names, ...(shown === undefined ? { value: parseJson(value) } : { shown }) },
+    { offset, at, ...names, ...valueField("value", event.value) },
     () => [
       { text: `${offset}  `, style: "cyan" },
       { text: `${at.toISOString()}  ${key === undefined ? "" : `${key}  `}` },

@@ -1,6 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { type NamedQueue, parseTypedValue, signalsOf } from "@mosaik/store/internal";
 import type { RemovedJob } from "mosaik";
+import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -37,11 +38,13 @@ export function changeJobs(change: keyof typeof jobChanges) {
       throw new CliError("USAGE", "pass the ids of jobs or --key, but not both");
     if (key === undefined && ids.length === 0 && change !== "retry")
       throw new CliError("USAGE", `pass the ids of the jobs to ${change}, or --key`);
-    const selected = key === undefined ? countOf(ids.length) : `all jobs with the key '${key}'`;
     return withNode(environment, options, async (session) => {
       const queue = await reachQueue(environment, options, session, name, "act");
-      if (change === "remove")
-        await confirm(environment, options, `remove ${selected} from '${name}'?`);
+      // A shell variable that is not set leaves no id, so a command without ids may be an accident.
+      if (change === "remove" || ids.length === 0) {
+        const selected = describeSelection(change, ids, key);
+        await confirm(environment, options, `${change} ${selected} in '${name}'?`);
+      }
       // Each of the many writes has a time limit of its own.
       const {
         count,
@@ -70,6 +73,16 @@ export function changeJobs(change: keyof typeof jobChanges) {
         throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with these ids`);
     });
   };
+}
+
+function describeSelection(
+  change: keyof typeof jobChanges,
+  ids: readonly string[],
+  key: string | undefined,
+): string {
+  if (ids.length > 0) return countOf(ids.length);
+  const all = `all ${change === "retry" ? "failed jobs" : jobChanges[change].jobs}`;
+  return key === undefined ? all : `${all} with the key '${key}'`;
 }
 
 function describeRemoved({ id, state, hadSuccessor, signals, hadStepsToUndo }: RemovedJob): string {
@@ -204,7 +217,8 @@ export async function addJobToQueue(
     readonly delay?: number | undefined;
   },
 ): Promise<void> {
-  const value = text === undefined ? undefined : parseTypedValue(text);
+  const value =
+    text === undefined ? undefined : parseTypedValue(await readArgument(environment, text));
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const queue = await reachQueue(environment, options, session, name, "act");
@@ -227,7 +241,8 @@ export async function sendSignal(
   text: string | undefined,
   options: ActFlags & { readonly id?: string | undefined },
 ): Promise<void> {
-  const value = text === undefined ? undefined : parseTypedValue(text);
+  const value =
+    text === undefined ? undefined : parseTypedValue(await readArgument(environment, text));
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const queue = await reachQueue(environment, options, session, name, "act");

@@ -1,6 +1,5 @@
-import { inspect } from "node:util";
 import type { JobSignal } from "@mosaik/store/internal";
-import { errorTitles, OpaqueValue, signalsOf, valueText } from "@mosaik/store/internal";
+import { errorTitles, signalsOf } from "@mosaik/store/internal";
 import type { JobAttempt, JobLog, JobStep } from "@mosaik/store/jobs";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -8,6 +7,7 @@ import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { type Column, factLines, formatDuration, layOut, Printer } from "../../output/printer.ts";
 import { firstLineOf, type Line, type Style } from "../../output/text.ts";
+import { printedValue, valueField } from "../../output/values.ts";
 import { type AnyJob, jobFacts, reachQueue } from "./show.ts";
 
 /** Prints one job with its attempts, its signals, the timeline of its steps, its log and its last error. */
@@ -38,8 +38,11 @@ export async function showJob(
       queue: name,
       job: jobFacts(job),
       attempts,
-      signals: signals.map((signal) => ({ ...signal, value: valueText(signal.value).value })),
-      steps: steps.map((step) => ({ ...step, result: valueText(step.result).value })),
+      signals: signals.map(({ value, ...signal }) => ({
+        ...signal,
+        ...valueField("value", value),
+      })),
+      steps: steps.map(({ result, ...step }) => ({ ...step, ...valueField("result", result) })),
       log,
     };
     const { columns } = printer;
@@ -109,18 +112,10 @@ function describeSignals(signals: readonly JobSignal[]): string {
 const valueLengthMax = 2_000;
 
 /** The text of a value, which is cut if it is long. */
-function readable(value: unknown): string | undefined {
-  const text = wholeText(value);
-  if (text === undefined || text.length <= valueLengthMax) return text;
+function readable(value: unknown): string {
+  const text = printedValue(value);
+  if (text.length <= valueLengthMax) return text;
   return `${text.slice(0, valueLengthMax).toWellFormed()}… (--json prints all of it)`;
-}
-
-/** Shows a value as JSON. A value that JSON cannot express, such as a `Map`, is shown as Node prints it. */
-function wholeText(value: unknown): string | undefined {
-  if (value instanceof OpaqueValue) return "(not text)";
-  const text = valueText(value).value;
-  if (!text?.startsWith('{"json":')) return text;
-  return inspect(value, { depth: null, breakLength: Infinity, compact: true });
 }
 
 function logLines({ lines, dropped }: JobLog, columns: number): Line[] {

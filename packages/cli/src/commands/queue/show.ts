@@ -1,29 +1,21 @@
 import { isMosaikError } from "@mosaik/primitives";
-import {
-  type NamedQueue,
-  openQueueByName,
-  type ValueText,
-  valueText,
-} from "@mosaik/store/internal";
+import { type NamedQueue, openQueueByName } from "@mosaik/store/internal";
 import type { Job, JobState, QueueStatus } from "@mosaik/store/jobs";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
-import { type Column, notice, Printer } from "../../output/printer.ts";
+import { type Column, type Facts, jsonOf, notice, Printer } from "../../output/printer.ts";
 import { firstLineOf } from "../../output/text.ts";
+import { valueField } from "../../output/values.ts";
 import { printListing } from "../collections/list.ts";
 import { connectToData } from "../data/data-nodes.ts";
 
 /** A job of a queue that was opened by name. */
 export type AnyJob = Job<unknown>;
 
-/** A job as it is printed, with its value, progress and result as text. */
-type JobFacts = Omit<AnyJob, "value" | "progress" | "result"> &
-  Readonly<ValueText> & {
-    readonly progress: string | undefined;
-    readonly result: string | undefined;
-  };
+/** A job as it is printed. */
+type JobFacts = Omit<AnyJob, "value" | "progress" | "result"> & Facts;
 
 type QueueRow = QueueStatus["counts"] &
   Pick<QueueStatus, "mode" | "pausedUntil" | "workers"> & { readonly name: string };
@@ -50,13 +42,13 @@ export async function reachQueue(
   }
 }
 
-/** Turns the values of a job into text, because JSON cannot express all of them. */
+/** Turns the values of a job into their printed form, because JSON cannot express all of them. */
 export function jobFacts({ value, progress, result, ...facts }: AnyJob): JobFacts {
   return {
     ...facts,
-    ...valueText(value),
-    progress: valueText(progress).value,
-    result: valueText(result).value,
+    ...valueField("value", value),
+    ...valueField("progress", progress),
+    ...valueField("result", result),
   };
 }
 
@@ -148,7 +140,7 @@ const jobColumns: readonly Column<JobFacts>[] = [
   { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
   { title: "SINCE", of: ({ at }) => at.toISOString() },
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
-  { title: "VALUE", of: ({ value = "" }) => value.slice(0, 40), full: ({ value = "" }) => value },
+  { title: "VALUE", of: ({ value }) => jsonOf(value).slice(0, 40) },
   {
     title: "ERROR",
     of: ({ error, declineReason = error }) => firstLineOf(declineReason),

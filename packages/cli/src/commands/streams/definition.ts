@@ -1,5 +1,12 @@
 import { discovery } from "@mosaik/discovery";
-import { type Codec, jsonCodec, rawCodec, streamId, superjsonCodec } from "@mosaik/primitives";
+import {
+  type Codec,
+  cborCodec,
+  jsonCodec,
+  rawCodec,
+  streamId,
+  superjsonCodec,
+} from "@mosaik/primitives";
 import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
 import { composeNode, diagnostics } from "@mosaik/transport";
@@ -22,9 +29,10 @@ export function startStreamNode(init: BaseInit): Promise<StreamNode> {
 }
 
 /** The codecs by their names in options. */
-const codecs = {
+export const codecs = {
   superjson: superjsonCodec,
   json: jsonCodec,
+  cbor: cborCodec,
   raw: rawCodec,
 } as const;
 

@@ -45,3 +45,10 @@ describe("a condition on items", () => {
     );
   });
 });
+
+test("a date is compared with a date in the form that commands print", () => {
+  const date = '{"json":"2030-05-01T00:00:00.000Z","meta":{"values":["Date"],"v":1}}';
+  expect(parseFilter(`. == ${date}`)(new Date("2030-05-01"))).toBe(true);
+  const items = [new Date("2030-05-02"), new Date("2030-04-30"), Number.MAX_VALUE];
+  expect(items.map(parseFilter(`. > ${date}`))).toEqual([true, false, false]);
+});

@@ -1,3 +1,5 @@
+import { isSameValue } from "@mosaik/primitives/internal";
+import { parseValue } from "@mosaik/store/internal";
 import { CliError } from "../../errors.ts";
 
 /** A predicate on items. */
@@ -7,8 +9,8 @@ const form = /^\s*(\.|[\w$-]+(?:\.[\w$-]+)*)\s*(==|!=|>=|<=|>|<)\s*(.+?)\s*$/s;
 
 /**
  * Parses a condition on items, such as `celsius >= 21`, `sensor.id == "a"` or `. != 3`: the path of
- * a field or `.` for the item itself, a comparison, and a value as JSON or plain text. Numbers are
- * only ordered with numbers, strings only with strings.
+ * a field or `.` for the item itself, a comparison, and a value as JSON, superjson or plain text.
+ * Numbers, bigints, strings and dates are ordered, each only with their own type.
  *
  * @throws `USAGE` if the text is not a condition.
  */
@@ -21,13 +23,13 @@ export function parseFilter(text: string): Where {
     });
   }
   const names = path === "." ? [] : path.split(".");
-  const expected = parseValue(value);
+  const expected = parseOperand(value);
   return (item) => holds(fieldOf(item, names), comparison, expected);
 }
 
-function parseValue(text: string): unknown {
+function parseOperand(text: string): unknown {
   try {
-    return JSON.parse(text);
+    return parseValue(text);
   } catch {
     return text;
   }
@@ -43,12 +45,14 @@ function fieldOf(item: unknown, names: readonly string[]): unknown {
   return field;
 }
 
+function isOrdered(value: unknown): value is number | bigint | string | Date {
+  return value instanceof Date || ["number", "bigint", "string"].includes(typeof value);
+}
+
 function holds(field: unknown, comparison: string, expected: unknown): boolean {
-  if (comparison === "==") return field === expected;
-  if (comparison === "!=") return field !== expected;
-  const areNumbers = typeof field === "number" && typeof expected === "number";
-  const areTexts = typeof field === "string" && typeof expected === "string";
-  if (!areNumbers && !areTexts) return false;
+  if (comparison === "==") return field === expected || isSameValue(field, expected);
+  if (comparison === "!=") return !holds(field, "==", expected);
+  if (!isOrdered(field) || !isOrdered(expected) || typeof field !== typeof expected) return false;
   if (comparison === ">=") return field >= expected;
   if (comparison === "<=") return field <= expected;
   return comparison === ">" ? field > expected : field < expected;

@@ -1,7 +1,8 @@
+import { type Codec, rawCodec } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { Producer } from "@mosaik/streams";
-import { parseJson, readLines } from "../../config/input.ts";
+import { readLines } from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
@@ -9,6 +10,7 @@ import { inspectablePeers } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
 import { Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
+import { parsePayload } from "../../output/values.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
 
 /** Options of `streams pub`. */
@@ -28,15 +30,16 @@ export async function publish(
   options: PubOptions,
 ): Promise<void> {
   checkZonePeer(name, undefined, "publish from a program that defines the zone");
-  const item = options.size === undefined ? given : fillOf(options.size, options);
   const printer = new Printer(environment, options);
-  if (item !== "-") itemOf(item, options); // fails early if the item is not valid
   await withCustomNode(
     environment,
     options,
     startStreamNode,
     async (session) => {
       const definition = await definitionOf(environment, name, options, session);
+      const { codec } = definition;
+      const item = options.size === undefined ? given : fillOf(options.size, codec);
+      if (item !== "-") parsePayload(item, codec); // fails before the wait if the item is not valid
       await using producer = session.node.streams.produce(definition);
       const atLeast = options.waitSubscribers ?? 1;
       const subscribed = producer.when.subscribed({ atLeast, signal: session.deadline });
@@ -76,17 +79,13 @@ async function sendAll(
   for await (const line of lines) {
     if (line.trim() === "") continue;
     if (sent > 0 && interval > 0) await pause(interval, signal);
-    await producer.send(itemOf(line, options), { signal });
+    await producer.send(parsePayload(line, producer.definition.codec), { signal });
     sent += 1;
   }
   return sent;
 }
 
 /** A text of the given size, as JSON unless the codec is raw. */
-function fillOf(size: number, { codec }: PubOptions): string {
-  return codec === "raw" ? "x".repeat(size) : `"${"x".repeat(Math.max(0, size - 2))}"`;
-}
-
-function itemOf(text: string, { codec }: PubOptions): unknown {
-  return codec === "raw" ? Buffer.from(text, "utf8") : parseJson(text);
+function fillOf(size: number, codec: Pick<Codec, "id">): string {
+  return codec.id === rawCodec.id ? "x".repeat(size) : `"${"x".repeat(Math.max(0, size - 2))}"`;
 }

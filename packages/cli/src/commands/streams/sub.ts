@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import type { PeerId, Schema } from "@mosaik/primitives";
+import type { Codec, PeerId, Schema } from "@mosaik/primitives";
 import { onAbort, validate } from "@mosaik/primitives/internal";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
@@ -10,8 +10,9 @@ import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
 import { isSelected, peerLabel } from "../../output/peer-label.ts";
-import { type Facts, jsonOf, notice, Printer } from "../../output/printer.ts";
+import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
+import { printPayload } from "../../output/values.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
 import { parseFilter } from "./filter.ts";
 import { readStreams } from "./list.ts";
@@ -63,7 +64,7 @@ export async function subscribe(
         if (schemaError !== undefined || !conditions.every((holds) => holds(delivery.item)))
           continue;
       }
-      print(printer, delivery);
+      print(printer, delivery, definition.codec);
       if (delivery.kind === "item") left -= 1;
       if (left <= 0) break;
     }
@@ -123,7 +124,7 @@ function schemaErrorOf(item: unknown, schema: Schema | undefined): string | unde
   return fitting?.ok === false ? fitting.error.message : undefined;
 }
 
-function print(printer: Printer, delivery: Delivery<unknown>): void {
+function print(printer: Printer, delivery: Delivery<unknown>, codec: Codec<unknown>): void {
   const { producer } = delivery;
   if (delivery.kind === "gap") {
     const gap = delivery.count;
@@ -135,14 +136,8 @@ function print(printer: Printer, delivery: Delivery<unknown>): void {
     ]);
   }
   const { item, sequence } = delivery;
-  if (printer.format === "value" && item instanceof Uint8Array) return printer.value(item);
-  const text = (): string => jsonOf(item) || "undefined";
-  const facts: Facts = { producer, sequence, item };
-  printer.item(
-    facts,
-    () => [{ text: `${peerLabel(producer)}  `, style: "dim" }, { text: text() }],
-    text,
-  );
+  const facts = { producer, sequence };
+  printPayload(printer, item, codec, { label: peerLabel(producer), facts, field: "item" });
 }
 
 function gapText(count: number | undefined) {
