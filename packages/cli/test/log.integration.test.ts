@@ -89,8 +89,9 @@ test("events are appended, and a group is moved and deleted", async () => {
 test("reading begins at the last events, or at a time", async () => {
   const log = await node.open(defineEventLog("steps", { schema: z.number() }));
   await log.append(1);
-  const [first] = await Array.fromAsync(log.read({ start: "first", follow: false }));
-  const later = new Date(Number(first?.at) + 1);
+  let later = new Date(0);
+  for await (const { at } of log.read({ start: "first", follow: false }))
+    later = new Date(at.getTime() + 1);
   // The clock of the data node may differ from this one by a few milliseconds.
   await expect.poll(() => Date.now()).toBeGreaterThan(later.getTime() + 20);
   await log.appendMany([{ value: 2 }, { value: 3 }]);
