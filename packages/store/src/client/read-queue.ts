@@ -62,6 +62,13 @@ export class ReadQueue {
     this.#takeBack([...this.#sent.keys()]);
   }
 
+  /** Ends the backoff, because earlier refusals say nothing about another data node or leader. */
+  routeChanged(): void {
+    this.#failures = 0;
+    this.#pause?.cancel();
+    this.#pause = undefined;
+  }
+
   answered(answers: readonly Numbered[]): void {
     this.#failures = 0;
     this.#stall.answered();

@@ -609,7 +609,10 @@ export class SpaceClient {
       for (const part of [...this.#sessions, this.#subscriptions, this.leases]) part.epochChanged();
     } else if (areWatchesCurrent) this.#subscriptions.advance(version);
     this.#epoch.set(epoch);
-    if (leader !== this.#leader) this.leases.proveAlive();
+    if (leader !== this.#leader) {
+      for (const queue of [...this.#sessions, this.#reads]) queue.routeChanged();
+      this.leases.proveAlive();
+    }
     this.#leader = leader;
     this.#resume();
   }

@@ -166,6 +166,13 @@ export class WriteSession {
     for (const frame of this.#frames) frame.id = undefined;
   }
 
+  /** Ends the backoff, because earlier refusals say nothing about another data node or leader. */
+  routeChanged(): void {
+    this.#failures = 0;
+    this.#pause?.cancel();
+    this.#pause = undefined;
+  }
+
   written(id: number, joined: Uint8Array): void {
     const frame = this.#frames.find((one) => one.id === id);
     if (frame === undefined) return;
