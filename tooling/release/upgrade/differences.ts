@@ -6,6 +6,7 @@ import { takeSoldOutItem } from "../../../packages/mosaik/test/soak/workloads/pu
 import { call } from "../../../packages/store/src/engine/operation.ts";
 import { setQueueMode } from "../../../packages/store/src/work/jobs/queue/operations/transitions/managing.ts";
 import { next, wordings } from "./next-release.ts";
+import type { PauseMeter } from "./pauses.ts";
 
 const Probes = defineQueue("probes", { schema: z.null() });
 /** The new operation, as far as a client has to know it. */
@@ -15,7 +16,10 @@ const toggleMode = { ...setQueueMode, name: "queue.toggle-mode" };
  * Provokes all that the made-up next release does differently, and throws unless it happens as it should. The wording
  * is that of a running data node. All else switches when the last data node has been upgraded, and no sooner.
  */
-export async function expectDifferences({ cluster, node, note }: Scene): Promise<void> {
+export async function expectDifferences(
+  { cluster, node, note }: Scene,
+  meter: PauseMeter,
+): Promise<void> {
   const { dataNodes } = cluster;
   const isUpgraded = dataNodes.every(({ release }) => release === next);
   const level = isUpgraded ? 2 : 1;
@@ -26,6 +30,11 @@ export async function expectDifferences({ cluster, node, note }: Scene): Promise
     );
   if (isUpgraded) await cluster.expect("all spaces have switched", hasLevel);
   ok(hasLevel(), `a space has switched too early: ${JSON.stringify(replicas())}`);
+  await cluster.expect(
+    `the state machine's group has version ${level}`,
+    () => meter.version >= level,
+  );
+  ok(meter.version === level, "the state machine's group has switched too early");
 
   const message = await cluster.insist(() => takeSoldOutItem(node));
   const possible = dataNodes

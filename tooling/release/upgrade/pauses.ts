@@ -8,7 +8,7 @@ const tickMs = 10;
 
 /** The longest pauses of what should never pause for long, in milliseconds. */
 export interface Pauses {
-  /** Between two acknowledged writes of any client to one collection. */
+  /** Between two acknowledged writes of any process to one collection or state machine. */
   readonly writesMs: number;
   /** Between two items of one producer at one consumer. */
   readonly itemsMs: number;
@@ -16,14 +16,17 @@ export interface Pauses {
   readonly stallMs: number;
 }
 
-/** Measures the pauses that the clients with the role `pulse` see. */
+/** Measures the pauses in the pulses of clients and data nodes, and checks that their state machine loses no command. */
 export class PauseMeter implements Model {
   readonly #cluster: Cluster;
-  /** The time of the latest write, and of the latest item from each producer to each consumer. */
+  /** The time of the latest write, of the latest command, and of the latest item from each producer to each consumer. */
   readonly #latest = new Map<string, number>();
-  /** The time of the latest write of each client. */
+  /** The time of the latest write or command of each process. */
   readonly #writtenAt = new Map<number, number>();
-  #longestMs = { writes: 0, items: 0 };
+  readonly #counts = new Set<number>();
+  #longestMs = { writes: 0, commands: 0, items: 0 };
+  /** The highest version of the protocol that the group of the state machine has had. */
+  version = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -32,8 +35,14 @@ export class PauseMeter implements Model {
   take(line: Line): void {
     if (line.kind !== "pulse") return;
     const { of, process, at } = line;
-    if (of === "writes") this.#writtenAt.set(process, at);
-    const series = of === "writes" ? of : `${line.producer} to ${process}`;
+    if (of === "commands") {
+      if (this.#counts.has(line.count))
+        this.#cluster.journal.violations.push(`the state machine has counted ${line.count} twice`);
+      this.#counts.add(line.count);
+      this.version = Math.max(this.version, line.version);
+    }
+    if (of !== "items") this.#writtenAt.set(process, at);
+    const series = of === "items" ? `${line.producer} to ${process}` : of;
     const before = this.#latest.get(series) ?? at;
     // The lines of several processes may come in another order than their events.
     this.#latest.set(series, Math.max(before, at));
@@ -45,18 +54,26 @@ export class PauseMeter implements Model {
     return [];
   }
 
-  /** Waits until each of the clients has had a new write acknowledged. */
+  /** Waits until each running process with a pulse has had a new write acknowledged. */
   expectWrites(): Promise<void> {
     const since = this.#cluster.now;
-    return this.#cluster.expect("all clients write again", () =>
-      this.#cluster.playing("pulse").every((client) => (this.#writtenAt.get(client) ?? 0) > since),
+    const clients = this.#cluster.playing("pulse");
+    const writers = this.#cluster.hosts
+      .filter(({ pid }) => pid !== undefined)
+      .flatMap(({ part, clientNumbers }) =>
+        part.kind === "data node"
+          ? part.port
+          : clientNumbers.filter((one) => clients.includes(one)),
+      );
+    return this.#cluster.expect("all processes write again", () =>
+      writers.every((writer) => (this.#writtenAt.get(writer) ?? 0) > since),
     );
   }
 
   /** Returns the longest pauses that began during an action. */
   async during(action: () => Promise<void>): Promise<Pauses> {
     await this.#expectFlow();
-    this.#longestMs = { writes: 0, items: 0 };
+    this.#longestMs = { writes: 0, commands: 0, items: 0 };
     const delays = monitorEventLoopDelay({ resolution: tickMs });
     delays.enable();
     try {
@@ -65,14 +82,15 @@ export class PauseMeter implements Model {
     } finally {
       delays.disable();
     }
-    const { writes: writesMs, items: itemsMs } = this.#longestMs;
+    const { writes, commands, items: itemsMs } = this.#longestMs;
+    const writesMs = Math.max(writes, commands);
     return { writesMs, itemsMs, stallMs: Math.round(delays.max / 1e6 - tickMs) };
   }
 
   #expectFlow(): Promise<void> {
     const since = this.#cluster.now;
-    const clients = this.#cluster.playing("pulse").length;
-    const series = 1 + clients * (clients - 1);
+    const { length } = this.#cluster.dataNodes;
+    const series = 2 + length * (length - 1);
     return this.#cluster.expect(
       "the writes and all streams go on",
       () => [...this.#latest.values()].filter((at) => at > since).length === series,

@@ -8,7 +8,7 @@ import { expectDifferences } from "./differences.ts";
 import { next } from "./next-release.ts";
 import { PauseMeter, type Pauses } from "./pauses.ts";
 
-/** One election timeout of the data nodes, ms: the longest time without a write that a clean stop may cause. */
+/** One election timeout of `lanTimings`, ms: the longest time without a write that a clean stop may cause. */
 const electionMs = 450;
 
 /** Processes that a write passes, one after the other: each may wait for a busy machine. */
@@ -85,6 +85,7 @@ export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
     dataNodes: 3,
     founders: () => 3,
     canLosePower: false,
+    hasPulse: true,
     // Two processes have a pulse, so that one of them always runs.
     clients: storm.clients.map((clients, index) => (index < 2 ? [...clients, ["pulse"]] : clients)),
     faults: [],
@@ -96,7 +97,7 @@ export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
       const [set] = cluster.models.flatMap((model) => model.set ?? []);
       await cluster.setWriting(true);
       if (set !== undefined) await new Mover(cluster, node).move(set);
-      if (to === next) await expectDifferences(scene);
+      if (to === next) await expectDifferences(scene, meter);
       steadyMs = (await meter.during(() => sleep(loadMs))).writesMs;
       for (const planned of plan) steps.push(await restart(scene, meter, planned, options));
       await scene.audit();
@@ -121,18 +122,20 @@ async function restart(
   const pauses = await meter.during(async () => {
     const stoppedAt = cluster.now;
     await host.stop(how);
-    if (isMadeUp && how === "kill") await expectDifferences(scene);
+    // A start takes a whole processor, which on separate machines would not be missing in the handover.
+    await meter.expectWrites();
+    if (isMadeUp && how === "kill") await expectDifferences(scene, meter);
     host.release = options[release];
     await host.start();
     await Promise.all([cluster.settle(), meter.expectWrites()]);
     restartMs = Math.round(cluster.now - stoppedAt);
-    if (isMadeUp) await expectDifferences(scene);
+    if (isMadeUp) await expectDifferences(scene, meter);
     await sleep(options.loadMs);
   });
   const step = `${host.name} ${how === "kill" ? "crashes" : "closes"} and starts as ${host.release.name}`;
   scene.note(
     step,
-    `ready after ${restartMs} ms, ${pauses.writesMs} ms without a write, ${pauses.itemsMs} ms without an item of a stream`,
+    `ready after ${restartMs} ms, ${pauses.writesMs} ms without a write, ${pauses.itemsMs} ms without an item of a stream, ${pauses.stallMs} ms stalled`,
   );
   return { step, how, restartMs, ...pauses };
 }

@@ -43,10 +43,10 @@ export async function runProcess(launch: Launch): Promise<void> {
 }
 
 async function start(launch: Launch, now: () => number): Promise<Running> {
-  if (launch.kind === "data node") return runDataNode(launch);
   const journal = openSync(launch.journal, "a");
   // A synchronous append is there even if the process is killed next, and puts the events of all processes in order.
   const report = (line: Line): void => void writeSync(journal, `${JSON.stringify(line)}\n`);
+  if (launch.kind === "data node") return runDataNode(launch, now, report);
   // Each kind loads only its own programs, because starting processes takes much of the soak's processor time.
   if (launch.kind === "clients") {
     const { runClients } = await import("./clients.ts");
@@ -62,7 +62,11 @@ async function start(launch: Launch, now: () => number): Promise<Running> {
   return { describe: () => ({ isWriting: true }), obey: async () => {}, close: () => node.close() };
 }
 
-async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Running> {
+async function runDataNode(
+  launch: Launch & { kind: "data node" },
+  now: () => number,
+  report: (line: Line) => void,
+): Promise<Running> {
   const { network, secret, seeds, dir, founders, spaces, port } = launch;
   const listen = [`127.0.0.1:${port}`];
   const node = await createNode({
@@ -78,6 +82,14 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
   });
   const { dataNode } = node;
   if (dataNode === undefined) throw new Error("a node with a folder is not a data node");
+  const closing = new AbortController();
+  if (launch.hasPulse) {
+    const { pulseOfDataNode } = await import("./workloads/pulse.ts");
+    const player = { node, process: port, closing: closing.signal, now, report };
+    pulseOfDataNode(player, launch).catch((error: unknown) => {
+      if (!closing.signal.aborted) throw error; // it ends the process, and thereby the soak
+    });
+  }
   let leaving: "no" | "asked" | "done" = "no";
   return {
     describe: () => {
@@ -85,7 +97,8 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
         Array.from(dataNode.spaces, ([space, { group }]) => [space, replicaOf(group.status.value)]),
       );
       const hasLeft = leaving === "done";
-      return { isWriting: false, dataNode: { settled: dataNode.settled, hasLeft, holds } };
+      const settled = dataNode.settled && (!launch.hasPulse || node.groups.settled);
+      return { isWriting: false, dataNode: { settled, hasLeft, holds } };
     },
     obey: async ({ kind }) => {
       if (kind === "recover") {
@@ -104,7 +117,10 @@ async function runDataNode(launch: Launch & { kind: "data node" }): Promise<Runn
         }
       }
     },
-    close: () => node.close(),
+    close: () => {
+      closing.abort();
+      return node.close();
+    },
   };
 }
 

@@ -37,6 +37,8 @@ export interface Setup {
   readonly spaces: readonly string[];
   /** Whether the data nodes get a {@link Disk}, which needs Linux and a C compiler. */
   readonly canLosePower: boolean;
+  /** Whether the data nodes also run a stream and a state machine, whose pauses can be measured. Default: false. */
+  readonly hasPulse?: boolean;
   /** Matches what no process may log, beside the reports of bugs. */
   readonly forbiddenOutput?: RegExp;
 }
@@ -63,6 +65,7 @@ export class Cluster {
   readonly #ports = new Set<number>();
   readonly #journalFile: GrowingFile;
   readonly #forbiddenOutput: RegExp | undefined;
+  readonly #hasPulse: boolean;
   readonly #undoLibrary: string | undefined;
   /** Where the clients in this process log. */
   readonly #log: Console;
@@ -90,6 +93,7 @@ export class Cluster {
     this.#log = new Console(createWriteStream(join(folder, "output-of-checker")));
     this.#journalFile = new GrowingFile(journal);
     this.#forbiddenOutput = setup.forbiddenOutput;
+    this.#hasPulse = setup.hasPulse ?? false;
     this.#undoLibrary = setup.canLosePower ? buildUndoLibrary(folder) : undefined;
   }
 
@@ -158,7 +162,11 @@ export class Cluster {
     const name = `data-${this.#hostCount++}`;
     const [port, dir] = [await this.#newPort(), join(this.folder, `disk-of-${name}`)];
     const disk = this.#undoLibrary === undefined ? undefined : new Disk(dir, this.#undoLibrary);
-    return this.#add(name, { kind: "data node", port, dir, founders, spaces: this.spaces }, disk);
+    return this.#add(
+      name,
+      { kind: "data node", port, dir, founders, spaces: this.spaces, hasPulse: this.#hasPulse },
+      disk,
+    );
   }
 
   /** Adds a machine with one client for each list of roles, without starting it. */

@@ -27,6 +27,7 @@ export type Part =
       readonly dir: string;
       readonly founders: number;
       readonly spaces: readonly string[];
+      readonly hasPulse: boolean;
     }
   | { readonly kind: "clients"; readonly clients: readonly ClientPlan[] }
   | { readonly kind: "greedy client"; readonly flood: FloodName };
@@ -143,9 +144,10 @@ export interface CallLine {
   readonly fate: "ran" | "refused" | "answered";
 }
 
-/** A client's write was acknowledged, or it has received an item from the client `producer`. */
+/** A client's write or a data node's command was acknowledged, or a data node has received an item. Data nodes go by their ports. */
 type PulseLine = { readonly kind: "pulse"; readonly process: number; readonly at: number } & (
   | { readonly of: "writes" }
+  | { readonly of: "commands"; readonly count: number; readonly version: number }
   | { readonly of: "items"; readonly producer: number }
 );
 
