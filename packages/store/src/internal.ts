@@ -84,12 +84,14 @@ export {
 } from "./server/tools/collections.ts";
 export { type DuplicateName, findDuplicates } from "./server/tools/duplicates.ts";
 export {
+  changeIfUnchanged,
   type EntryEdit,
   type EntryQuery,
   type EntryReport,
   parseTypedValue,
   readEntries,
   removeEntry,
+  revisionOf,
   writeEntries,
 } from "./server/tools/entries.ts";
 export { findByName } from "./server/tools/find.ts";

@@ -157,7 +157,7 @@ describe("mosaik inspect where a secret and tickets are required", () => {
     await page.getByRole("link", { name: "prices" }).click();
     const row = page.getByRole("row", { name: /"nail" 7/ });
     await row.waitFor();
-    await page.getByRole("textbox", { name: "Key", exact: true }).fill("nail");
+    await row.getByRole("link").click();
     await page.getByRole("button", { name: "Delete the entry" }).click();
     await page.getByRole("button", { name: /^Yes, / }).click();
     await row.waitFor({ state: "detached" });

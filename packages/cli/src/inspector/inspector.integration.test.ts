@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { getRequestListener } from "@hono/node-server";
 import { superjsonText } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
+import { openByName, readEntries, revisionOf } from "@mosaik/store/internal";
 import { LogNamespacesAction } from "@mosaik/transport/internal";
 import compression from "compression";
 import express from "express";
@@ -303,10 +304,11 @@ describe("a user can do no more than the application's node", () => {
       const answer = await page.call(name, input);
       return answer.ok ? "ok" : answer.code;
     };
+    const [seen] = (await readEntries(await openByName(on.data, nail.name), nail)).entries;
     return {
       list: await outcome("collection.list", { search: "" }),
       read: await outcome("collection.entry", nail),
-      change: await outcome("collection.delete", nail),
+      change: await outcome("collection.delete", { ...nail, revision: revisionOf(seen) }),
       isDeleted: (await prices.get("nail")) === undefined,
       isToldItMayAct: rights?.kind === "rights" && rights.whyReadOnly === undefined,
     };

@@ -13,6 +13,7 @@ import {
   defineSet,
 } from "../../src/index.ts";
 import {
+  changeIfUnchanged,
   describeCollection,
   type EntryEdit,
   type EntryQuery,
@@ -20,11 +21,13 @@ import {
   listCollections,
   listLocks,
   OpaqueValue,
+  type Opened,
   openByName,
   openLogByName,
   openQueueByName,
   readEntries,
   removeEntry,
+  revisionOf,
   valueText,
   writeEntries,
 } from "../../src/internal.ts";
@@ -252,4 +255,70 @@ test("a collection with a malformed entry is reported as such, beside the others
       { name: "best", size: 1, problem: expect.stringContaining("malformed item") },
       { name: "prices", size: 0 },
     ]);
+  }));
+
+/** Reads an entry, and returns a function that makes a change if the entry is still the same. */
+async function see(opened: Opened, key: string | undefined) {
+  const revision = revisionOf((await readEntries(opened, { key })).entries[0]);
+  return (change: (inside: Opened) => Promise<unknown>) =>
+    changeIfUnchanged(opened, { key, revision }, change);
+}
+
+test("an entry of any kind is saved or deleted only if it is as it was seen", () =>
+  inCluster(async (cluster) => {
+    const { program, data, entries } = await start(cluster);
+    const numbers = { schema: z.number() };
+    await program.open(defineMap("map", numbers));
+    await program.open(defineSet("set", numbers));
+    await program.open(defineCell("cell", numbers));
+    await program.open(defineOnce("once", numbers));
+    await program.open(definePriorityQueue("ranked", numbers));
+    await (await program.open(defineList("list", numbers))).push(0);
+    const edits: Record<string, EntryEdit> = {
+      map: { key: "a", value: "1" },
+      set: { key: "1" },
+      cell: { value: "1" },
+      once: { value: "1" },
+      ranked: { key: "a", value: "1", priority: 2 },
+      list: { key: "0", value: "1" },
+    };
+    for (const [name, edit] of Object.entries(edits)) {
+      const opened = await openByName(data, name);
+      const save = (inside: Opened) => writeEntries(inside, [{ ...edit, ttlMs: 60_000 }]);
+      const remove = (inside: Opened) => removeEntry(inside, edit.key);
+      const before = await see(opened, edit.key);
+      expect(await before(save)).toBe(1);
+      await expect(before(save)).rejects.toMatchObject({ code: "REJECTED" });
+      await expect(before(remove)).rejects.toMatchObject({ code: "REJECTED" });
+      expect(await entries(name)).toMatchObject([{ expiresAt: expect.any(Number) }]);
+      const after = await see(opened, edit.key);
+      expect(await after(remove)).toBe(true);
+      await expect(after(save)).rejects.toThrow("was removed in the meantime");
+      expect(await entries(name)).toEqual([]);
+    }
+  }));
+
+test("a write between the check and the save is not overwritten", () =>
+  inCluster(async (cluster) => {
+    const { program, data } = await start(cluster);
+    const prices = await program.open(Prices);
+    await prices.set("nail", 100);
+    const ifUnchanged = await see(await openByName(data, "prices"), "nail");
+    const saving = ifUnchanged(async (inside) => {
+      await prices.set("nail", 0);
+      await writeEntries(inside, [{ key: "nail", value: "101" }]);
+    });
+    await expect(saving).rejects.toThrow("was changed in the meantime");
+    expect(await prices.get("nail")).toBe(0);
+  }));
+
+test("a value that has moved to the index of another is not deleted in its place", () =>
+  inCluster(async (cluster) => {
+    const { program, data } = await start(cluster);
+    const list = await program.open(defineList("list", { schema: z.number() }));
+    await list.pushMany([1, 2, 3]);
+    const ifUnchanged = await see(await openByName(data, "list"), "1");
+    const remove = (inside: Opened) => removeEntry(inside, "1");
+    await ifUnchanged(remove);
+    await expect(ifUnchanged(remove)).rejects.toThrow("was changed in the meantime");
   }));

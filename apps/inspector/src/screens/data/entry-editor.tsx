@@ -1,9 +1,10 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useRef } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import { Field } from "../../parts/field.tsx";
+import { Link } from "../../parts/peer.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { ValueText } from "../../parts/value-text.tsx";
 import { clock } from "../../shell/app.ts";
@@ -35,23 +36,42 @@ export function EntryEditor(props: {
   const [key, value, priority, ttl] = [useSignal(""), useSignal(""), useSignal(""), useSignal("")];
   const card = useRef<HTMLElement>(null);
 
-  // The form is filled once for each choice, so that a later change of the entry does not replace what was typed.
-  useEffect(() => {
-    if (entry === undefined) return;
-    const { json = "", expiresAt } = entry;
-    key.value = entry.key ?? "";
-    value.value = json;
-    priority.value = String(entry.priority ?? "");
+  const isEditing = useSignal(false);
+  /** The entry that the form was filled from. The server refuses a save if its revision has changed. */
+  const base = useSignal<{ key: string; revision: string | undefined }>({
+    key: "",
+    revision: undefined,
+  });
+  const stopEditing = (): void => {
+    isEditing.value = false;
+  };
+  const rebase = (): void => {
+    base.value = { key: entry?.key ?? chosenKey ?? "", revision: entry?.revision };
+  };
+
+  useLayoutEffect(stopEditing, [name, chosenKey]);
+  // The form follows the entry until something is typed.
+  useLayoutEffect(() => {
+    if (isEditing.value) return;
+    rebase();
+    key.value = base.value.key;
+    value.value = entry?.json ?? "";
+    priority.value = String(entry?.priority ?? "");
     ttl.value =
-      expiresAt === undefined
+      entry?.expiresAt === undefined
         ? ""
-        : String(Math.max(1, Math.ceil((expiresAt - clock.value) / 1_000)));
-    if (chosenKey !== undefined) card.current?.scrollIntoView({ block: "nearest" });
+        : String(Math.max(1, Math.ceil((entry.expiresAt - clock.value) / 1_000)));
+  }, [name, chosenKey, entry?.revision, isEditing.value]);
+  useEffect(() => {
+    if (entry && chosenKey !== undefined) card.current?.scrollIntoView({ block: "nearest" });
   }, [chosenKey, entry === undefined]);
 
-  const target = { name, key: key.value || undefined };
+  const isOtherKey = key.value !== base.value.key;
+  const isOutdated = isEditing.value && !isOtherKey && entry?.revision !== base.value.revision;
   const edit = {
-    ...target,
+    name,
+    key: key.value || undefined,
+    revision: isOtherKey ? undefined : base.value.revision,
     value: kind === "set" ? undefined : value.value,
     priority: priority.value === "" ? undefined : Number(priority.value),
     ttlMs: ttl.value === "" ? undefined : Math.round(Number(ttl.value) * 1_000),
@@ -63,40 +83,79 @@ export function EntryEditor(props: {
   let effect = `This replaces ${what} with ${newValue}.`;
   if (kind === "set") effect = `This adds ${what}.`;
   else if (kind === "list" && lacksKey) effect = `This appends ${newValue} to the list.`;
+  else if (edit.revision === undefined) effect = `This creates ${what} as ${newValue}.`;
   const expiry = ttl.value === "" ? "never expire" : `expire in ${sanitize(ttl.value, 20)} seconds`;
   return (
     <>
-      <section ref={card} class="card stack" aria-labelledby="edit">
+      <section
+        ref={card}
+        class="card stack"
+        aria-labelledby="edit"
+        onInput={() => {
+          isEditing.value = true;
+        }}
+      >
         <h2 id="edit">
           {chosenKey === undefined ? "Edit" : `The entry ${sanitize(chosenKey, 60)}`}
         </h2>
         {isChosen && <DataStatus of={chosen} />}
         {chosen.value && !entry && <p class="hint">There is no such entry.</p>}
         {entry?.value && <ValueText value={entry.value} name="value" />}
+        {isOutdated && (
+          <div class="notice act" role="alert">
+            <span>
+              This entry has changed since you began to edit it. Check it above, and choose before
+              you save.
+            </span>
+            <button type="button" onClick={stopEditing}>
+              Discard my edit
+            </button>
+            <button type="button" onClick={rebase}>
+              Keep my edit
+            </button>
+          </div>
+        )}
         <ActionButton
           label="Save the entry"
           question={`${effect} It will ${expiry}, and it is not checked against a schema.`}
           disabledBecause={whyReadOnly.value ?? (kind === "list" ? undefined : whyNoKey)}
-          run={async () =>
-            (await change("collection.set", edit)).isChanged ? "Saved." : "Nothing has changed."
-          }
+          run={async () => {
+            const { isChanged } = await change("collection.set", edit);
+            if (!isChanged) return "Nothing has changed.";
+            stopEditing();
+            return "Saved.";
+          }}
         >
           {hasKeys(kind) && <Field label={kind === "list" ? "Index" : "Key"} text={key} />}
           {kind !== "set" && <Field label="Value as JSON" text={value} class="json" />}
           {kind === "priority-queue" && <Field label="Priority" text={priority} />}
           <Field label="TTL in seconds" text={ttl} />
         </ActionButton>
+        {isOtherKey && !lacksKey && (
+          <p class="hint">
+            To change or delete an entry that exists,{" "}
+            <Link
+              screen="data"
+              to={{ ...route.value, screenState: { ...route.value.screenState, key: key.value } }}
+            >
+              open it first
+            </Link>
+            .
+          </p>
+        )}
       </section>
       <DangerZone>
         <ActionButton
           label="Delete the entry"
           discards={lacksKey ? "the entry that you choose above" : what}
-          disabledBecause={whyReadOnly.value ?? whyNoKey}
-          run={async () =>
-            (await change("collection.delete", target)).isChanged
-              ? "Deleted."
-              : "There was no such entry."
+          disabledBecause={
+            whyReadOnly.value ?? (entry && !isOtherKey ? undefined : "Choose an entry.")
           }
+          run={async () => {
+            await change("collection.delete", { name, key: chosenKey, revision: entry?.revision });
+            stopEditing();
+            return "Deleted.";
+          }}
         />
         {props.children}
       </DangerZone>

@@ -1,11 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
 import {
+  changeIfUnchanged,
   describeCollection,
   dropByName,
   findByName,
+  type Opened,
   openByName,
   readEntries,
   removeEntry,
+  revisionOf,
   valueText,
   writeEntries,
 } from "@mosaik/store/internal";
@@ -23,6 +26,8 @@ const valueLengthMax = 100_000;
 const name = v.string();
 /** A key as `parseKey` reads it, or an index of a list. A cell has no key. */
 const key = v.optional(v.string());
+/** The revision of the entry that the user has seen. Without it, a change is refused if the entry exists. */
+const revision = v.optional(v.string());
 
 /** True for maps, sets and the like, and false for queues, event logs and consumer groups, which have other screens. */
 export function hasEntries({ kind }: { readonly kind: string }): boolean {
@@ -73,27 +78,31 @@ export const collectionProcedures = {
       const { value: json, shown } = valueText(found.value, valueLengthMax);
       const value = opened.kind === "set" ? undefined : showValue(found.value, valueLengthMax);
       // A text that was cut must not be offered for editing, because saving it would lose the rest.
-      return { entry: { ...found, value, json: shown === undefined ? json : undefined } };
+      const editable = shown === undefined ? json : undefined;
+      return { entry: { ...found, value, json: editable, revision: revisionOf(found) } };
     },
   ),
   "collection.set": defineMutation(
     v.object({
       name,
       key,
+      revision,
       value: v.optional(v.string()),
       priority: v.optional(v.number("the priority must be a number")),
       ttlMs: v.optional(v.number("the TTL must be a number")),
     }),
     async ({ name, ...entry }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
-      return { isChanged: (await writeEntries(opened, [entry], { signal })) > 0 };
+      const write = (inside: Opened) => writeEntries(inside, [entry], { signal });
+      return { isChanged: (await changeIfUnchanged(opened, entry, write, { signal })) > 0 };
     },
   ),
   "collection.delete": defineMutation(
-    v.object({ name, key }),
-    async ({ name, key }, { node, signal }) => {
+    v.object({ name, key, revision }),
+    async ({ name, ...seen }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
-      return { isChanged: await removeEntry(opened, key, { signal }) };
+      const remove = (inside: Opened) => removeEntry(inside, seen.key, { signal });
+      return { isChanged: await changeIfUnchanged(opened, seen, remove, { signal }) };
     },
   ),
   /** It also drops a queue or an event log. */

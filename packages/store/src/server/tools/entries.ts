@@ -1,7 +1,9 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { checkInteger } from "@mosaik/primitives/internal";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { checkInteger, invariant } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
+import type { TransactionExecutor } from "../../client/definition.ts";
 import { afterParts } from "../../client/requests.ts";
+import { runTransaction } from "../../client/transaction/transaction.ts";
 import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { sliceList } from "../../collections/list/operations.ts";
 import { decodeRankedItem, itemPrefix } from "../../collections/priority-queue/operations.ts";
@@ -33,6 +35,8 @@ export interface EntryReport {
   readonly expiresAt?: number;
   /** The version of the write that stored it. */
   readonly version: number;
+  /** The stored key of a list's value that was read by its index. It stays when other values are removed. */
+  readonly position?: Key;
 }
 
 /** Which entries {@link readEntries} returns. */
@@ -85,7 +89,9 @@ export async function readEntries(
   if (kind === "list" && key !== undefined) {
     const index = indexOf(key);
     const { page } = await table.run(sliceList, { from: index, to: index + 1 }, query);
-    return { entries: page.entries.map((entry) => reportOf(entry, index)) };
+    return {
+      entries: page.entries.map((entry) => ({ ...reportOf(entry, index), position: entry[0] })),
+    };
   }
   // A cursor has the index of an entry and its stored key, so that a page of a list does not walk from the start.
   const [, first = "0", position = ""] = /^(\d+) (.*)$/s.exec(start) ?? [];
@@ -206,6 +212,54 @@ export async function removeEntry(
   }
 }
 
+/**
+ * Identifies the state of an entry that was read by its key, or its absence. The version is not enough, because values
+ * that were pushed together share it, and one of them can move to the index of another.
+ */
+export function revisionOf(entry: EntryReport | undefined): string | undefined {
+  return entry && JSON.stringify([entry.version, entry.position]);
+}
+
+/**
+ * Makes a change in a transaction, if an entry is still as a person has seen it.
+ *
+ * @param seen - without a revision, the entry must not exist.
+ * @param change - calls {@link writeEntries} or {@link removeEntry} with the collection that it is given.
+ * @throws `REJECTED` if the entry has another revision. Nothing is changed then.
+ */
+export async function changeIfUnchanged<Result>(
+  opened: Opened,
+  seen: { readonly key?: string | undefined; readonly revision?: string | undefined },
+  change: (opened: Opened) => Promise<Result>,
+  options?: WaitOptions,
+): Promise<Result> {
+  const { client, definition } = collectionOf(opened);
+  invariant(definition !== undefined, "a collection with entries has a definition");
+  // Appending to a list replaces nothing, and the other kinds refuse a missing key.
+  if (seen.key === undefined && !isSingle(opened)) return change(opened);
+  const createTransactionHandle = (transaction: TransactionExecutor) => async () => {
+    const handle = definition.createTransactionHandle(transaction, client);
+    const inside = { ...opened, transaction, handle } as Opened; // it has all methods that this file calls
+    const [entry] = (await readEntries(inside, { key: seen.key, limit: 1 })).entries;
+    if (revisionOf(entry) === seen.revision) return change(inside);
+    const what =
+      seen.revision === undefined
+        ? "already exists"
+        : `was ${entry ? "changed" : "removed"} in the meantime`;
+    throw new MosaikError("REJECTED", `the entry ${what}, so your change was not made`);
+  };
+  const { name, kind, codec, space } = definition;
+  const checked = {
+    name,
+    kind,
+    codec,
+    space,
+    createHandle: () => undefined,
+    createTransactionHandle,
+  };
+  return runTransaction(client, (tx) => tx.open(checked)(), options);
+}
+
 /** Parses a value that a person has typed. @throws `RangeError` if it is neither JSON nor superjson. */
 export function parseTypedValue(text: string): unknown {
   try {
@@ -220,7 +274,10 @@ function collectionOf(opened: Opened) {
   const { name, kind, codec, space, client } = opened;
   if (opened.kind === "queue" || opened.kind === "event-log" || opened.kind === "consumer-group")
     throw wrongKind(opened, "a collection with entries");
-  return { ...opened, table: new RemoteTable(client, { name, kind, codec, space }) };
+  return {
+    ...opened,
+    table: new RemoteTable(opened.transaction ?? client, { name, kind, codec, space }),
+  };
 }
 
 function isSingle({ kind }: Opened): boolean {

@@ -1,5 +1,6 @@
 import { type Codec, fail, MosaikError, type Schema } from "@mosaik/primitives";
-import type { KeyspaceClient } from "../../client/client.ts";
+import type { Executor, KeyspaceClient } from "../../client/client.ts";
+import type { CollectionDefinition } from "../../client/definition.ts";
 import type { ClientHolder } from "../../client/keyspace.ts";
 import { defineList, type SharedList } from "../../collections/list/list.ts";
 import { defineCell, type SharedCell } from "../../collections/map/cell.ts";
@@ -36,6 +37,10 @@ export type Opened = {
   /** Its space, unless that is the default space. */
   readonly space?: string | undefined;
   readonly client: KeyspaceClient;
+  /** The transaction that the handle belongs to, if any. */
+  readonly transaction?: Executor;
+  /** What a transaction opens. Only collections with entries have it. */
+  readonly definition?: CollectionDefinition<unknown>;
 } & (
   | { readonly kind: "map"; readonly handle: SharedMap<CollectionKey> }
   | { readonly kind: "set"; readonly handle: SharedSet<CollectionKey> }
@@ -95,29 +100,24 @@ export async function openByName(
       format,
     );
   };
+  const open = <Handle>(definition: CollectionDefinition<Handle>) => ({
+    ...stored,
+    definition,
+    handle: definition.createHandle(client),
+  });
   switch (kind) {
     case "map":
-      return {
-        ...stored,
-        kind,
-        handle: mapDefinition(name, { ...values, key }).createHandle(client),
-      };
+      return { kind, ...open(mapDefinition(name, { ...values, key })) };
     case "set":
-      return {
-        ...stored,
-        kind,
-        handle: defineSet(name, { ...place, schema: key }).createHandle(client),
-      };
+      return { kind, ...open(defineSet(name, { ...place, schema: key })) };
     case "cell":
-      return { ...stored, kind, handle: defineCell(name, values).createHandle(client) };
+      return { kind, ...open(defineCell(name, values)) };
     case "once":
-      return { ...stored, kind, handle: defineOnce(name, values).createHandle(client) };
+      return { kind, ...open(defineOnce(name, values)) };
     case "list":
-      return { ...stored, kind, handle: defineList(name, values).createHandle(client) };
-    case "priority-queue": {
-      const handle = definePriorityQueue(name, { ...values, key }).createHandle(client);
-      return { ...stored, kind, handle };
-    }
+      return { kind, ...open(defineList(name, values)) };
+    case "priority-queue":
+      return { kind, ...open(definePriorityQueue(name, { ...values, key })) };
     case "event-log":
       return { ...stored, kind, handle: logOf(name) };
     case "queue": {
