@@ -17,5 +17,8 @@ class Tally {
 export const Counter = defineMachine("counter", {
   create: () => new Tally(),
   apply: { add: (tally, amount: number) => (tally.total += amount) },
-  query: { total: (tally) => tally.total },
+  query: {
+    total: (tally) => tally.total,
+    dayAfter: (_, day: Date) => new Date(day.getTime() + 86_400_000),
+  },
 });

@@ -231,6 +231,19 @@ describe("groups", () => {
     golden("groups-leader", ["groups", "leader", "counter"], ["groups", "leader", "x"]));
   test("log", () =>
     golden("groups-log", ["groups", "log", "counter", "--limit", "5"], ["groups", "log", "x"]));
+  test("query", () => {
+    const query = ["groups", "query", "counter"];
+    const day = '{"json":"2030-01-01T00:00:00.000Z","meta":{"values":["Date"],"v":1}}';
+    return golden(
+      "groups-query",
+      [...query, "total"],
+      [...query, "dayAfter", day],
+      [...query, "dayAfter", "1"],
+      [...query, "dayAfter", "monday"],
+      [...query, "sum"],
+      ["groups", "query", "mosaik/keyspace", "state"],
+    );
+  });
   test("backup", async () => {
     const cwd = join(emptyFolder, "snapshots");
     mkdirSync(cwd);

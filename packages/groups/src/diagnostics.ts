@@ -1,4 +1,4 @@
-import type { GroupId, Infer } from "@mosaik/primitives";
+import { type GroupId, type Infer, isMosaikError } from "@mosaik/primitives";
 import { summarizeValue } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { type Action, defineAction, defineSection } from "@mosaik/transport";
@@ -11,6 +11,7 @@ import type { RawDefinition } from "./machine/machine-definition.ts";
 import { VersionCommand } from "./machine/machine-versions.ts";
 import type { NamedCall } from "./machine/named-call.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
+import { answerOperator, queryNamesOf } from "./member/operator-query.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { type GroupSettings, settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
@@ -93,6 +94,8 @@ const membership = v.object({
   version: count,
   /** As `GroupStatus.machineVersion`. */
   machineVersion: v.optional(count),
+  /** The names of the queries that an operator can run. */
+  queries: v.optional(v.array(text)),
   /** The settings that all members use, once they have agreed on them. */
   settings: v.optional(settings),
   /** As `GroupStatus.lastPosition`. */
@@ -165,6 +168,20 @@ export const GroupLogSection = defineSection("groups.log", {
   isContent: true,
   value: v.object({ entries: v.array(entry), lastIndex: count }),
   query: v.object({ group: text, from: count }),
+});
+
+const bytes = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const queryErrorCode = v.picklist(["NOT_FOUND", "HANDLER_FAILED", "TOO_LARGE", "UNAVAILABLE"]);
+
+/** Runs a query of a group's machine on this member. Tools read it through `queryMember`. */
+export const GroupQuerySection = defineSection("groups.query", {
+  version: 1,
+  isContent: true,
+  query: v.object({ group: text, name: text, input: bytes }),
+  value: v.variant("kind", [
+    v.object({ kind: v.literal("answer"), value: bytes, position: count, online: v.boolean() }),
+    v.object({ kind: v.literal("error"), code: queryErrorCode, message: text }),
+  ]),
 });
 
 /**
@@ -281,6 +298,11 @@ export function describeGroups(
     ({ group, from }) => logOf(memberOf(group), from),
     isPrivate,
   );
+  diagnostics.addSection(
+    GroupQuerySection,
+    ({ group, name, input }) => outcomeOf(memberOf(group), name, input),
+    isPrivate,
+  );
   addAction(StepDownAction, ({ group, to }) => {
     const member = memberOf(group);
     const transferee =
@@ -360,6 +382,7 @@ function describeMembership(
   return {
     ...status,
     machine: member.definition.name,
+    queries: queryNamesOf(member),
     preference: participation,
     lastIndex: lastPosition,
     commit: committed,
@@ -390,6 +413,23 @@ function describeMember(
   const known = position === undefined || lag === undefined ? {} : { position, lag };
   const spoken = version === undefined ? {} : { version };
   return [id, { peer, ...(name && { name }), kind, voting, bonded, ...known, ...spoken }];
+}
+
+function outcomeOf(
+  member: AnyMember,
+  name: string,
+  input: Uint8Array,
+): Infer<typeof GroupQuerySection.value> {
+  try {
+    const value = answerOperator(member, name, input);
+    const { online } = member.status.value;
+    return { kind: "answer", value, position: member.machine.position, online };
+  } catch (error) {
+    // A thrown error would lose its code, and be logged as a fault of this node.
+    if (!isMosaikError(error) || !v.is(queryErrorCode, error.code)) throw error;
+    const message = error.message.slice(0, textLengthMax).toWellFormed();
+    return { kind: "error", code: error.code, message };
+  }
 }
 
 function logOf(member: AnyMember, from: number): Infer<typeof GroupLogSection.value> {

@@ -38,6 +38,7 @@ export {
   GroupOffline,
   GroupSplit,
 } from "./problems.ts";
+export { queryMember } from "./query-member.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { isMemoryInstance, peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";

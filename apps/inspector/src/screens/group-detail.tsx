@@ -21,6 +21,7 @@ import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Id, SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { clock, view } from "../shell/app.ts";
+import { GroupQueries } from "./group-queries.tsx";
 
 const dash = "–";
 const columns: readonly Column<ObservedMember>[] = [
@@ -52,13 +53,13 @@ const columns: readonly Column<ObservedMember>[] = [
   },
   {
     name: "hash",
-    title: "State",
+    title: "State hash",
     by: ({ own }) => own?.checkpoint?.hash ?? "",
     cell: ({ own }) => {
       if (own === undefined) return dash;
       const { catchUp, checkpoint } = own;
       if (catchUp !== undefined) return <CatchUpBar progress={catchUp} />;
-      if (checkpoint === undefined) return <NotYet />;
+      if (checkpoint === undefined) return <NotCompared />;
       return (
         <span title={`at position ${checkpoint.position}`}>
           <code>{sanitize(checkpoint.hash.slice(0, 8))}</code>
@@ -125,6 +126,13 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
         rows={members}
         keyOf={({ id }) => id}
       />
+      {states === "not compared" && (
+        <p class="hint">
+          This page compares the hashes that members take at every 256th position of the log. No
+          member has passed such a position since it started, which is normal in a new or quiet
+          group.
+        </p>
+      )}
       {leader !== undefined && (
         <NodeActionButton
           peer={leader}
@@ -157,6 +165,7 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
           </label>
         </NodeActionButton>
       )}
+      <GroupQueries key={group.id} group={group} />
       <div class="columns even">
         <Elections group={group} />
         <LogTail group={group} />
@@ -167,13 +176,13 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
 
 /** The result of comparing the states of a group's members. */
 export function Comparison({ states }: Pick<ObservedGroup, "states">) {
-  if (states === "not compared") return <NotYet />;
+  if (states === "not compared") return <NotCompared />;
   return states === "differ" ? <strong class="bad">differ</strong> : <>identical</>;
 }
 
 /** Shown before the members have compared their states for the first time. */
-function NotYet() {
-  return <span title="states are compared every 256 positions">not yet</span>;
+function NotCompared() {
+  return <span title="states are compared every 256 positions">not compared</span>;
 }
 
 const shownMax = 12;

@@ -91,7 +91,7 @@ describe("a group", () => {
   };
 
   it.each([
-    ["not yet", {}],
+    ["not compared", {}],
     ["identical", { checkpoint: { position: 256, hash: "f00d" } }],
   ])("says of its states: %s", async (states, of) => {
     const { page, faults } = await show(began, entry(one), told(of));

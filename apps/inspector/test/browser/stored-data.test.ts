@@ -1,5 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { defineMachine, GroupKey } from "@mosaik/groups";
 import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import { createNode, defineCell, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
@@ -134,6 +135,43 @@ describe("a collection", () => {
     expect(await motto.get()).toBeUndefined();
   });
 
+  it("refuses to save or delete an entry that has changed, and keeps what was typed", async () => {
+    const credits = await worker.open(defineMap("credits", { schema: v.number() }));
+    await credits.set("ann", 50);
+    const page = await open("?s=data&sel=credits&key=ann");
+    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    await expect.poll(() => value.inputValue()).toBe("50");
+    await credits.set("ann", 100);
+    await expect.poll(() => value.inputValue()).toBe("100");
+
+    await value.fill("110");
+    await credits.set("ann", 0);
+    await confirm(page, "Save the entry", "with 110");
+    await page.getByText("was changed in the meantime").waitFor();
+    await page.getByText("since you began to edit it").waitFor();
+    expect([await credits.get("ann"), await value.inputValue()]).toEqual([0, "110"]);
+    await expectWellMade(page, "entry-changed");
+    await page.getByRole("button", { name: "Keep my edit" }).click();
+    await confirm(page, "Save the entry", "with 110");
+    await page.getByText("Saved.").waitFor();
+    expect(await credits.get("ann")).toBe(110);
+
+    await page.locator(".value-text", { hasText: "110" }).waitFor();
+    await page.getByRole("button", { name: "Delete the entry" }).click();
+    await credits.set("ann", 5);
+    await page.locator(".value-text", { hasText: "5" }).waitFor();
+    await page.getByRole("button", { name: /^Yes, / }).click();
+    await page.getByText("was changed in the meantime").waitFor();
+    expect(await credits.get("ann")).toBe(5);
+
+    await credits.set("bob", 1);
+    await page.getByRole("textbox", { name: "Key", exact: true }).fill("bob");
+    await confirm(page, "Save the entry", "creates the entry bob");
+    await page.getByText("already exists").waitFor();
+    await link(page, "open it first").click();
+    await expect.poll(() => value.inputValue()).toBe("1");
+  });
+
   it("cannot be changed by someone who is no operator", async () => {
     await (await worker.open(defineCell("limit", { schema: v.number() }))).set(3);
     const onlooker = await startServer(joining);
@@ -142,6 +180,33 @@ describe("a collection", () => {
     for (const name of ["Save the entry", "Delete the entry", "Drop the collection"])
       await expect.poll(() => page.getByRole("button", { name }).isDisabled()).toBe(true);
   });
+});
+
+it("a group lists its queries, and shows an answer or the reason why there is none", async () => {
+  const Seats = defineMachine("seats", {
+    initial: () => ({ guests: new Map([["12A", { name: "Ann", bookedAt: new Date(0) }]]) }),
+    apply: {},
+    query: {
+      count: (state) => state.guests.size,
+      guest: (state, seat: string) => state.guests.get(seat.toUpperCase()),
+    },
+  });
+  const key = GroupKey.of(systemRandom.bytes(32));
+  await using seats = await worker.groups.join(Seats, { key, founders: 1, storage: "memory" });
+  await seats.when.online();
+  const page = await open("?s=groups");
+  await link(page, "seats").click();
+  await page.getByRole("radio", { name: "guest" }).check();
+  for (const [input, shown] of [
+    ["12a", "a string needs double quotes"],
+    ["12", 'the query "guest" threw TypeError'],
+    ['"12a"', "Date(1970-01-01T00:00:00.000Z)"],
+  ] as const) {
+    await page.getByRole("textbox", { name: "Input as JSON" }).fill(input);
+    await page.getByRole("button", { name: "Run the query" }).click();
+    await page.getByText(shown).waitFor();
+  }
+  await expectWellMade(page, "group-query");
 });
 
 it("an event log shows its events and the lag of a group, which is moved and deleted", async () => {

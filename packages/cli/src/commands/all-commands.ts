@@ -397,6 +397,13 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--limit <number>", "number of entries (default: 50)", parseCount)
         .addHelpText("after", examples("mosaik groups log ledger --limit 10"))
         .action(run(async () => (await import("./groups/show.ts")).printLog)),
+      command("query", inspecting, "run a query of a group's state machine and print its answer")
+        .argument("<group>", groupText)
+        .argument("<name>", "name of the query in defineMachine()")
+        .argument("[input]", "input as JSON or superjson, or - for standard input")
+        .option("--from <peer>", "member to ask (default: the leader)")
+        .addHelpText("after", examples(`mosaik groups query seats guest '"12A"'`))
+        .action(run(async () => (await import("./groups/query.ts")).queryGroup)),
       command("backup", inspecting, "save a group's state to a file")
         .argument("<group>", groupText)
         .argument("<file>", "file to create; must not exist yet")

@@ -24,7 +24,7 @@ export interface InspectorUser {
   readonly user: string;
   /**
    * With `"read"`, the user sees everything that the node may see, including the values of jobs and
-   * collections. With `"change"`, the user can also retry, edit and delete.
+   * collections. With `"change"`, the user can also retry, edit, delete and run the queries of groups.
    */
   readonly access: "read" | "change";
 }

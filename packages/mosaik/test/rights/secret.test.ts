@@ -1,5 +1,5 @@
 import { downloadSnapshot, noMachine, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
-import { GroupLogSection, RecoverAction } from "@mosaik/groups/internal";
+import { GroupLogSection, queryMember, RecoverAction } from "@mosaik/groups/internal";
 import { invariant } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
@@ -119,6 +119,7 @@ test("the secret does not open what a rule or a group key protects", async () =>
       ]),
       () => client.read(GroupLogSection, { query: { group, from: 1 } }),
       () => verifySnapshot(downloadSnapshot(client, group)),
+      () => queryMember(client, { group, name: "any" }),
       () => client.act(RecoverAction, { group }),
     ];
     for (const attempt of attempts) {

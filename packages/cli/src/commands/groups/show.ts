@@ -170,7 +170,7 @@ const memberColumns: readonly Column<MemberRow>[] = [
   {
     title: "HASH",
     of: ({ checkpoint: at, applied }) => {
-      if (at === undefined) return applied === undefined ? "" : "not yet"; // every 256 positions
+      if (at === undefined) return applied === undefined ? "" : "not compared"; // every 256 positions
       return `${at.hash.slice(0, 8)} at ${at.position}`;
     },
   },

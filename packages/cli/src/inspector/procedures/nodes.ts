@@ -1,13 +1,18 @@
 import { CatalogEntrySection, CatalogSection, DismissAction } from "@mosaik/discovery/internal";
-import { GroupLogSection, StepDownAction } from "@mosaik/groups/internal";
+import { GroupLogSection, queryMember, StepDownAction } from "@mosaik/groups/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { isId } from "@mosaik/primitives/internal";
+import { parseTypedValue } from "@mosaik/store/internal";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { LogNamespacesAction, LogsSection } from "@mosaik/transport/internal";
 import { inspectPeer } from "mosaik/internal";
 import * as v from "valibot";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
+import { showValue } from "../show-value.ts";
+
+/** The most characters of the answer of a query that the page shows. */
+const answerLengthMax = 100_000;
 
 /** The page validates values and the inspected node validates queries, so the server passes on both as they are. */
 const anything = v.unknown();
@@ -35,15 +40,24 @@ const target = {
 };
 
 /** Uses the server's open connection to a peer if there is one, because a node accepts only a few from each peer. */
-async function withInspection(
+async function withInspection<Value>(
   { node, readKey, signal, inspectionOf }: ProcedureContext,
   peer: PeerId,
-  use: (client: DiagnosticsClient) => Promise<unknown>,
-): Promise<unknown> {
+  use: (client: DiagnosticsClient) => Promise<Value>,
+): Promise<Value> {
   const open = inspectionOf?.(peer);
   if (open !== undefined) return use(open);
   await using client = await inspectPeer(node, peer, { readKey, signal });
   return await use(client);
+}
+
+/** The open connection may be forwarded, and then it allows neither actions nor queries. */
+function withoutReadOnly(context: ProcedureContext): ProcedureContext {
+  const inspectionOf = (peer: PeerId) => {
+    const open = context.inspectionOf?.(peer);
+    return open?.mayAct ? open : undefined;
+  };
+  return { ...context, inspectionOf };
 }
 
 /** The diagnostics of single nodes. Each node decides what to allow by the identity and tickets of the server's node. */
@@ -57,15 +71,29 @@ export const nodeProcedures = {
     },
     "none",
   ),
+  /** A query changes nothing, but it runs the application's code with an unchecked input, so it is not for every user. */
+  "group.query": defineMutation(
+    v.object({
+      peer: target.peer,
+      group: v.string(),
+      name: v.string(),
+      input: v.optional(v.string()),
+    }),
+    async ({ peer, group, name, input }, context) => {
+      const call = { group, name, input: input === undefined ? undefined : parseTypedValue(input) };
+      const answer = await withInspection(withoutReadOnly(context), peer, (client) =>
+        queryMember(client, call, { signal: context.signal }),
+      );
+      return { ...answer, value: showValue(answer.value, answerLengthMax) };
+    },
+    "none",
+  ),
   "node.act": defineMutation(
     v.object({ ...target, name: v.picklist(actions.map(nameOf)), input: v.optional(anything) }),
     ({ peer, name, version, input }, context) => {
       const action = { name, version, input: anything, output: anything };
       const { signal } = context;
-      // The open connection may be forwarded, and then it is read-only.
-      const open = context.inspectionOf?.(peer);
-      const inspectionOf = () => (open?.mayAct ? open : undefined);
-      return withInspection({ ...context, inspectionOf }, peer, (client) =>
+      return withInspection(withoutReadOnly(context), peer, (client) =>
         client.act(action, input, { signal }),
       );
     },

@@ -1,5 +1,11 @@
-import { downloadSnapshot, uploadSnapshot, verifySnapshot } from "@mosaik/groups";
-import { GroupLogSection } from "@mosaik/groups/internal";
+import {
+  defineMachine,
+  downloadSnapshot,
+  GroupKey,
+  uploadSnapshot,
+  verifySnapshot,
+} from "@mosaik/groups";
+import { GroupLogSection, queryMember } from "@mosaik/groups/internal";
 import { invariant } from "@mosaik/primitives/internal";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
 import { type DiagnosticsClient, NodeSection } from "@mosaik/transport";
@@ -76,6 +82,23 @@ export const rows: readonly Row[] = [
         client.read(GroupLogSection, { query: { group, from: 1 } }),
         client.read(StreamSampleSection, { query: { stream: Invoices.id } }),
       ]);
+    },
+  },
+  {
+    way: "runs a query of a group",
+    protocols,
+    needs: ["operate:node"],
+    async setUp(scene) {
+      const node = await scene.start({ diagnostics });
+      const Safe = defineMachine("safe", {
+        initial: () => ({ code: 7 }),
+        apply: {},
+        query: { code: (state) => state.code },
+      });
+      const key = GroupKey.of(new Uint8Array(32).fill(3));
+      const group = await node.groups.join(Safe, { key, founders: 1, storage: "memory" });
+      await group.when.online();
+      return asking(node, (client) => [queryMember(client, { group: group.id, name: "code" })]);
     },
   },
   {

@@ -1,0 +1,67 @@
+import { queryMember } from "@mosaik/groups/internal";
+import { isMosaikError } from "@mosaik/primitives";
+import { parseJson } from "@mosaik/primitives/internal";
+import { parseTypedValue, valueText } from "@mosaik/store/internal";
+import { readArgument } from "../../config/input.ts";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { CliError } from "../../errors.ts";
+import { inspectToRead } from "../../network/inspect.ts";
+import { withNode } from "../../network/join.ts";
+import { findPeer } from "../../network/names.ts";
+import { peerLabel } from "../../output/peer-label.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { keeperOf } from "./snapshot.ts";
+import { findGroup, instancesOf, readGroupViews } from "./views.ts";
+
+/** Runs a query on one member of a group, and prints its answer. */
+export async function queryGroup(
+  environment: Environment,
+  nameOrId: string,
+  name: string,
+  given: string | undefined,
+  options: InspectFlags & { readonly from?: string },
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  const input =
+    given === undefined ? undefined : parseTypedValue(await readArgument(environment, given));
+  await withNode(environment, options, async (session) => {
+    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    if (options.from === undefined && instancesOf(group).length > 1) {
+      throw new CliError("USAGE", `'${group.name}' has several instances with different states`, {
+        hint: "choose a member with --from, and see mosaik doctor",
+      });
+    }
+    const peer =
+      options.from === undefined
+        ? keeperOf(group)
+        : await findPeer(environment, options, session, options.from);
+    await using inspection = await inspectToRead(environment, options, session, peer);
+    const call = { group: group.id, name, input };
+    const { value, position, online } = await queryMember(inspection, call, {
+      signal: session.deadline,
+    }).catch(withHint);
+    if (!online) {
+      const warning = `${peerLabel(peer)} is not in step with a leader, so its answer may be out of date`;
+      notice(environment, options, warning);
+    }
+    const { value: text } = valueText(value);
+    if (text === undefined) notice(environment, options, "the query returned undefined");
+    const facts = { ...(text !== undefined && { value: parseJson(text) }), position, online, peer };
+    printer.whole(facts, text ?? "");
+  });
+}
+
+/** The usual hints for these codes are about other commands. */
+const hints: Readonly<Record<string, string>> = {
+  NOT_FOUND: "mosaik groups query --help",
+  HANDLER_FAILED: "check the input, which reaches the query without validation",
+  TOO_LARGE: "mosaik groups backup GROUP FILE",
+  UNAVAILABLE: "ask another member with --from",
+};
+
+function withHint(cause: unknown): never {
+  if (!isMosaikError(cause)) throw cause;
+  const hint = hints[cause.code];
+  throw hint === undefined ? cause : new CliError(cause.code, cause.message, { cause, hint });
+}
