@@ -37,10 +37,12 @@ export function formatValue(value: unknown): string | undefined {
  */
 export function parseValue(text: string): unknown {
   const value: unknown = parseJson(text);
-  const decoded = superjsonCodec.decode(encodeUtf8(isEnvelope(value) ? text : `${head}${text}}`));
+  // Without `meta`, an envelope is only ever printed around a value that looks like one. Otherwise `json` is a field.
+  const isWrapped = isEnvelope(value) && ("meta" in value || isEnvelope(value.json));
+  const decoded = superjsonCodec.decode(encodeUtf8(isWrapped ? text : `${head}${text}}`));
   if (decoded.ok) return decoded.value;
   if (decoded.error.detail === "forbidden-key") {
-    const { json, meta } = isEnvelope(value) ? value : { json: value, meta: undefined };
+    const { json, meta } = isWrapped ? value : { json: value, meta: undefined };
     if (meta === undefined && isExactJson(json)) return json;
   }
   throw new SyntaxError(decoded.error.message);

@@ -266,7 +266,11 @@ export function parseTypedValue(text: string): unknown {
     return parseValue(text);
   } catch (cause) {
     const shown = text.slice(0, 64).toWellFormed();
-    throw new RangeError(`the value ${shown} is not JSON; a string needs double quotes`, { cause });
+    let problem = `${shown} is not JSON; a string needs double quotes`;
+    if (text.trim() === "") problem = "is empty";
+    else if (/^\s*{\s*"(json|meta)"/.test(text))
+      problem = `${shown} is not valid superjson; wrap a plain object with the fields json and meta in {"json":…}`;
+    throw new RangeError(`the value ${problem}`, { cause });
   }
 }
 
