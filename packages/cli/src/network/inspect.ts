@@ -1,4 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { DiagnosticsClient, Section } from "@mosaik/transport";
 import { inspectPeer, isInspectable, isTrusted } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
@@ -47,13 +49,20 @@ export type InspectResult<Value> =
   | { readonly ok: true; readonly value: Value }
   | { readonly ok: false; readonly error: unknown };
 
+interface InspectInit {
+  readonly readKey: string | undefined;
+  readonly signal: AbortSignal;
+  /** A node counts as silent if it has not accepted the inspection after this time. Default: no limit but `signal`. */
+  readonly connectMs?: number | undefined;
+}
+
 /**
  * Inspects nodes concurrently. A node that refuses or does not answer does not affect the others.
  */
 export async function inspectNodes<Value>(
   node: CliNode,
   peers: Iterable<PeerId>,
-  init: { readonly readKey: string | undefined; readonly signal: AbortSignal },
+  init: InspectInit,
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<Map<PeerId, InspectResult<Value>>> {
   const results = new Map<PeerId, InspectResult<Value>>();
@@ -71,11 +80,19 @@ export async function inspectNodes<Value>(
 async function inspectNode<Value>(
   node: CliNode,
   peer: PeerId,
-  { readKey, signal }: { readonly readKey: string | undefined; readonly signal: AbortSignal },
+  { readKey, signal, connectMs }: InspectInit,
   inspect: (inspection: DiagnosticsClient) => Promise<Value>,
 ): Promise<InspectResult<Value>> {
   try {
-    await using inspection = await inspectPeer(node, peer, { readKey, signal });
+    const reason = () => new CliError("TIMEOUT", `${peerLabel(peer)} does not answer`);
+    using limit =
+      connectMs === undefined
+        ? undefined
+        : new Deadline(systemClock, connectMs, { signal, reason });
+    await using inspection = await inspectPeer(node, peer, {
+      readKey,
+      signal: limit?.signal ?? signal,
+    });
     return { ok: true, value: await inspect(inspection) };
   } catch (error) {
     return { ok: false, error };
@@ -100,8 +117,9 @@ export async function readFromAll<Value>(
   options: InspectFlags,
   { node, deadline: signal }: NodeSession<CliNode>,
   section: Section<Value>,
+  connectMs?: number,
 ): Promise<SectionAnswers<Value>> {
-  const init = { readKey: await readKeyOf(environment, options), signal };
+  const init = { readKey: await readKeyOf(environment, options), signal, connectMs };
   const results = await inspectNodes(node, inspectablePeers(node), init, async (client) => {
     const hasSection = client.sections.has(section.name);
     const value = hasSection ? await client.read(section, { signal }) : undefined;

@@ -1,9 +1,8 @@
 import { queryMember } from "@mosaik/groups/internal";
 import { isMosaikError } from "@mosaik/primitives";
-import { parseJson } from "@mosaik/primitives/internal";
-import { parseTypedValue, valueText } from "@mosaik/store/internal";
+import { parseTypedValue } from "@mosaik/store/internal";
 import { readArgument } from "../../config/input.ts";
-import type { InspectFlags } from "../../config/options.ts";
+import { type InspectFlags, timeoutDefaultMs } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToRead } from "../../network/inspect.ts";
@@ -11,6 +10,7 @@ import { withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
+import { printedValue, valueField } from "../../output/values.ts";
 import { keeperOf } from "./snapshot.ts";
 import { findGroup, instancesOf, readGroupViews } from "./views.ts";
 
@@ -22,11 +22,16 @@ export async function queryGroup(
   given: string | undefined,
   options: InspectFlags & { readonly from?: string },
 ): Promise<void> {
-  const printer = new Printer(environment, options);
+  const printer = new Printer(environment, options, "value");
   const input =
     given === undefined ? undefined : parseTypedValue(await readArgument(environment, given));
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    // Any member can answer, so a frozen node must not use up the time of the command.
+    const connectMs = Math.ceil((options.timeout ?? timeoutDefaultMs) / 3);
+    const group = findGroup(
+      await readGroupViews(environment, options, session, connectMs),
+      nameOrId,
+    );
     if (options.from === undefined && instancesOf(group).length > 1) {
       throw new CliError("USAGE", `'${group.name}' has several instances with different states`, {
         hint: "choose a member with --from, and see mosaik doctor",
@@ -45,10 +50,8 @@ export async function queryGroup(
       const warning = `${peerLabel(peer)} is not in step with a leader, so its answer may be out of date`;
       notice(environment, options, warning);
     }
-    const { value: text } = valueText(value);
-    if (text === undefined) notice(environment, options, "the query returned undefined");
-    const facts = { ...(text !== undefined && { value: parseJson(text) }), position, online, peer };
-    printer.whole(facts, text ?? "");
+    if (value === undefined) notice(environment, options, "the query returned undefined");
+    printer.whole({ ...valueField("value", value), position, online, peer }, printedValue(value));
   });
 }
 

@@ -34,8 +34,9 @@ export async function readGroupViews(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
+  connectMs?: number,
 ): Promise<GroupView[]> {
-  const { answers } = await readFromAll(environment, options, session, GroupsSection);
+  const { answers } = await readFromAll(environment, options, session, GroupsSection, connectMs);
   const { peers } = session.node.discovery.catalog.value;
   const nodes = answers.map(({ peer, value: groups }) => {
     const tags = [...(peers.get(peer)?.tags ?? [])];
