@@ -2,6 +2,7 @@
 export type Sink = NodeJS.WritableStream & {
   readonly isTTY?: boolean;
   readonly columns?: number;
+  readonly writableNeedDrain?: boolean;
 };
 
 /** The process environment of a command. Tests pass their own. */

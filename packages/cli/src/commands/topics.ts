@@ -71,6 +71,7 @@ export async function subscribeToTopic(
       const facts = { publisher, subject };
       printPayload(printer, value, topic.codec, { label, facts, field: "value" });
       if (--left === 0) return;
+      await printer.drained();
     }
     signal.throwIfAborted();
   });

@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { formats } from "../config/options.ts";
-import type { Environment } from "../environment.ts";
+import { type Environment, processEnvironment } from "../environment.ts";
 import { jsonOf, notice, Printer } from "./printer.ts";
 
 /**
@@ -84,4 +84,13 @@ test("prints bytes of any type as base64, and the other values that JSON lacks",
   expect(jsonOf({ bytes, more: new Set([1n]) })).toBe(
     '{"bytes":["aGk=","aGk=","aGk="],"more":["1"]}',
   );
+});
+
+test("a continuous output waits until its reader has caught up", async () => {
+  const stdout = new PassThrough({ highWaterMark: 1 });
+  const printer = new Printer({ ...processEnvironment(new AbortController().signal), stdout }, {});
+  printer.value("a message");
+  const isFull = printer.drained().then(() => stdout.writableNeedDrain);
+  setImmediate(() => stdout.resume());
+  expect(await isFull).toBe(false);
 });

@@ -1,4 +1,10 @@
-import { isBinary, sanitizeJson, sanitizeText, viewBytes } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  isBinary,
+  sanitizeJson,
+  sanitizeText,
+  viewBytes,
+} from "@mosaik/primitives/internal";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "./text.ts";
@@ -173,6 +179,13 @@ export class Printer {
     if (this.format === "value" && value !== undefined) this.value(value());
     else if (this.format === "table" || this.format === "value") this.lines([line()]);
     else this.#json({ v: 1, ...facts });
+  }
+
+  /** Waits for a slow reader of the output, such as a pager. What it has not taken stays in memory. */
+  async drained(): Promise<void> {
+    const { stdout, signal } = this.#environment;
+    if (stdout.writableNeedDrain)
+      await abortable(new Promise((resolve) => stdout.once("drain", resolve)), signal);
   }
 
   /** Prints formatted lines. */

@@ -81,15 +81,21 @@ export async function printLogEvents(
     await connectToData(environment, options, session, "read");
     const log = await openLog(session, name);
     const { follow = false } = options;
-    const start = startOf(name, options, await log.status({ signal: session.deadline }));
+    const status = await log.status({ signal: session.deadline });
+    const start = startOf(name, options, status);
     const onGap = (gap: EventGap) =>
       notice(
         environment,
         options,
         `the retention has removed the events ${gap.from} to ${gap.to - 1}`,
       );
-    for await (const event of log.read({ start, follow, onGap, signal: session.signal }))
+    for await (const event of log.read({ start, follow, onGap, signal: session.signal })) {
+      // The last events were counted from this end, and a busy log has grown since.
+      if (options.last !== undefined && !follow && event.offset >= status.nextOffset) break;
+      if (options.since !== undefined && event.at < options.since) continue;
       printEvent(printer, event);
+      await printer.drained();
+    }
   });
 }
 
