@@ -7,6 +7,7 @@ test.each([
   "queues retry mails '' --yes",
   "queues cancel mails --key '' --yes",
   "queues remove mails --key='' --yes",
+  "collections watch prices ''",
   "data drain --yes -- ''",
   "data move --lock '' --to jobs --yes",
   "functions call reset --all --peer ''",
@@ -17,9 +18,10 @@ test.each([
   });
 });
 
-test.each(["lock nightly -- echo ''", "collections watch prices -- echo ''"])(
-  "`%s` may pass an empty string to its program",
-  async (line) => {
-    expect((await withEmpty(line)).err).toContain("no network given");
-  },
-);
+test.each([
+  "lock nightly -- echo ''",
+  "collections watch prices -- echo ''",
+  "topics pub door open '' --codec raw",
+])("`%s` may pass an empty string on", async (line) => {
+  expect((await withEmpty(line)).err).toContain("no network given");
+});

@@ -105,6 +105,7 @@ describe("a collection", () => {
     await confirm(page, "Save the entry", "expire in 3600 seconds");
     await row(page, /item-107.*700.* in (59 min|1 h) \d{4}-.* UTC/).waitFor();
     expect(await prices.get("item-107")).toEqual({ cents: 700, since });
+    await page.locator(".value-text", { hasText: "700" }).waitFor(); // a deletion needs the new revision
     await expectWellMade(page, "collection");
 
     await confirm(page, "Delete the entry", 'This discards the entry "item-107"');

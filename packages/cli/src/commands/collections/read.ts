@@ -2,6 +2,7 @@ import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { isMosaikError } from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
 import { type EntryReport, readEntries, valueText } from "@mosaik/store/internal";
+import { refuseEmpty } from "../../config/empty-arguments.ts";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -150,6 +151,7 @@ export async function watchCollection(
   // `rest` has the key, if there is one, and then the command to run for each change.
   const command = behindDashes(parsed);
   const [key, ...more] = rest.slice(0, rest.length - command.length);
+  refuseEmpty("the key", key);
   if (more.length > 0) throw new CliError("USAGE", `unexpected arguments: ${more.join(" ")}`);
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async (session) => {

@@ -47,8 +47,8 @@ export function jobFacts({ value, progress, result, ...facts }: AnyJob): JobFact
   return {
     ...facts,
     ...valueField("value", value),
-    ...valueField("progress", progress),
-    ...valueField("result", result),
+    progress: valueField("progress", progress)["progress"],
+    result: valueField("result", result)["result"],
   };
 }
 
