@@ -141,7 +141,7 @@ test("values are formatted as JSON or superjson, and parsed from both", () => {
   for (const value of [1, "a", null, [1, { b: true }], { json: 1 }, { json: 1, meta: 2 }, dated]) {
     expect(parseValue(formatValue(value) ?? "")).toEqual(value);
   }
-  expect(parseValue('{"json":{"a":1}}')).toEqual({ json: { a: 1 } });
+  expect(() => parseValue('{"json":{"a":1}}')).toThrow("plain JSON or superjson");
   expect(formatValue({ price: 3 })).toBe('{"price":3}');
   expect(formatValue(() => {})).toBeUndefined();
   expect(() => parseValue("{")).toThrow(SyntaxError);

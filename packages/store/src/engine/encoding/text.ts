@@ -33,12 +33,14 @@ export function formatValue(value: unknown): string | undefined {
 /**
  * Parses a value from JSON or superjson.
  *
- * @throws SyntaxError if the text is neither.
+ * @throws SyntaxError if the text is neither, or could be both.
  */
 export function parseValue(text: string): unknown {
   const value: unknown = parseJson(text);
-  // Without `meta`, an envelope is only ever printed around a value that looks like one. Otherwise `json` is a field.
-  const isWrapped = isEnvelope(value) && ("meta" in value || isEnvelope(value.json));
+  // Without `meta`, an envelope is only ever printed around a value that looks like one.
+  const isWrapped = isEnvelope(value);
+  if (isWrapped && !("meta" in value) && !isEnvelope(value.json))
+    throw new SyntaxError("an object with only the field json could be plain JSON or superjson");
   const decoded = superjsonCodec.decode(encodeUtf8(isWrapped ? text : `${head}${text}}`));
   if (decoded.ok) return decoded.value;
   if (decoded.error.detail === "forbidden-key") {

@@ -268,8 +268,8 @@ export function parseTypedValue(text: string): unknown {
     const shown = text.slice(0, 64).toWellFormed();
     let problem = `${shown} is not JSON; a string needs double quotes`;
     if (text.trim() === "") problem = "is empty";
-    else if (/^\s*{\s*"(json|meta)"/.test(text))
-      problem = `${shown} is not valid superjson; wrap a plain object with the fields json and meta in {"json":…}`;
+    else if (/^\s*{\s*"json"/.test(text))
+      problem = `${shown} looks like superjson, but is malformed or has no meta; write a plain value without the envelope, and wrap an object whose own field is named json in {"json":…}`;
     throw new RangeError(`the value ${problem}`, { cause });
   }
 }
