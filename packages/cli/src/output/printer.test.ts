@@ -88,7 +88,10 @@ test("prints bytes of any type as base64, and the other values that JSON lacks",
 
 test("a continuous output waits until its reader has caught up", async () => {
   const stdout = new PassThrough({ highWaterMark: 1 });
-  const printer = new Printer({ ...processEnvironment(new AbortController().signal), stdout }, {});
+  const printer = new Printer(
+    { ...processEnvironment(new AbortController().signal), stdout },
+    { color: false },
+  );
   printer.value("a message");
   const isFull = printer.drained().then(() => stdout.writableNeedDrain);
   setImmediate(() => stdout.resume());

@@ -26,12 +26,11 @@ export async function queryGroup(
   const input =
     given === undefined ? undefined : parseTypedValue(await readArgument(environment, given));
   await withNode(environment, options, async (session) => {
-    // Any member can answer, so a frozen node must not use up the time of the command.
-    const connectMs = Math.ceil((options.timeout ?? timeoutDefaultMs) / 3);
-    const group = findGroup(
-      await readGroupViews(environment, options, session, connectMs),
-      nameOrId,
-    );
+    const search = async (connectMs?: number) =>
+      findGroup(await readGroupViews(environment, options, session, connectMs), nameOrId);
+    // Any member can answer, so the search waits for slow or frozen nodes only if the others do not have the group.
+    const quickMs = Math.ceil((options.timeout ?? timeoutDefaultMs) / 3);
+    const group = await search(quickMs).catch(() => search());
     if (options.from === undefined && instancesOf(group).length > 1) {
       throw new CliError("USAGE", `'${group.name}' has several instances with different states`, {
         hint: "choose a member with --from, and see mosaik doctor",

@@ -77,7 +77,7 @@ async function sendAll(
   let sent = 0;
   const lines = item === "-" ? readLines(environment) : Array(count).fill(item);
   for await (const line of lines) {
-    if (line.trim() === "") continue;
+    if (item === "-" && line.trim() === "") continue;
     if (sent > 0 && interval > 0) await pause(interval, signal);
     await producer.send(parsePayload(line, producer.definition.codec), { signal });
     sent += 1;
