@@ -3,7 +3,7 @@ import { Cleanup, every } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { compareVersions, type EntryId } from "./catalog/entry.ts";
 import type { ReceivedEntry, ReplicatedCatalog } from "./catalog/store.ts";
-import { CatalogSync } from "./catalog/sync.ts";
+import { CatalogSync, isUnansweredDial } from "./catalog/sync.ts";
 import {
   type DiscoveryTuning,
   departureLimits,
@@ -94,9 +94,21 @@ export class Replication {
     this.#sync.want(peer);
   }
 
-  /** Synchronises the catalog with a peer now. @throws `UNAVAILABLE`. */
+  /**
+   * Synchronises the catalog with a peer now. If the dial gets no answer in time, the peer is suspected: it may have
+   * died together with all nodes that were connected to it, and callers would go on waiting for it.
+   *
+   * @throws `UNAVAILABLE`.
+   */
   sync(peer: PeerId): Promise<void> {
-    return this.#sync.sync(peer);
+    const complete = this.#sync.sync(peer);
+    complete.catch((error: unknown) => {
+      const version = this.#store.catalog.peers.has(peer) && this.#store.versionOf(peer);
+      // A live peer that only this node cannot dial must be able to refute that, which takes a neighbour.
+      if (version && isUnansweredDial(error) && this.neighbours.length > 0)
+        this.#suspect({ peer, version });
+    });
+    return complete;
   }
 
   /** Joins the catalog and the gossip of this node to those of a peer from across a partition. */
@@ -280,12 +292,18 @@ export class Replication {
    * unreachable.
    */
   #disputed(id: EntryId, from: PeerId): void {
-    const { clock, peer: own } = this.#context;
+    const { clock } = this.#context;
     if (this.#isSmall) return this.#failureDetector.check(id.peer, "disputed");
     if (clock.monotonic() - this.#backAtMs < reunionMs) {
       this.#store.revive(id.peer);
       this.#gossip.synced(id, from);
-    } else if (this.#suspicions.add(id, own)) this.#gossip.suspect([id], own); // it refutes that, or is removed
+    } else this.#suspect(id);
+  }
+
+  /** Spreads a suspicion of this node. The peer refutes it, or is removed. */
+  #suspect(id: EntryId): void {
+    const { peer: own } = this.#context;
+    if (!this.#cleanup.closed && this.#suspicions.add(id, own)) this.#gossip.suspect([id], own);
   }
 
   /**

@@ -184,7 +184,8 @@ export class CatalogSync {
         else this.#converse(link, { ...conversation, role: "opener", onEnd: resolve });
       });
     } catch (cause) {
-      throw failed(peer, { cause });
+      const isUnanswered = deadline.signal.aborted && !this.#context.connections.value.has(peer);
+      throw failed(peer, { cause, isUnanswered });
     } finally {
       timer.cancel();
     }
@@ -425,13 +426,21 @@ function isRefusal(error: unknown): boolean {
   return reason?.by === "remote" && reason.name !== "going-away";
 }
 
+/** True if a session ran out of time before there was a connection to its peer. */
+export function isUnansweredDial(error: unknown): boolean {
+  return isMosaikError(error) && error.data["isUnanswered"] === true;
+}
+
 function failed(
   peer: PeerId,
-  why: { readonly cause?: unknown; readonly reason?: CloseReason },
+  {
+    cause,
+    ...why
+  }: { readonly cause?: unknown; readonly reason?: CloseReason; readonly isUnanswered?: boolean },
 ): MosaikError {
   const ending = why.reason === undefined ? "" : `: ${why.reason.name} ${why.reason.text}`;
   return new MosaikError("UNAVAILABLE", `the catalog sync failed${ending}`, {
-    cause: why.cause,
-    data: { peer, ...(why.reason === undefined ? {} : { reason: why.reason }) },
+    cause,
+    data: { peer, ...why },
   });
 }

@@ -56,3 +56,24 @@ test("a killed node without an address is removed within seconds by a node that 
   expect(departures).toEqual(["unreachable"]);
   await cluster.close();
 });
+
+test.each(["full", "partial"] as const)(
+  "a node with a %s catalog keeps a live peer that a firewall hides from it, although its sync times out",
+  async (catalog) => {
+    const cluster = new Cluster({ seed: 5 });
+    await cluster.start("seed");
+    const hidden = await cluster.start("hidden");
+    cluster.memory.stall(Cluster.peerOf("node"), hidden.peer);
+    // A periodic sync would check the peer by itself.
+    const options = { catalog, tuning: { syncIntervalMs: 600_000 } };
+    const node = await cluster.start("node", { options });
+    await cluster.world.run(1_000);
+    const departures = departuresAt(node);
+    const syncing = cluster.world.settle(node.discovery.sync(hidden.peer));
+    await expect(syncing).rejects.toMatchObject({ code: "UNAVAILABLE" });
+    await cluster.world.run(8_000);
+    expect(departures).toEqual([]);
+    expect(knownTo(node)).toContain(hidden.peer);
+    await cluster.close();
+  },
+);

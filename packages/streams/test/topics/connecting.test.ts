@@ -59,3 +59,16 @@ it("asks the registrars that join while it waits for a paused one", () =>
     await cluster.nodes(2);
     await subscribing.finally(() => cluster.resume(paused));
   }));
+
+it("stops waiting for a publisher that fell silent while its only witness died", () =>
+  inCluster(async (cluster) => {
+    const [witness, silent] = [await cluster.node(), await cluster.node()];
+    await silent.topics.publish(Numbers, "a", 1);
+    await cluster.sleep(1_000);
+    cluster.pause(silent);
+    const [node] = [await cluster.node(), await cluster.node()];
+    await cluster.sleep(500);
+    cluster.kill(witness);
+    expect(node.discovery.catalog.value.peers.has(silent.peer)).toBe(true);
+    await cluster.within(8_000, collect(node, "a")).finally(() => cluster.resume(silent));
+  }));
