@@ -1,9 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { once } from "node:events";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { io } from "socket.io-client";
 import { expect, onTestFinished, test } from "vitest";
 import { killExamples, startExample } from "./start-example.ts";
@@ -11,11 +10,7 @@ import { killExamples, startExample } from "./start-example.ts";
 const file = join(import.meta.dirname, "replace-redis.ts");
 
 async function freeAddress(): Promise<string> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return `127.0.0.1:${port}`;
+  return `127.0.0.1:${await freePort()}`;
 }
 
 test("the diff of the tutorial results in this program, letter for letter", () => {

@@ -44,9 +44,8 @@ export class SerfMembers implements Members {
 
   /** @param program - The path of `serf`. */
   static async create(program: string, count: number): Promise<SerfMembers> {
-    const ports = new Set<number>();
-    while (ports.size < 2 * count) ports.add(await freePort());
-    return new SerfMembers(program, [...ports]);
+    const ports = await Promise.all(Array.from({ length: 2 * count }, freePort));
+    return new SerfMembers(program, ports);
   }
 
   private constructor(program: string, ports: readonly number[]) {

@@ -1,9 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ProcessReaper } from "@mosaik/testing/internal/processes";
+import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import type { BenchOptions } from "../options.ts";
 import { BareEtcdClient } from "./bare-client.ts";
 
@@ -72,14 +70,7 @@ function roleOf(url: string): ReturnType<BareEtcdClient["role"]> {
   return client.role().finally(() => client.close());
 }
 
-/** Finds ports on loopback that nothing listens on. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, "127.0.0.1"));
-  await Promise.all(servers.map((server) => once(server, "listening")));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === "object" && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), "close")));
-  return ports;
+/** Reserves ports on loopback that nothing listens on. */
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freePort));
 }

@@ -1,9 +1,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdir } from "node:fs/promises";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
-import type { ProcessReaper } from "@mosaik/testing/internal/processes";
+import { freePort, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { Redis } from "ioredis";
 import { waitUntil } from "./measure.ts";
 import type { Side } from "./side.ts";
@@ -132,12 +131,4 @@ async function stopServer(
 
 async function info(client: Redis, field: string): Promise<string | undefined> {
   return new RegExp(`^${field}:(.*?)\\r`, "m").exec(await client.info())?.[1];
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo; // a TCP server has no path
-  await once(server.close(), "close");
-  return port;
 }

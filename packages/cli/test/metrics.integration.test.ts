@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
-import { type AddressInfo, createServer } from "node:net";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode, defineStream, type Node } from "mosaik";
 import { metricsByArea } from "mosaik/internal";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
@@ -22,15 +22,6 @@ beforeAll(async () => {
   station.streams.produce(Reading);
 });
 afterAll(() => station.close());
-
-function freePort(): Promise<number> {
-  return new Promise((resolve) => {
-    const server = createServer().listen(0, "127.0.0.1", () => {
-      const { port } = server.address() as AddressInfo; // it listens on a port
-      server.close(() => resolve(port));
-    });
-  });
-}
 
 const nameOf = (sample: string) => sample.replace(/\{.*/, "").replace(/_(bucket|sum|count)$/, "");
 

@@ -9,22 +9,14 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { expect, onTestFinished, test } from "vitest";
 
 const page = readFileSync(resolve(import.meta.dirname, "../../../docs/security.md"), "utf8");
 const bin = resolve(import.meta.dirname, "../src/bin.ts");
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as { port: number }; // it listens on TCP
-  server.close();
-  return port;
-}
 
 async function withFreePorts(text: string): Promise<string> {
   const ports = [await freePort(), await freePort(), await freePort(), await freePort()];

@@ -1,6 +1,5 @@
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { condition, type LogFacts, type Logger } from "@mosaik/primitives";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { createNode, defineFunction, defineStream, type Node } from "../src/index.ts";
@@ -27,11 +26,7 @@ const whenProblem = (node: Node, name: string) =>
 
 /** An address at which no process listens. */
 async function closedAddress(): Promise<string> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as { port: number };
-  server.close();
-  return `127.0.0.1:${port}`;
+  return `127.0.0.1:${await freePort()}`;
 }
 
 test.each([

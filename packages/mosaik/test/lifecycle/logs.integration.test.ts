@@ -1,7 +1,6 @@
 import { Console } from "node:console";
-import { once } from "node:events";
-import { createServer } from "node:net";
 import { Writable } from "node:stream";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { DialsSection } from "@mosaik/transport/internal";
 import { pino } from "pino";
 import { expect, test, vi } from "vitest";
@@ -146,12 +145,6 @@ test.each([null, pino, { log() {}, warn() {} }])("%o is refused as a log", async
     "log must be console, a logger of pino or winston, or createLogger(write)",
   );
 });
-
-async function freePort(): Promise<number> {
-  await using server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  return (server.address() as { port: number }).port;
-}
 
 test("three data nodes with the same seeds log nothing above debug, and none dials itself", async () => {
   const seeds = (await Promise.all([freePort(), freePort(), freePort()])).map(

@@ -62,7 +62,6 @@ export class Cluster {
   hosts: Host[] = [];
   /** Whether clients that start should write. */
   isWriting = false;
-  readonly #ports = new Set<number>();
   readonly #journalFile: GrowingFile;
   readonly #forbiddenOutput: RegExp | undefined;
   readonly #hasPulse: boolean;
@@ -160,7 +159,7 @@ export class Cluster {
   /** Adds a machine for a data node, without starting it. */
   async addDataNode(founders: number): Promise<Host> {
     const name = `data-${this.#hostCount++}`;
-    const [port, dir] = [await this.#newPort(), join(this.folder, `disk-of-${name}`)];
+    const [port, dir] = [await freePort(), join(this.folder, `disk-of-${name}`)];
     const disk = this.#undoLibrary === undefined ? undefined : new Disk(dir, this.#undoLibrary);
     return this.#add(
       name,
@@ -173,7 +172,7 @@ export class Cluster {
   async addClients(rolesOfEach: readonly (readonly ClientRole[])[]): Promise<Host> {
     const clients = [];
     for (const roles of rolesOfEach)
-      clients.push({ number: this.#clientCount++, port: await this.#newPort(), roles });
+      clients.push({ number: this.#clientCount++, port: await freePort(), roles });
     return this.#add(`clients-${this.#hostCount++}`, { kind: "clients", clients });
   }
 
@@ -340,13 +339,6 @@ export class Cluster {
     this.hosts.push(host);
     this.partition([...this.#apart]); // those that are cut off must not reach the new machine
     return host;
-  }
-
-  async #newPort(): Promise<number> {
-    const port = await freePort();
-    if (this.#ports.has(port)) return this.#newPort();
-    this.#ports.add(port);
-    return port;
   }
 }
 

@@ -1,5 +1,6 @@
 import { randomInt } from "node:crypto";
-import { createServer } from "node:net";
+import { once } from "node:events";
+import { createServer, type Server } from "node:net";
 
 /**
  * This range is below the ephemeral ports, so an outgoing connection cannot take the port while its
@@ -8,8 +9,8 @@ import { createServer } from "node:net";
 const [first, last] = [20_000, 32_000];
 
 /**
- * Finds a TCP port from 20,000 to 31,999 that is free on 127.0.0.1. The port stays free while its
- * owner restarts, unless another program asks for exactly this port.
+ * Reserves a TCP port from 20,000 to 31,999 that is free on 127.0.0.1. Until the calling process
+ * ends, no other call in any process returns this port, even while nothing listens on it.
  *
  * @example
  * ```ts
@@ -20,15 +21,27 @@ const [first, last] = [20_000, 32_000];
  */
 export async function freePort(): Promise<number> {
   for (;;) {
-    const port = randomInt(first, last);
-    if (await isFree(port)) return port;
+    // An even port belongs to the process that listens on the next one. The system releases that lock even after a crash.
+    const port = 2 * randomInt(first / 2, last / 2);
+    const lock = await listenIfFree(port + 1);
+    if (lock === undefined) continue;
+    lock.unref();
+    const probe = await listenIfFree(port);
+    if (probe === undefined) continue;
+    await once(probe.close(), "close");
+    return port;
   }
 }
 
-function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const server = createServer();
-    server.once("error", () => resolve(false));
-    server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
-  });
+async function listenIfFree(port: number): Promise<Server | undefined> {
+  const server = createServer((socket) => socket.destroy());
+  try {
+    await once(server.listen(port, "127.0.0.1"), "listening");
+    return server;
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException; // a server emits system errors
+    // Windows answers with EACCES for the ranges that it has set aside.
+    if (code === "EADDRINUSE" || code === "EACCES") return undefined;
+    throw error;
+  }
 }
