@@ -59,7 +59,7 @@ test("a query that fails says why, and the member goes on", () =>
     for (const [name, code, words] of [
       ["fail", "HANDLER_FAILED", "threw RangeError: no such drawer"],
       ["instance", "HANDLER_FAILED", "answer.cache"],
-      ["late", "HANDLER_FAILED", "Promise"],
+      ["late", "HANDLER_FAILED", "must be synchronous"],
       ["long", "TOO_LARGE", "larger than 500"],
       ["repeat", "TOO_LARGE", "larger than 500"],
       ["toString", "NOT_FOUND", 'it has "echo", "fail"'],

@@ -7,6 +7,7 @@ import {
   checkType,
   encodeOutput,
   encodeUtf8,
+  isPromise,
   type OptionNames,
   validate,
 } from "@mosaik/primitives/internal";
@@ -191,17 +192,26 @@ function checkHandlers(machine: string, { commands = {}, apply, query = {} }: An
       checkType(`${option}.${name}`, "a function", handler, typeof handler === "function");
     }
   }
-  // This refuses an `async` function before it has run. The replica refuses a promise that another function returns.
-  for (const handler of Object.values(apply)) {
-    if (Reflect.get(handler, Symbol.toStringTag) === "AsyncFunction")
-      throw asynchronousApply(machine);
-  }
+  // This refuses an `async` function before it has run. Another function is refused when it returns a promise.
+  if (Object.values(apply).some(isAsyncFunction)) throw asynchronousApply(machine);
+  for (const [name, handler] of Object.entries(query))
+    if (isAsyncFunction(handler)) throw asynchronousQuery(name);
   for (const name of Object.keys(commands)) {
     if (Object.hasOwn(apply, name)) continue;
     throw new TypeError(
       `the command "${name}" of the machine "${machine}" has a schema, but no handler in \`apply\``,
     );
   }
+}
+
+function isAsyncFunction(handler: object): boolean {
+  return Reflect.get(handler, Symbol.toStringTag) === "AsyncFunction";
+}
+
+function asynchronousQuery(name: string): TypeError {
+  return new TypeError(
+    `the query "${name}" must be synchronous, because commands change the state while it waits: await what it needs first, and pass that as its input`,
+  );
 }
 
 function checkTable(option: string, entries: string, table: unknown): asserts table is object {
@@ -220,7 +230,12 @@ function rulesOf({ apply = {}, query = {}, open }: AnyOptions): MachineRules<Nam
         `the group has committed the command "${name}", which this release lacks: install a release that has it`,
       );
     },
-    query: (state, { name, input }) => query[name]?.(state, input), // callers use `checkName` first
+    query: (state, { name, input }) => {
+      const answer = query[name]?.(state, input); // callers use `checkName` first
+      if (!isPromise(answer)) return answer;
+      answer.then(undefined, () => {}); // an unhandled rejection would end the process
+      throw asynchronousQuery(name);
+    },
   };
 }
 

@@ -21,8 +21,9 @@ interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
    */
   readonly apply: Apply;
   /**
-   * The handlers of queries, by name: `(state, input) => answer`. They must not change the state. The caller gets a
-   * copy, so the answer must be plain data, and may be a part of the state. Queries can change without a new version.
+   * The handlers of queries, by name: `(state, input) => answer`. They are synchronous, and must not change the state.
+   * The caller gets a copy, so the answer must be plain data, and may be a part of the state. Queries can change
+   * without a new version.
    */
   readonly query?: Queries;
   /**

@@ -14,6 +14,7 @@ import {
   checkOptions,
   checkType,
   closeOnAbort,
+  inspectable,
   type OptionNames,
   onAbort,
   waitOptions,
@@ -248,7 +249,7 @@ export class GroupHandle implements UntypedGroup {
       const why =
         cause instanceof UnsupportedValueError
           ? `the answer cannot be copied: ${cause.message}`
-          : "the machine threw at a query";
+          : `the query "${name}" threw ${String(inspectable(cause))}`;
       throw new MosaikError("HANDLER_FAILED", why, { cause });
     }
   }

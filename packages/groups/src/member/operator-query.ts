@@ -28,8 +28,6 @@ export function answerOperator(member: AnyMember, name: string, encoded: Uint8Ar
   const answer = orFail(`the query "${name}" threw`, () =>
     member.machine.replica.liveAnswer({ name, input: input.value }),
   );
-  // A promise is refused below, so nobody awaits it, and its rejection would end the process.
-  if (answer instanceof Promise) answer.catch(() => {});
   const bytes = orFail(`the answer of "${name}" cannot be sent:`, () =>
     mayFit(answer) ? superjsonCodec.encode(answer) : undefined,
   );

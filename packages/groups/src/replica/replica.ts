@@ -6,6 +6,7 @@ import {
   detached,
   inspectable,
   invariant,
+  isPromise,
 } from "@mosaik/primitives/internal";
 import { fingerprintInterval } from "../config.ts";
 import type { RawDefinition } from "../machine/machine-definition.ts";
@@ -413,15 +414,6 @@ export class Replica<Command, Result, Query, Answer> {
 function notValidFor(version: number): Outcome<never> {
   return rejected(
     `the group runs version ${version} of its machine, whose schema has not accepted the command`,
-  );
-}
-
-function isPromise(value: unknown): value is PromiseLike<unknown> {
-  return (
-    typeof value === "object" &&
-    value !== null &&
-    "then" in value &&
-    typeof value.then === "function"
   );
 }
 

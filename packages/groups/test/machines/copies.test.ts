@@ -105,3 +105,21 @@ it("a command is rejected if an ordinary function returns a promise for it", () 
       message: expect.stringContaining("synchronous"),
     });
   }));
+
+it("an async query is refused before it has run", () => {
+  const options = { initial: () => ({}), apply: {}, query: { total: async () => 1 } };
+  expect(() => defineMachine("late", options)).toThrow('the query "total" must be synchronous');
+});
+
+it("a query that returns a promise fails, and leaves no unhandled rejection", () =>
+  withHosts(async ({ host }) => {
+    const Late = defineMachine("late", {
+      initial: () => ({}),
+      apply: {},
+      query: { total: () => Promise.reject(new Error("nobody handles this")) },
+    });
+    const member = await host.start(Late);
+    const refusal = 'the query "total" must be synchronous';
+    await expect(member.query("total")).rejects.toThrow(refusal);
+    await expect(member.watch("total")[Symbol.asyncIterator]().next()).rejects.toThrow(refusal);
+  }));
