@@ -231,6 +231,12 @@ describe("groups", () => {
     golden("groups-leader", ["groups", "leader", "counter"], ["groups", "leader", "x"]));
   test("log", () =>
     golden("groups-log", ["groups", "log", "counter", "--limit", "5"], ["groups", "log", "x"]));
+  test("in a pipe, a query prints only its answer", async () => {
+    expect((await invoke(["groups", "query", "counter", "total", ...cluster.join])).out).toBe(
+      "3\n",
+    );
+  });
+
   test("query", () => {
     const query = ["groups", "query", "counter"];
     const day = '{"json":"2030-01-01T00:00:00.000Z","meta":{"values":["Date"],"v":1}}';

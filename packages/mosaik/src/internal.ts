@@ -14,6 +14,7 @@ export {
   formatCatchUp,
   formatMargin,
   formatSpan,
+  listOf,
 } from "./operations/health/format.ts";
 export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";

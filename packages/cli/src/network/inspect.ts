@@ -1,6 +1,4 @@
 import type { PeerId } from "@mosaik/primitives";
-import { Deadline } from "@mosaik/primitives/internal";
-import { systemClock } from "@mosaik/primitives/system";
 import type { DiagnosticsClient, Section } from "@mosaik/transport";
 import { inspectPeer, isInspectable, isTrusted } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
@@ -52,8 +50,8 @@ export type InspectResult<Value> =
 interface InspectInit {
   readonly readKey: string | undefined;
   readonly signal: AbortSignal;
-  /** A node counts as silent if it has not accepted the inspection after this time. Default: no limit but `signal`. */
-  readonly connectMs?: number | undefined;
+  /** Gives each node a deadline of its own, which fails only that node. It must also abort with `signal`. */
+  readonly deadlineOfEach?: () => AbortSignal;
 }
 
 /**
@@ -63,7 +61,7 @@ export async function inspectNodes<Value>(
   node: CliNode,
   peers: Iterable<PeerId>,
   init: InspectInit,
-  inspect: (inspection: DiagnosticsClient) => Promise<Value>,
+  inspect: (inspection: DiagnosticsClient, signal: AbortSignal) => Promise<Value>,
 ): Promise<Map<PeerId, InspectResult<Value>>> {
   const results = new Map<PeerId, InspectResult<Value>>();
   const waiting = [...peers];
@@ -80,20 +78,13 @@ export async function inspectNodes<Value>(
 async function inspectNode<Value>(
   node: CliNode,
   peer: PeerId,
-  { readKey, signal, connectMs }: InspectInit,
-  inspect: (inspection: DiagnosticsClient) => Promise<Value>,
+  init: InspectInit,
+  inspect: (inspection: DiagnosticsClient, signal: AbortSignal) => Promise<Value>,
 ): Promise<InspectResult<Value>> {
   try {
-    const reason = () => new CliError("TIMEOUT", `${peerLabel(peer)} does not answer`);
-    using limit =
-      connectMs === undefined
-        ? undefined
-        : new Deadline(systemClock, connectMs, { signal, reason });
-    await using inspection = await inspectPeer(node, peer, {
-      readKey,
-      signal: limit?.signal ?? signal,
-    });
-    return { ok: true, value: await inspect(inspection) };
+    const signal = init.deadlineOfEach?.() ?? init.signal;
+    await using inspection = await inspectPeer(node, peer, { readKey: init.readKey, signal });
+    return { ok: true, value: await inspect(inspection, signal) };
   } catch (error) {
     return { ok: false, error };
   }
@@ -117,9 +108,8 @@ export async function readFromAll<Value>(
   options: InspectFlags,
   { node, deadline: signal }: NodeSession<CliNode>,
   section: Section<Value>,
-  connectMs?: number,
 ): Promise<SectionAnswers<Value>> {
-  const init = { readKey: await readKeyOf(environment, options), signal, connectMs };
+  const init = { readKey: await readKeyOf(environment, options), signal };
   const results = await inspectNodes(node, inspectablePeers(node), init, async (client) => {
     const hasSection = client.sections.has(section.name);
     const value = hasSection ? await client.read(section, { signal }) : undefined;

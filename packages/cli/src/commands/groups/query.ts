@@ -1,18 +1,20 @@
-import { queryMember } from "@mosaik/groups/internal";
+import { GroupsSection, queryMember } from "@mosaik/groups/internal";
 import { isMosaikError } from "@mosaik/primitives";
+import { isTool } from "@mosaik/primitives/internal";
 import { parseTypedValue } from "@mosaik/store/internal";
+import { listOf } from "mosaik/internal";
 import { readArgument } from "../../config/input.ts";
-import { type InspectFlags, timeoutDefaultMs } from "../../config/options.ts";
+import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectToRead } from "../../network/inspect.ts";
-import { withNode } from "../../network/join.ts";
+import { inspectNodes, inspectToRead, readKeyOf } from "../../network/inspect.ts";
+import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { printedValue, valueField } from "../../output/values.ts";
 import { keeperOf } from "./snapshot.ts";
-import { findGroup, instancesOf, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, groupViewsOf, instancesOf } from "./views.ts";
 
 /** Runs a query on one member of a group, and prints its answer. */
 export async function queryGroup(
@@ -26,11 +28,7 @@ export async function queryGroup(
   const input =
     given === undefined ? undefined : parseTypedValue(await readArgument(environment, given));
   await withNode(environment, options, async (session) => {
-    const search = async (connectMs?: number) =>
-      findGroup(await readGroupViews(environment, options, session, connectMs), nameOrId);
-    // Any member can answer, so the search waits for slow or frozen nodes only if the others do not have the group.
-    const quickMs = Math.ceil((options.timeout ?? timeoutDefaultMs) / 3);
-    const group = await search(quickMs).catch(() => search());
+    const group = findGroup(await searchGroups(environment, options, session), nameOrId);
     if (options.from === undefined && instancesOf(group).length > 1) {
       throw new CliError("USAGE", `'${group.name}' has several instances with different states`, {
         hint: "choose a member with --from, and see mosaik doctor",
@@ -52,6 +50,31 @@ export async function queryGroup(
     if (value === undefined) notice(environment, options, "the query returned undefined");
     printer.whole({ ...valueField("value", value), position, online, peer }, printedValue(value));
   });
+}
+
+/** Reads the groups of the nodes that answer in time, and names the other nodes. A query needs only one member. */
+export async function searchGroups(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+): Promise<GroupView[]> {
+  const { node } = session;
+  const entries = [...node.discovery.catalog.value.peers.values()];
+  const peers = entries.filter(({ tags }) => !isTool(tags)).map(({ peer }) => peer);
+  const readKey = await readKeyOf(environment, options);
+  const init = { readKey, signal: session.signal, deadlineOfEach: () => session.deadline };
+  const results = await inspectNodes(node, peers, init, async (client, signal) =>
+    client.sections.has(GroupsSection.name) ? client.read(GroupsSection, { signal }) : undefined,
+  );
+  const silent = peers.filter((peer) => !results.get(peer)?.ok).map(peerLabel);
+  if (silent.length > 0) {
+    const warning = `warning: ${listOf(silent)} could not be inspected, and may have another state of the group`;
+    notice(environment, options, warning);
+  }
+  const answers = [...results].flatMap(([peer, result]) =>
+    result.ok ? [{ peer, value: result.value }] : [],
+  );
+  return groupViewsOf(node, answers);
 }
 
 /** The usual hints for these codes are about other commands. */

@@ -1,5 +1,5 @@
 import { GroupsSection } from "@mosaik/groups/internal";
-import type { PeerId } from "@mosaik/primitives";
+import type { Infer, PeerId } from "@mosaik/primitives";
 import { isTool } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import {
@@ -34,10 +34,20 @@ export async function readGroupViews(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
-  connectMs?: number,
 ): Promise<GroupView[]> {
-  const { answers } = await readFromAll(environment, options, session, GroupsSection, connectMs);
-  const { peers } = session.node.discovery.catalog.value;
+  const { answers } = await readFromAll(environment, options, session, GroupsSection);
+  return groupViewsOf(session.node, answers);
+}
+
+/** The groups in the answers of some nodes, sorted by name. */
+export function groupViewsOf(
+  { discovery }: CliNode,
+  answers: readonly {
+    readonly peer: PeerId;
+    readonly value: Infer<typeof GroupsSection.value> | undefined;
+  }[],
+): GroupView[] {
+  const { peers } = discovery.catalog.value;
   const nodes = answers.map(({ peer, value: groups }) => {
     const tags = [...(peers.get(peer)?.tags ?? [])];
     return { peer, tags, offers: {}, access: "open", groups } as const;
