@@ -32,6 +32,8 @@ export interface InvokeOptions {
   readonly onOut?: (text: string) => void;
   /** Called with everything that is written to stderr. */
   readonly onErr?: (text: string) => void;
+  /** Acts like a pager: stdout is not read until the command waits for its reader and this function has finished. */
+  readonly onStalled?: () => unknown;
 }
 
 /**
@@ -53,10 +55,14 @@ export async function invoke(
   const stop = new AbortController();
   const { until, by = "SIGINT", signal = stop.signal } = options;
   const end = new Interrupted(by, by === "SIGINT" ? 130 : 143);
-  const out = sink(options.columns, (text) => {
-    options.onOut?.(text);
-    if (until?.test(out.text())) stop.abort(end);
-  });
+  const out = sink(
+    options.columns,
+    (text) => {
+      options.onOut?.(text);
+      if (until?.test(out.text())) stop.abort(end);
+    },
+    options.onStalled,
+  );
   const err = sink(options.columns, options.onErr);
   const environment: Environment = {
     stdin: Readable.from(
@@ -78,9 +84,20 @@ interface TestSink {
   readonly text: () => string;
 }
 
-function sink(columns: number | undefined, onText: (text: string) => void = () => {}): TestSink {
+function sink(
+  columns: number | undefined,
+  onText: (text: string) => void = () => {},
+  onStalled?: () => unknown,
+): TestSink {
   const chunks: Buffer[] = [];
-  const stream = new PassThrough();
+  const stream = new PassThrough(onStalled && { highWaterMark: 1 });
+  if (onStalled !== undefined) {
+    stream.pause().on("newListener", async (event) => {
+      if (event !== "drain" || !stream.isPaused()) return;
+      await onStalled();
+      stream.resume();
+    });
+  }
   stream.on("data", (chunk: Buffer) => {
     chunks.push(chunk);
     onText(chunk.toString("utf8"));

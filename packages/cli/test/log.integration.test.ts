@@ -1,8 +1,15 @@
-import { createNode, defineEventLog, type JobWorker, type Node, PermanentError } from "mosaik";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import {
+  createNode,
+  defineEventLog,
+  type EventLog,
+  type JobWorker,
+  type Node,
+  PermanentError,
+} from "mosaik";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
-import { asAuthority, invoke } from "./invoke.ts";
+import { asAuthority, type InvokeOptions, invoke } from "./invoke.ts";
 import { golden as goldenAt } from "./transcript.ts";
 
 const Orders = defineEventLog("orders", { schema: z.string(), retain: { bytes: 1_000_000 } });
@@ -16,6 +23,17 @@ function golden(name: string, ...runs: readonly (readonly string[])[]): Promise<
   const nodes = [{ name: "shop", peer: node.peer }];
   const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
   return goldenAt({ nodes, join }, `log-${name}`, ...runs.map((args) => ({ args })));
+}
+
+function readLog(line: string, options?: InvokeOptions) {
+  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
+  return invoke(["event-logs", "read", ...line.split(" "), "-o", "value", ...join], options);
+}
+
+/** Through this prototype, a test can intercept the handle that a command opens. */
+function prototypeOf(log: EventLog<number>): EventLog<number> {
+  onTestFinished(() => void vi.restoreAllMocks());
+  return Object.getPrototypeOf(log);
 }
 
 beforeAll(async () => {
@@ -89,21 +107,41 @@ test("events are appended, and a group is moved and deleted", async () => {
 test("reading begins at the last events, or at a time", async () => {
   const log = await node.open(defineEventLog("steps", { schema: z.number() }));
   await log.append(1);
-  let later = new Date(0);
-  for await (const { at } of log.read({ start: "first", follow: false }))
-    later = new Date(at.getTime() + 1);
-  // The clock of the data node may differ from this one by a few milliseconds.
-  await expect.poll(() => Date.now()).toBeGreaterThan(later.getTime() + 20);
   await log.appendMany([{ value: 2 }, { value: 3 }]);
-  const join = ["--network", "orders", "--seed", node.addresses[0] ?? ""];
-  const read = (...args: string[]) =>
-    invoke(["event-logs", "read", "steps", "-o", "value", ...args, ...join]);
-  expect((await read("--last", "1")).out).toBe("3\n");
-  expect((await read("--last", "9")).out).toBe("1\n2\n3\n");
-  expect((await read("--since", later.toISOString())).out).toBe("2\n3\n");
-  expect((await read("--since", "1h")).out).toBe("1\n2\n3\n");
-  for (const wrong of ["--since 2030", "--last 1 --since 1h", "--last 1 --from 0"])
-    expect(await read(...wrong.split(" "))).toMatchObject({ exitCode: 2, out: "" });
+  expect((await readLog("steps --last 1")).out).toBe("3\n");
+  expect((await readLog("steps --last 9")).out).toBe("1\n2\n3\n");
+  expect((await readLog("steps --since 1h")).out).toBe("1\n2\n3\n");
+  await log.append(4); // three commands take more than a millisecond, so no earlier event has its time
+  const { value: newest } = await log.read({ start: { offset: 3 }, follow: false }).next();
+  expect((await readLog(`steps --since ${newest?.at.toISOString()}`)).out).toBe("4\n");
+  for (const wrong of ["--since 2030", "--last -1", "--last 1 --since 1h", "--last 0 --from 0"])
+    expect(await readLog(`steps ${wrong}`)).toMatchObject({ exitCode: 2, out: "" });
+});
+
+test.each([
+  ["--last 1", "2\n", 0],
+  ["--last 0", "", 0],
+  ["--last 0 --follow", "3\n", 130],
+])("%s counts from the end that a busy log had at the start", async (flags, out, exitCode) => {
+  const log = await node.open(
+    defineEventLog(`busy${flags.replaceAll(" ", "")}`, { schema: z.number() }),
+  );
+  await log.appendMany([{ value: 1 }, { value: 2 }]);
+  const status = await log.status();
+  await log.append(3);
+  vi.spyOn(prototypeOf(log), "status").mockResolvedValueOnce(status);
+  expect(await readLog(`${log.name} ${flags}`, { until: /3/ })).toMatchObject({ out, exitCode });
+});
+
+test("--since with a time in the future skips the events that arrive before that time", async () => {
+  const log = await node.open(defineEventLog("early", { schema: z.number() }));
+  await log.append(1);
+  const arriving = log.read({ start: "first", follow: false });
+  vi.spyOn(prototypeOf(log), "read").mockReturnValueOnce(arriving);
+  expect(await readLog("early --since 2200-01-01T00:00:00Z --follow")).toMatchObject({
+    exitCode: 0,
+    out: "",
+  });
 });
 
 test("with --follow, events are printed as they are appended", async () => {

@@ -85,3 +85,10 @@ test("a raw stream is written and printed as it is, without --codec", async () =
   await producer.send(value);
   expect(await printed).toBe("hello");
 });
+
+test("an empty argument is sent as a raw item", async () => {
+  await using consumer = node.streams.consume(defineStream("empty", { codec: rawCodec }));
+  const item = "";
+  expect(JSON.parse(await mosaik(`streams pub empty ${item} --codec raw`)).sent).toBe(1);
+  expect((await consumer[Symbol.asyncIterator]().next()).value).toHaveLength(0);
+});

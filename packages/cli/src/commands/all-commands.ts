@@ -21,6 +21,7 @@ import {
   listing,
   namedThings,
   parseCount,
+  parseCountOrZero,
   parseDuration,
   parseFounders,
   parsePosition,
@@ -309,6 +310,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--schema <file>", "only items that match the schema that this module exports")
         .option("--limit <number>", "stop after this many items", parseCount)
+        .addOption(
+          new CommandLineOption(
+            "--backpressure",
+            "let producers wait for this command, if their lag policy says so",
+          ),
+        )
         .option("--stream-version <number>", streamVersionText, parseCount)
         .addOption(codecOption())
         .addHelpText(
@@ -783,7 +790,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)
         .addOption(
           new CommandLineOption("--last <number>", "begin with this many of the newest events")
-            .argParser(parseCount)
+            .argParser(parseCountOrZero)
             .conflicts(["from", "since"]),
         )
         .addOption(

@@ -33,6 +33,7 @@ export async function followEvents(
       following.add(peer);
       followNode(node, peer, { readKey, signal, old: options.old === true }, (event) => {
         if (isWanted(event, options.kind ?? [])) print(printer, peer, event);
+        return printer.drained();
       })
         .catch((error: unknown) => {
           if (signal.aborted) return;
@@ -60,11 +61,11 @@ async function followNode(
   node: CliNode,
   peer: PeerId,
   { readKey, signal, old }: EventsRequest,
-  each: (event: DiagnosticEvent | MissedEvents) => void,
+  each: (event: DiagnosticEvent | MissedEvents) => Promise<void>,
 ): Promise<void> {
   await using inspection = await inspectPeer(node, peer, { readKey, signal });
   const after = old ? 0 : Number.MAX_SAFE_INTEGER; // no event has that number yet, so only new ones are sent
-  for await (const event of inspection.events({ after, signal })) each(event);
+  for await (const event of inspection.events({ after, signal })) await each(event);
 }
 
 function isWanted(event: DiagnosticEvent | MissedEvents, kinds: readonly string[]): boolean {

@@ -248,6 +248,12 @@ export function parseCount(text: string): number {
   return Number(text);
 }
 
+/** Parses an integer of at least 0. */
+export function parseCountOrZero(text: string): number {
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("expected an integer of at least 0.");
+}
+
 /** Parses a position in an event log. */
 export function parsePosition(text: string): "first" | "latest" | number {
   if (text === "first" || text === "latest") return text;

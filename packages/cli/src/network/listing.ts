@@ -25,6 +25,7 @@ export async function showListing(
       if (printer.format === "table" && environment.stdout.isTTY === true)
         environment.stdout.write(clear);
       await print(session, printer);
+      await printer.drained();
       await pause(everyMs, environment.signal);
     }
   });

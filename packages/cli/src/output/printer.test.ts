@@ -94,6 +94,8 @@ test("a continuous output waits until its reader has caught up", async () => {
   );
   printer.value("a message");
   const isFull = printer.drained().then(() => stdout.writableNeedDrain);
+  void printer.drained();
+  expect(stdout.listenerCount("drain")).toBe(1);
   setImmediate(() => stdout.resume());
   expect(await isFull).toBe(false);
 });

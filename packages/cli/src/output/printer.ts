@@ -113,6 +113,8 @@ export class Printer {
   readonly format: Format;
   readonly #environment: Environment;
   readonly #color: boolean;
+  /** Concurrent writers share this wait, because Node.js warns about more than ten listeners. */
+  #draining: Promise<void> | undefined;
 
   /** @param piped - default format if the output is not a terminal. */
   constructor(environment: Environment, options: PrintFlags, piped: Format = "json") {
@@ -184,8 +186,14 @@ export class Printer {
   /** Waits for a slow reader of the output, such as a pager. What it has not taken stays in memory. */
   async drained(): Promise<void> {
     const { stdout, signal } = this.#environment;
-    if (stdout.writableNeedDrain)
-      await abortable(new Promise((resolve) => stdout.once("drain", resolve)), signal);
+    if (!stdout.writableNeedDrain) return;
+    this.#draining ??= abortable(
+      new Promise<void>((resolve) => stdout.once("drain", resolve)),
+      signal,
+    ).finally(() => {
+      this.#draining = undefined;
+    });
+    await this.#draining;
   }
 
   /** Prints formatted lines. */

@@ -115,6 +115,7 @@ async function printEntries(
         rows.push(facts);
       }
       if (isStreamed) printer.list(what, rows.splice(0), columns);
+      await printer.drained();
       left -= page.entries.length;
       start = page.next;
     }
@@ -183,6 +184,7 @@ export async function watchCollection(
       }
       for (const entry of before.values()) if (!now.has(entry.key)) await handle("delete", entry);
       before = now;
+      await printer.drained();
     }
   });
 }

@@ -92,10 +92,12 @@ export async function printLogEvents(
     for await (const event of log.read({ start, follow, onGap, signal: session.signal })) {
       // The last events were counted from this end, and a busy log has grown since.
       if (options.last !== undefined && !follow && event.offset >= status.nextOffset) break;
+      // The log treats a time in the future as "latest".
       if (options.since !== undefined && event.at < options.since) continue;
       printEvent(printer, event);
       await printer.drained();
     }
+    session.signal.throwIfAborted();
   });
 }
 

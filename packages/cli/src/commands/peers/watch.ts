@@ -18,18 +18,19 @@ const styles: Readonly<Record<string, Style>> = {
 export async function watchPeers(environment: Environment, options: JoinFlags): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   await withNode(environment, options, async ({ node, signal }) => {
-    const print = (event: DiscoveryEvent): void => {
+    const print = (event: DiscoveryEvent): Promise<void> => {
       const facts = factsOf(event);
       const style = styles[event.kind];
       const what = { text: event.kind.padEnd(10), ...(style === undefined ? {} : { style }) };
       printer.item(facts, () => [what, { text: `  ${lineOf(event)}` }]);
+      return printer.drained();
     };
     const events = node.discovery.events({ signal });
     const known = [...node.discovery.catalog.value.peers.values()];
     for (const entry of known.sort((a, b) => (a.peer < b.peer ? -1 : 1))) {
-      print({ kind: "discovered", entry });
+      await print({ kind: "discovered", entry });
     }
-    for await (const event of events) print(event);
+    for await (const event of events) await print(event);
     signal.throwIfAborted();
   });
 }

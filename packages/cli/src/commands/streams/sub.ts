@@ -24,6 +24,7 @@ export type SubOptions = InspectFlags &
     readonly withTag?: readonly string[] | undefined;
     readonly limit?: number | undefined;
     readonly filter?: readonly string[] | undefined;
+    readonly backpressure?: true | undefined;
     readonly schema?: string | undefined;
   };
 
@@ -42,6 +43,8 @@ export async function subscribe(
     const definition = await definitionOf(environment, name, options, session);
     await using consumer = node.streams.consume(definition, {
       peers: (peer) => isSelected(peer, options),
+      // Under the producer's own policy, an operator's pager could stall the application.
+      ...(!options.backpressure && { lag: "drop-oldest" }),
     });
     await Promise.race([
       consumer.when.subscribed({ signal: session.deadline }),
@@ -63,10 +66,18 @@ export async function subscribe(
           notice(environment, options, `${peerLabel(delivery.producer)}: ${schemaError}`);
         if (schemaError !== undefined || !conditions.every((holds) => holds(delivery.item)))
           continue;
+      } else if (printer.format === "value") {
+        notice(
+          environment,
+          options,
+          `${peerLabel(delivery.producer)}: ${gapText(delivery.count).text}`,
+        );
+        continue;
       }
       print(printer, delivery, definition.codec);
       if (delivery.kind === "item") left -= 1;
       if (left <= 0) break;
+      await printer.drained();
     }
     signal.throwIfAborted();
   });
@@ -129,7 +140,6 @@ function print(printer: Printer, delivery: Delivery<unknown>, codec: Codec<unkno
   if (delivery.kind === "gap") {
     const gap = delivery.count;
     const facts = { producer, gap: gap ?? "unknown" };
-    if (printer.format === "value") return;
     return printer.item(facts, () => [
       { text: `${peerLabel(producer)}  `, style: "dim" },
       gapText(gap),

@@ -1,0 +1,67 @@
+import {
+  createNode,
+  defineEventLog,
+  defineMap,
+  defineStream,
+  defineTopic,
+  type Node,
+} from "mosaik";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { z } from "zod";
+import { type InvokeOptions, invoke } from "./invoke.ts";
+
+let node: Node;
+
+beforeAll(async () => {
+  node = await createNode({ network: "pager", data: "memory", listen: ["127.0.0.1:0"] });
+  await (await node.open(defineMap("prices", { schema: z.number() }))).set("apple", 3);
+  await (await node.open(defineEventLog("orders", { schema: z.number() }))).append(1);
+});
+afterAll(() => node.close());
+
+function mosaik(line: string, options: InvokeOptions) {
+  const join = ["--network", "pager", "--seed", node.addresses[0] ?? ""];
+  return invoke([...line.split(" "), ...join], options);
+}
+
+test.each<[line: string, cause?: () => unknown]>([
+  ["collections export prices"],
+  ["collections watch prices"],
+  ["event-logs read orders"],
+  ["events --old"],
+  ["peers ls --watch"],
+  ["peers watch"],
+  ["topics sub chat", () => node.topics.publish(defineTopic("chat"), "lobby", 1)],
+])("`%s` waits for a slow reader", async (line, cause) => {
+  const onStalled = vi.fn();
+  await mosaik(line, { onStalled, onErr: () => void cause?.(), until: /\n/ });
+  expect(onStalled).toHaveBeenCalled();
+});
+
+/** Enough to fill the window of a consumer, which has 4 MiB, and the producer's queue. */
+const flood = Array<string>(60).fill("x".repeat(100_000));
+const lag = { policy: "wait", maxItems: 2 } as const;
+
+test("a slow reader of a stream loses items and is told so, instead of stalling the producer", async () => {
+  await using producer = node.streams.produce(defineStream<string>("quotes"), { lag });
+  const running = mosaik("streams sub quotes -o value", {
+    async onStalled() {
+      for (const item of [...flood, "last"]) await producer.send(item);
+    },
+    until: /last/,
+  });
+  await producer.when.subscribed();
+  await producer.send("first");
+  expect((await running).err).toMatch(/\d+ items lost/);
+});
+
+test("with --backpressure, a reader of a stream gets every item of a burst", async () => {
+  await using producer = node.streams.produce(defineStream<string>("trades"), { lag });
+  const running = mosaik(
+    `streams sub trades -o value --backpressure --limit ${flood.length + 1}`,
+    {},
+  );
+  await producer.when.subscribed();
+  for (const item of [...flood, "last"]) await producer.send(item);
+  expect((await running).out.match(/\n/g)?.length).toBe(flood.length + 1);
+});
