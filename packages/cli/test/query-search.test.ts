@@ -31,12 +31,12 @@ test("a query finds its group within the timeout although the leader is frozen, 
 
     const leader = plant.voter("leader");
     plant.freeze(leader);
+    using _thawing = { [Symbol.dispose]: () => plant.thaw(leader) };
     const frozenMs = plant.world.elapsedMs;
     expect((await search()).reports.size).toBe(2);
     expect(plant.world.elapsedMs - frozenMs).toBeLessThan(2 * timeoutMs);
     expect(stderr.read()).toContain(
       `warning: ${peerLabel(plant.get(leader).node.peer)} could not be inspected`,
     );
-    plant.thaw(leader);
   });
 });
