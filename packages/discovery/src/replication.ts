@@ -50,7 +50,7 @@ export class Replication {
     this.#suspicions = new Suspicions({
       clock: context.clock,
       peerCount: () => store.catalog.peers.size,
-      expired: ({ peer, version }) => void store.lose(peer, version),
+      expired: (id) => this.removed(id),
     });
     this.#sync = new CatalogSync(context, options, store, {
       ingested: (ingested, from) => this.ingested(ingested, from),
@@ -95,18 +95,19 @@ export class Replication {
   }
 
   /**
-   * Synchronises the catalog with a peer now. If the dial gets no answer in time, the peer is suspected: it may have
+   * Synchronises the catalog with a peer now. If the dial times out, a silent peer is suspected: it may have
    * died together with all nodes that were connected to it, and callers would go on waiting for it.
    *
    * @throws `UNAVAILABLE`.
    */
   sync(peer: PeerId): Promise<void> {
+    const version = this.#store.versionOf(peer);
     const complete = this.#sync.sync(peer);
     complete.catch((error: unknown) => {
-      const version = this.#store.catalog.peers.has(peer) && this.#store.versionOf(peer);
-      // A live peer that only this node cannot dial must be able to refute that, which takes a neighbour.
-      if (version && isUnansweredDial(error) && this.neighbours.length > 0)
-        this.#suspect({ peer, version });
+      // A live peer that only this node cannot dial hears of the suspicion through our neighbours.
+      if (version === undefined || !isUnansweredDial(error) || this.neighbours.length === 0) return;
+      const isSilent = compareVersions(this.#store.versionOf(peer) ?? version, version) === 0;
+      if (isSilent && this.#store.catalog.peers.has(peer)) this.#suspect({ peer, version });
     });
     return complete;
   }
@@ -165,8 +166,8 @@ export class Replication {
   }
 
   /**
-   * Handles the removal of a peer by the source of this partial catalog. If we are still connected
-   * to that peer, we check it ourselves instead.
+   * Removes a peer that has not refuted a suspicion, or that the source of this partial catalog has
+   * removed. If we are connected to that peer, we check it ourselves instead.
    */
   removed({ peer, version }: EntryId): void {
     const known = this.#store.versionOf(peer);

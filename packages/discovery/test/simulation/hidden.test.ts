@@ -58,22 +58,46 @@ test("a killed node without an address is removed within seconds by a node that 
 });
 
 test.each(["full", "partial"] as const)(
-  "a node with a %s catalog keeps a live peer that a firewall hides from it, although its sync times out",
+  "nodes with a %s catalog keep a live peer that a firewall hides from them, although their syncs time out",
   async (catalog) => {
     const cluster = new Cluster({ seed: 5 });
     await cluster.start("seed");
     const hidden = await cluster.start("hidden");
-    cluster.memory.stall(Cluster.peerOf("node"), hidden.peer);
+    for (const name of ["a", "b"]) cluster.memory.stall(Cluster.peerOf(name), hidden.peer);
     // A periodic sync would check the peer by itself.
     const options = { catalog, tuning: { syncIntervalMs: 600_000 } };
-    const node = await cluster.start("node", { options });
-    await cluster.world.run(1_000);
-    const departures = departuresAt(node);
-    const syncing = cluster.world.settle(node.discovery.sync(hidden.peer));
-    await expect(syncing).rejects.toMatchObject({ code: "UNAVAILABLE" });
-    await cluster.world.run(8_000);
-    expect(departures).toEqual([]);
-    expect(knownTo(node)).toContain(hidden.peer);
+    const nodes = await cluster.startAll(["a", "b"], { options });
+    const departures = nodes.map(departuresAt);
+    const codes: unknown[] = [];
+    for (const { discovery } of nodes) {
+      await cluster.world.run(1_000);
+      discovery.sync(hidden.peer).catch(({ code }) => codes.push(code));
+    }
+    await cluster.world.run(13_000);
+    expect(codes).toEqual(["UNAVAILABLE", "UNAVAILABLE"]);
+    expect(departures).toEqual([[], []]);
+    for (const node of nodes) expect(knownTo(node)).toContain(hidden.peer);
     await cluster.close();
   },
 );
+
+test("a suspected peer stays if it connects, although nobody has told it of the suspicion", async () => {
+  const cluster = new Cluster({ seed: 6 });
+  const seed = await cluster.start("seed");
+  const late = await cluster.start("late");
+  const firewall = cluster.memory.stall(Cluster.peerOf("node"), late.peer);
+  const node = await cluster.start("node");
+  await cluster.world.run(1_000);
+  const syncing = node.discovery.sync(late.peer).catch(({ code }) => code);
+  await cluster.world.run(4_900);
+  const delay = cluster.memory.stall(node.peer, seed.peer);
+  expect(await cluster.world.settle(syncing)).toBe("UNAVAILABLE");
+  firewall[Symbol.dispose]();
+  await cluster.world.settle(node.discovery.sync(late.peer));
+  const isKnown = new Set<boolean>();
+  node.discovery.catalog.subscribe(({ peers }) => isKnown.add(peers.has(late.peer)));
+  await cluster.world.run(3_000);
+  expect(isKnown).not.toContain(false);
+  delay[Symbol.dispose]();
+  await cluster.close();
+});
