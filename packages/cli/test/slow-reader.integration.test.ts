@@ -40,28 +40,21 @@ test.each<[line: string, cause?: () => unknown]>([
 
 /** Enough to fill the window of a consumer, which has 4 MiB, and the producer's queue. */
 const flood = Array<string>(60).fill("x".repeat(100_000));
-const lag = { policy: "wait", maxItems: 2 } as const;
 
-test("a slow reader of a stream loses items and is told so, instead of stalling the producer", async () => {
-  await using producer = node.streams.produce(defineStream<string>("quotes"), { lag });
-  const running = mosaik("streams sub quotes -o value", {
-    async onStalled() {
-      for (const item of [...flood, "last"]) await producer.send(item);
-    },
-    until: /last/,
-  });
+test("`streams sub` prints every item of a burst", async () => {
+  const lag = { policy: "wait", maxItems: 2 } as const;
+  await using producer = node.streams.produce(defineStream<string>("trades"), { lag });
+  const running = mosaik(`streams sub trades -o value --limit ${flood.length}`, {});
   await producer.when.subscribed();
-  await producer.send("first");
-  expect((await running).err).toMatch(/\d+ items lost/);
+  for (const item of flood) await producer.send(item);
+  expect((await running).out.match(/\n/g)?.length).toBe(flood.length);
 });
 
-test("with --backpressure, a reader of a stream gets every item of a burst", async () => {
-  await using producer = node.streams.produce(defineStream<string>("trades"), { lag });
-  const running = mosaik(
-    `streams sub trades -o value --backpressure --limit ${flood.length + 1}`,
-    {},
-  );
+test("`streams sub -o value` reports on stderr that a producer has dropped items", async () => {
+  const lag = { policy: "drop-oldest", maxItems: 2 } as const;
+  await using producer = node.streams.produce(defineStream<string>("quotes"), { lag });
+  const running = mosaik("streams sub quotes -o value", { until: /last/ });
   await producer.when.subscribed();
-  for (const item of [...flood, "last"]) await producer.send(item);
-  expect((await running).out.match(/\n/g)?.length).toBe(flood.length + 1);
+  await Promise.all([...flood, "last"].map((item) => producer.send(item)));
+  expect((await running).err).toMatch(/\d+ items lost/);
 });

@@ -310,12 +310,6 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .option("--schema <file>", "only items that match the schema that this module exports")
         .option("--limit <number>", "stop after this many items", parseCount)
-        .addOption(
-          new CommandLineOption(
-            "--backpressure",
-            "let producers wait for this command, if their lag policy says so",
-          ),
-        )
         .option("--stream-version <number>", streamVersionText, parseCount)
         .addOption(codecOption())
         .addHelpText(

@@ -24,7 +24,6 @@ export type SubOptions = InspectFlags &
     readonly withTag?: readonly string[] | undefined;
     readonly limit?: number | undefined;
     readonly filter?: readonly string[] | undefined;
-    readonly backpressure?: true | undefined;
     readonly schema?: string | undefined;
   };
 
@@ -43,8 +42,6 @@ export async function subscribe(
     const definition = await definitionOf(environment, name, options, session);
     await using consumer = node.streams.consume(definition, {
       peers: (peer) => isSelected(peer, options),
-      // Under the producer's own policy, an operator's pager could stall the application.
-      ...(!options.backpressure && { lag: "drop-oldest" }),
     });
     await Promise.race([
       consumer.when.subscribed({ signal: session.deadline }),
@@ -74,10 +71,10 @@ export async function subscribe(
         );
         continue;
       }
+      // This does not wait for the reader of the output, because a pager would then stall the producer.
       print(printer, delivery, definition.codec);
       if (delivery.kind === "item") left -= 1;
       if (left <= 0) break;
-      await printer.drained();
     }
     signal.throwIfAborted();
   });
