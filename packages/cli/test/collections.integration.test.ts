@@ -1,6 +1,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode, defineMap } from "mosaik";
 import { expect, type TestContext, test, vi } from "vitest";
 import { z } from "zod";
@@ -20,7 +21,7 @@ async function start({ onTestFinished }: TestContext) {
     onTestFinished(() => node.close());
     return { node, prices: await node.open(Prices) };
   };
-  const first = await startAt("127.0.0.1:0");
+  const first = await startAt(`127.0.0.1:${await freePort()}`);
   const [seed = ""] = first.node.addresses;
   return {
     ...first,

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode, defineMap, defineStream } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
@@ -36,7 +37,7 @@ async function startProxy(port?: () => number) {
   const { port: own } = server.address() as AddressInfo; // it listens on TCP
   // With an IP address of this machine, commands would wait for the firewall until their dial has timed out.
   const host = port ? "127.0.0.1" : "localhost";
-  return { port: own, address: `${host}:${own}`, reset, close };
+  return { address: `${host}:${own}`, reset };
 }
 
 test("a client and the status command work through a port that leads to one of three data nodes", async () => {
@@ -45,9 +46,9 @@ test("a client and the status command work through a port that leads to one of t
   const seeds: string[] = [];
   let lastPort = 0;
   while (nodes.length < 3) {
-    const free = await startProxy();
-    free.close();
-    const options = { listen: [free.address], announce: [firewall.address], seeds: [...seeds] };
+    lastPort = await freePort();
+    const address = `localhost:${lastPort}`;
+    const options = { listen: [address], announce: [firewall.address], seeds: [...seeds] };
     const node = await createNode({
       network,
       secret,
@@ -58,8 +59,7 @@ test("a client and the status command work through a port that leads to one of t
     });
     onTestFinished(() => node.close());
     nodes.push(node);
-    seeds.push(free.address);
-    lastPort = free.port;
+    seeds.push(address);
   }
   const forward = await startProxy(() => lastPort);
   await using client = await createNode({ network, secret, listen: [], seeds: [forward.address] });

@@ -192,7 +192,7 @@ function checkHandlers(machine: string, { commands = {}, apply, query = {} }: An
       checkType(`${option}.${name}`, "a function", handler, typeof handler === "function");
     }
   }
-  // This refuses an `async` function before it has run. Another function is refused when it returns a promise.
+  // This refuses an `async` function before it has run. Any other function is refused later, if it returns a promise.
   if (Object.values(apply).some(isAsyncFunction)) throw asynchronousApply(machine);
   for (const [name, handler] of Object.entries(query))
     if (isAsyncFunction(handler)) throw asynchronousQuery(name);

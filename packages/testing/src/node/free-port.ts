@@ -20,17 +20,18 @@ const [first, last] = [20_000, 32_000];
  * ```
  */
 export async function freePort(): Promise<number> {
-  for (;;) {
-    // An even port belongs to the process that listens on the next one. The system releases that lock even after a crash.
+  for (let attempt = 0; attempt < last - first; attempt++) {
+    // Listening on `port + 1` is the lock for `port`. The system releases it even after a crash.
     const port = 2 * randomInt(first / 2, last / 2);
     const lock = await listenIfFree(port + 1);
     if (lock === undefined) continue;
     lock.unref();
     const probe = await listenIfFree(port);
-    if (probe === undefined) continue;
+    if (probe === undefined) continue; // the lock stays, because another program uses this port
     await once(probe.close(), "close");
     return port;
   }
+  throw new Error(`no port from ${first} to ${last - 1} is free`);
 }
 
 async function listenIfFree(port: number): Promise<Server | undefined> {
