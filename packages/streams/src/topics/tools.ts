@@ -8,7 +8,7 @@ import type { Topics } from "./topics.ts";
 import type { TopicWarning } from "./warnings.ts";
 
 /** What became of the message of {@link publishAndClose}. */
-export interface PublishReport {
+interface PublishReport {
   /** The nodes to which it was sent, because they have a matching pattern. */
   readonly subscribers: readonly PeerId[];
   /** The nodes that subscribe to some subjects of the topic, but have no link to this node. */
