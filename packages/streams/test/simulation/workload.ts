@@ -79,6 +79,8 @@ class Story implements WorkloadRun {
   /** The machines that have a member of the group. */
   readonly #members: Machine[] = [];
   readonly #readers = new Map<Reader, Process>();
+  /** The processes that are closing a producer in order to begin its next run. */
+  readonly #reopening = new Set<Process>();
   /** Producers send bursts, then rest until all consumers are back, and then send their last items. */
   #phase: "active" | "resting" | "ending" = "active";
   /** The runs that have sent their last items. */
@@ -124,6 +126,11 @@ class Story implements WorkloadRun {
         const peers: string[] = consumer?.producers.map(({ peer }) => peer) ?? [];
         return !consumer?.when.caughtUp().met || open().some(({ peer }) => !peers.includes(peer));
       });
+    // A run that began after the wait for its consumers would send its last items to nobody.
+    const reopening = () => [...this.#reopening].filter(({ isAlive }) => isAlive);
+    await sim.until(() => reopening().length === 0, settleMs);
+    for (const { machine } of reopening())
+      sim.violation(`${machine.name} cannot close its producer`);
     // A process whose pause has just ended still counts the subscriptions that its producers have given up.
     await sim.sleep(1_000);
     await sim.until(() => absent().length === 0, settleMs);
@@ -230,7 +237,9 @@ class Story implements WorkloadRun {
       } catch (error) {
         if (!isMosaikError(error, "CLOSED")) throw error;
       }
+      this.#reopening.add(process);
       await close();
+      this.#reopening.delete(process);
     }
   }
 
