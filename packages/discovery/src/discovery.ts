@@ -383,7 +383,7 @@ export interface Discovery {
   /**
    * Synchronises the catalog with the catalog of a peer now. Gossip does this by itself, so you
    * rarely need it. If either catalog is partial, the two nodes exchange only their own entries.
-   * If the dial times out and no other node hears from the peer, it is removed from the catalog.
+   * If it fails and no other node hears from the peer either, the peer may be removed from the catalog.
    *
    * @throws `UNAVAILABLE` if the peer cannot be reached, `CLOSED` if the node has closed, or the
    * reason of `signal` if it aborts.

@@ -95,8 +95,9 @@ export class Replication {
   }
 
   /**
-   * Synchronises the catalog with a peer now. If the dial times out, a silent peer is suspected: it may have
-   * died together with all nodes that were connected to it, and callers would go on waiting for it.
+   * Synchronises the catalog with a peer now. If that fails, the peer may have died together with all nodes that were
+   * connected to it, and callers would go on waiting for it. So it is suspected if the dial has timed out, or if its
+   * entry is overdue. A quick failure alone is no sign, because many live peers cannot be dialled.
    *
    * @throws `UNAVAILABLE`.
    */
@@ -104,8 +105,9 @@ export class Replication {
     const version = this.#store.versionOf(peer);
     const complete = this.#sync.sync(peer);
     complete.catch((error: unknown) => {
+      if (!isUnansweredDial(error) && !this.#store.isOverdue(peer)) return;
       // A live peer that only this node cannot dial hears of the suspicion through our neighbours.
-      if (version === undefined || !isUnansweredDial(error) || this.neighbours.length === 0) return;
+      if (version === undefined || this.neighbours.length === 0) return;
       const isSilent = compareVersions(this.#store.versionOf(peer) ?? version, version) === 0;
       if (isSilent && this.#store.catalog.peers.has(peer)) this.#suspect({ peer, version });
     });

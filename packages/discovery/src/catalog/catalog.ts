@@ -1,7 +1,13 @@
 import { digest, type NetworkId, type PeerId } from "@mosaik/primitives";
 import { compareBytes, concatBytes, decodeHex } from "@mosaik/primitives/internal";
 import type { NetworkCoordinate } from "@mosaik/transport/internal";
-import { bucketCount, failureDetectorLimits, lifeIntervals, summaryRowBytes } from "../config.ts";
+import {
+  announceTimings,
+  bucketCount,
+  failureDetectorLimits,
+  lifeIntervals,
+  summaryRowBytes,
+} from "../config.ts";
 import type {
   CatalogChange,
   DepartureReason,
@@ -147,6 +153,13 @@ export class CatalogState {
       if (silentAtMs < monotonicMs) peers.push(peer);
     }
     return peers.sort();
+  }
+
+  /** True for a live peer that should have repeated its entry by now, even with the largest jitter. */
+  isOverdue(peer: PeerId, monotonicMs: number): boolean {
+    const living = this.#living.get(peer);
+    if (living === undefined) return false;
+    return monotonicMs > living.heardAtMs + (1 + announceTimings.jitterFraction) * living.repeatMs;
   }
 
   /** The peers that were removed as unreachable. */

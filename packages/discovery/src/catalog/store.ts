@@ -78,6 +78,8 @@ export interface ReplicatedCatalog extends SyncSource {
   readonly repeatMs: number;
   /** The peers that have not repeated their entries for a long time. */
   silent(): PeerId[];
+  /** True for a peer that should have repeated its entry by now. */
+  isOverdue(peer: PeerId): boolean;
   /** Merges signed entries that came from `source`. */
   ingest(all: readonly Uint8Array[], source: PeerId): readonly ReceivedEntry[];
   /** Refutes a suspicion about a version of this node's entry by announcing a newer version. */
@@ -318,6 +320,10 @@ export class CatalogStore implements ReplicatedCatalog {
 
   silent(): PeerId[] {
     return this.#state.silent(this.#context.clock.monotonic());
+  }
+
+  isOverdue(peer: PeerId): boolean {
+    return this.#state.isOverdue(peer, this.#context.clock.monotonic());
   }
 
   /**

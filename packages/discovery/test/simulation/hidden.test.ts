@@ -101,3 +101,24 @@ test("a suspected peer stays if it connects, although nobody has told it of the 
   delay[Symbol.dispose]();
   await cluster.close();
 });
+
+test("a peer that has died unnoticed is removed when a sync fails while its entry is overdue", async () => {
+  const cluster = new Cluster({ seed: 7 });
+  const dead = await cluster.start("dead");
+  const entry = dead.discovery.signedEntry;
+  cluster.kill(dead);
+  const options = { tuning: { syncIntervalMs: 600_000 } };
+  const node = await cluster.start("node", { options, seeds: [] });
+  await cluster.start("neighbour", { options, seeds: ["node"] });
+  await cluster.converge({ withinMs: 5_000 });
+  node.discovery.addEntry(entry);
+  const isKnownAfterSync = async (): Promise<boolean> => {
+    await expect(cluster.world.settle(node.discovery.sync(dead.peer))).rejects.toThrow();
+    await cluster.world.run(3_000);
+    return knownTo(node).includes(dead.peer);
+  };
+  expect(await isKnownAfterSync()).toBe(true);
+  await cluster.world.run(20_000);
+  expect(await isKnownAfterSync()).toBe(false);
+  await cluster.close();
+});
