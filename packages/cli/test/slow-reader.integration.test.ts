@@ -58,3 +58,13 @@ test("`streams sub -o value` reports on stderr that a producer has dropped items
   await Promise.all([...flood, "last"].map((item) => producer.send(item)));
   expect((await running).err).toMatch(/\d+ items lost/);
 });
+
+test("`streams sub` does not wait for a pager, which would stall the producer", async () => {
+  await using producer = node.streams.produce(defineStream<number>("ticks"));
+  const onStalled = vi.fn();
+  const running = mosaik("streams sub ticks --limit 2", { onStalled });
+  await producer.when.subscribed();
+  for (const item of [1, 2]) await producer.send(item);
+  expect((await running).exitCode).toBe(0);
+  expect(onStalled).not.toHaveBeenCalled();
+});
