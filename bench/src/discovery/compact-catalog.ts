@@ -6,6 +6,7 @@ import type {
   ReplicatedCatalog,
 } from "../../../packages/discovery/src/catalog/store.ts";
 import {
+  announceTimings,
   bucketCount,
   discoveryDefaults,
   failureDetectorLimits,
@@ -238,6 +239,12 @@ export class CompactCatalog implements ReplicatedCatalog {
       if (isSilent) silent.push(this.#all.peers[host] as PeerId);
     }
     return silent;
+  }
+
+  isOverdue(peer: PeerId): boolean {
+    const host = this.#all.hostOf.get(peer) ?? -1;
+    const sinceMs = this.#nowMs() - (1 + announceTimings.jitterFraction) * this.repeatMs;
+    return this.has(host) && (this.#heardAtMs[host] ?? 0) < sinceMs;
   }
 
   ingest(all: readonly Uint8Array[]): readonly ReceivedEntry[] {
