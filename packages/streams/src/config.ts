@@ -16,7 +16,8 @@ export interface StreamsTuning {
   /**
    * How long a closing producer waits while nothing moves towards any of its consumers, in
    * milliseconds. If this is too short, a consumer that pauses loses the last items. If it is too
-   * long, one stuck consumer delays the exit of the program. Default: 2,000.
+   * long, one stuck consumer delays the exit of the program. Required groups get more time, see
+   * {@link Producer.close}. Default: 2,000.
    */
   readonly closeTimeoutMs?: number;
   /**
@@ -78,6 +79,15 @@ export const retryTimings: RetryTimings = {
 
 /** The default of {@link StreamsTuning.closeTimeoutMs}. */
 export const closeTimeoutMsDefault = 2_000;
+
+/**
+ * How long a producer that closes without its node waits for its required groups, in milliseconds. It
+ * equals a node's default deadline, and outlasts the hold on the keys of a worker that has crashed.
+ */
+export const requiredGroupsCloseMs = 25_000;
+
+/** The maximum length of a consumer group's name. */
+export const groupNameLengthMax = 128;
 
 /**
  * The timeout of an attempt to subscribe, from the dial to the producer's answer, in milliseconds.

@@ -5,7 +5,7 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { concurrencyMax } from "../config.ts";
+import { concurrencyMax, groupNameLengthMax } from "../config.ts";
 import type { StreamGap } from "../gap.ts";
 import type { ConsumeOptions } from "./raw-consumer.ts";
 
@@ -96,7 +96,7 @@ export function workSettings<Item>(
       'work() needs the name of a consumer group as its second argument, as in work(stream, "shipping", handler)',
     );
   }
-  checkInteger("the length of the group's name", group.length, 1, 128);
+  checkInteger("the length of the group's name", group.length, 1, groupNameLengthMax);
   checkFunction("the handler of work()", handler);
   checkOptions("work()", options, workOptions);
   const { concurrency = 1, tuning, onGap } = options;

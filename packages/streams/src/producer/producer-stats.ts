@@ -86,7 +86,7 @@ export class ProducerStats {
     if (items === 0) return;
     this.countLost(items);
     const message =
-      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for groups with lag.allowWait or an allow.work rule, or use an event log";
+      "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for the group by naming it in requiredGroups, or use an event log";
     this.#warnOnce(message, { group });
   }
 

@@ -1,0 +1,123 @@
+import { MosaikError } from "@mosaik/primitives";
+import { waitAtMost } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { requiredGroupsCloseMs } from "../config.ts";
+import { HandledSend } from "./handled-send.ts";
+import type { GroupBatch, LiveGroup } from "./live-group.ts";
+
+/**
+ * The consumer groups that a producer names in `requiredGroups`, and the calls that wait for them.
+ *
+ * A stage of a pipeline that sends until "handled" acknowledges its input only after the next stage
+ * has acknowledged its output. So the source keeps each item until the last stage has finished it,
+ * and nothing is lost with the memory of a stage in between.
+ *
+ * Invariants:
+ * 1. An item leaves a required group only if the group has handled it, if its `send()` has rejected,
+ *    or if the producer closes and reports it as lost.
+ * 2. While the node stops its workers and one of the groups has no worker, no `send()` waits until
+ *    "handled". Its caller still has the item, so waiting would only use up the node's deadline.
+ */
+export class RequiredGroups {
+  readonly all: readonly LiveGroup[];
+  readonly #context: ServiceContext;
+  /** All calls that wait until "handled", including those that still wait for room. */
+  readonly #sends = new Set<HandledSend>();
+  /** The calls whose items are in the producer's current batch, by sequence. */
+  readonly #batched = new Map<number, HandledSend>();
+  readonly #work: Disposable;
+  /** True once the node has begun to stop its workers. */
+  #isNodeLeaving = false;
+  /** Ends the current wait of {@link drain}. */
+  #wake: (() => void) | undefined;
+
+  constructor(context: ServiceContext, groups: readonly LiveGroup[]) {
+    this.all = groups;
+    this.#context = context;
+    this.#work = context.lifecycle.addWork(async () => {
+      this.#isNodeLeaving = true;
+      this.review();
+      this.#wake?.();
+    });
+  }
+
+  /** True if the groups have handled all items that were not withdrawn. */
+  get isDrained(): boolean {
+    return this.all.every(({ queue }) => queue.unfinished === 0);
+  }
+
+  /** True if the group is required and has items left, so that even a closing producer accepts its workers. */
+  needsWorkers(name: string | undefined): boolean {
+    const group = this.all.find((each) => each.name === name);
+    return group !== undefined && !group.isStopped && group.queue.unfinished > 0;
+  }
+
+  /**
+   * Begins a call that waits until "handled".
+   *
+   * @throws `CLOSED` as invariant 2 demands, or the reason of `signal` if it has aborted.
+   */
+  beginSend(item: unknown, signal: AbortSignal): HandledSend {
+    signal.throwIfAborted();
+    const refusal = this.#refusal();
+    if (refusal !== undefined)
+      throw new MosaikError("CLOSED", `${refusal}; the item was not sent`, { data: { item } });
+    const send = new HandledSend(item, signal, (settled) => this.#sends.delete(settled));
+    this.#sends.add(send);
+    return send;
+  }
+
+  /** Records which item of the current batch a call waits for. */
+  track(sequence: number, send: HandledSend): void {
+    this.#batched.set(sequence, send);
+  }
+
+  /** Adds the current batch to all groups. */
+  push(batch: GroupBatch): void {
+    for (const group of this.all) group.push(batch, this.#batched);
+    this.#batched.clear();
+  }
+
+  /** Must be called when a group has finished items, or has lost a worker. */
+  review(): void {
+    const refusal = this.#refusal();
+    if (refusal !== undefined) this.#rejectSends(refusal);
+    if (this.#wake !== undefined && this.isDrained) this.#wake();
+  }
+
+  /** Waits until the groups have handled their items, or until a closing producer has no more time. */
+  async drain(): Promise<void> {
+    const { lifecycle } = this.#context;
+    if (!lifecycle.isClosing) await this.#wait(requiredGroupsCloseMs);
+    // If the node has begun to close meanwhile, its deadline replaces that of the producer.
+    while (lifecycle.isClosing && !this.isDrained) {
+      const wasWoken = await this.#wait(lifecycle.limitMs(Number.POSITIVE_INFINITY));
+      if (!wasWoken) return;
+    }
+  }
+
+  /** Rejects the calls that still wait. Their items are withdrawn, and so do not count as lost. */
+  close(): void {
+    this.#work[Symbol.dispose]();
+    this.#rejectSends("the producer has closed");
+  }
+
+  #wait(ms: number): Promise<boolean> {
+    const woken = Promise.withResolvers<void>();
+    this.#wake = woken.resolve;
+    return waitAtMost(this.#context.clock, ms, woken.promise);
+  }
+
+  /** Says why no call may wait until "handled" now, if that is so. */
+  #refusal(): string | undefined {
+    if (!this.#isNodeLeaving) return undefined;
+    const absent = this.all.find(({ members }) => members.size === 0);
+    return absent && `the node is closing, and the required group "${absent.name}" has no worker`;
+  }
+
+  #rejectSends(reason: string): void {
+    const message = `${reason}; the item may or may not have been handled, so send it again`;
+    for (const send of this.#sends)
+      send.reject(new MosaikError("CLOSED", message, { data: { item: send.item } }));
+  }
+}
