@@ -1,4 +1,4 @@
-import { MosaikError, type Span, type Timer } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, type Span, type Timer } from "@mosaik/primitives";
 import { checkType, detached, inspectable } from "@mosaik/primitives/internal";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
 import {
@@ -50,6 +50,9 @@ const handedOver = new MosaikError(
   "CLOSED",
   "the job was handed over, and another run will continue it",
 );
+
+/** A closing node still takes jobs during `beforeClose()`, so a job that it cannot run must not come back at once. */
+const afterShutdown: Postponement = { delayMs: 1_000, pausesQueue: false };
 
 /** The phases of a run. They are drawn in docs/images/run-states.svg. */
 type Phase =
@@ -511,6 +514,7 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
+      postponementFor: (thrown) => this.#postponementFor(thrown),
       attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       timedOut: (step, returned) =>
@@ -671,9 +675,16 @@ export class Run<Value> {
 
   #decideRetry(thrown: unknown, severity: Severity): RetryDecision {
     if (severity !== "transient") return { kind: "failed" };
+    const { random } = this.#init.client.context;
+    return decideRetry(this.#retryBudget, this.#postponementFor(thrown), random);
+  }
+
+  #postponementFor(thrown: unknown): Postponement | undefined {
     const { client, queue } = this.#init;
-    const postponement = requestedPostponement(thrown, client.at(queue).time().wallMs);
-    return decideRetry(this.#retryBudget, postponement, client.context.random);
+    // If the shutdown has ended a call of the handler, that says nothing about the job.
+    const isShutdown = client.context.lifecycle.isClosing && isMosaikError(thrown, "CLOSED");
+    if (isShutdown && !this.#failsIfInterrupted) return afterShutdown;
+    return requestedPostponement(thrown, client.at(queue).time().wallMs);
   }
 
   #logFailure(thrown: unknown, severity: Severity, retryInMs: number | undefined): void {

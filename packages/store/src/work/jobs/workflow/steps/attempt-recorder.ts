@@ -1,12 +1,6 @@
 import { equalBytes, inspectable } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
-import {
-  describeFailure,
-  isPermanent,
-  PermanentError,
-  postponementsMax,
-  requestedPostponement,
-} from "../../failure.ts";
+import { describeFailure, isPermanent, PermanentError, postponementsMax } from "../../failure.ts";
 import { queueMetrics } from "../../metrics.ts";
 import { retryDelayMs } from "../../queue/settings.ts";
 import { StepValues } from "../define-signal.ts";
@@ -100,7 +94,7 @@ export class AttemptRecorder {
     const { client, queue, id, meter } = this.#init;
     const { log, random } = client.context;
     const { step, number, before } = attempt;
-    const later = requestedPostponement(thrown, client.at(queue).time().wallMs);
+    const later = this.#init.postponementFor(thrown);
     const postponements = before?.postponements ?? 0;
     const backoffMs = isPermanent(thrown)
       ? undefined

@@ -3,6 +3,7 @@ import type { KeyspaceClient } from "../../../../client/client.ts";
 import type { RunScope } from "../../../../client/run-scope.ts";
 import type { CollectionRef } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
+import type { Postponement } from "../../failure.ts";
 import type { JobSettings } from "../../queue/operations/records/job-record.ts";
 import type { StepLog } from "../step-log.ts";
 
@@ -24,6 +25,8 @@ export interface StepsInit {
   /** The token and the span of the run. They change whenever a suspended run is resumed. */
   token(): number;
   span(): Span | undefined;
+  /** How long a step waits if what it has thrown costs no attempt. */
+  postponementFor(thrown: unknown): Postponement | undefined;
   attemptSucceeded(step: string): void;
   /** An attempt has thrown or timed out. A postponement or a permanent error is an answer, and is not reported here. */
   attemptFailed(step: string, isRetry: boolean, thrown: unknown): void;
