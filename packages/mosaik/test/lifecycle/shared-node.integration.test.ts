@@ -45,6 +45,19 @@ test("on a shared node, a function of beforeClose replaces the one of the same n
   expect(ran).toEqual(["unnamed 1", "named 2", "unnamed 2"]);
 });
 
+test("on a shared node, a reload keeps the producer but cannot change its required groups", async () => {
+  const cluster = new Cluster(1);
+  const Orders = mosaik.defineStream("orders");
+  const story = async (): Promise<void> => {
+    await using node = await sharedNode(cluster.options());
+    const produce = (...requiredGroups: string[]) =>
+      node.streams.produce(Orders, { requiredGroups });
+    expect(produce("billing", "shipping")).toBe(produce("shipping", "billing"));
+    expect(() => produce("shipping")).toThrow("cannot change");
+  };
+  await cluster.world.settle(story());
+});
+
 /** A module of an application that starts one of everything. Each handler notes the edition of its code. */
 const application = (edition: number): string => `
   import { z } from "zod";
