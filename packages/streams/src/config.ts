@@ -86,6 +86,12 @@ export const closeTimeoutMsDefault = 2_000;
  */
 export const requiredGroupsCloseMs = 25_000;
 
+/**
+ * The share of a closing node's remaining time for which it waits for required groups. It needs the
+ * rest to tell its peers what was lost, and that it leaves.
+ */
+export const requiredGroupsCloseShare = 0.95;
+
 /** The maximum length of a consumer group's name. */
 export const groupNameLengthMax = 128;
 

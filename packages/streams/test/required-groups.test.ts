@@ -239,13 +239,31 @@ describe("a closing producer", () => {
     }),
   );
 
-  it("goes on beyond 25 seconds while items move, as it does for any group", () =>
+  it("goes on beyond 25 seconds while items move, and still accepts workers", () =>
     inCluster(async (cluster) => {
       const { producer, startWorker, losses } = await rig(cluster);
-      const { items } = await startWorker(() => cluster.sleep(500));
+      const first = await startWorker(() => cluster.sleep(500));
       await sendAll(producer, 80);
-      await producer.close();
+      const closing = producer.close();
+      await cluster.sleep(30_000);
+      const second = await cluster.within(
+        2_000,
+        startWorker(() => cluster.sleep(500)),
+      );
+      await first.worker.close();
+      await closing;
+      const items = [...first.items, ...second.items].sort((a, b) => a - b);
       expect([items, losses()]).toEqual([numbers(80), []]);
+    }));
+
+  it("does not take a group that has finished for one whose workers are away", () =>
+    inCluster(async (cluster) => {
+      const made = await rig(cluster, { requiredGroups: ["ledger", "audit"] });
+      await made.startWorker();
+      await made.startWorker(() => cluster.sleep(3_000), "audit");
+      const call = sendHandled(made.producer, 0);
+      await made.hub.close();
+      expect(call.outcome).toBe("handled");
     }));
 
   it.each([4_000, 60_000])("takes over the deadline of %i ms when its node closes", (timeoutMs) =>
@@ -255,7 +273,7 @@ describe("a closing producer", () => {
       const closing = producer.close();
       await cluster.sleep(1_000);
       void hub.close({ timeoutMs });
-      expect(await timeOf(closing)).toBeCloseTo(0.95 * timeoutMs, -1);
+      expect(await timeOf(closing)).toBeCloseTo(0.9025 * timeoutMs, -1);
       expect(losses()).toEqual([{ group: "ledger", items: 3 }]);
     }),
   );

@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { requiredGroupsCloseMs } from "../config.ts";
+import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../config.ts";
 import { HandledSend } from "./handled-send.ts";
 import type { GroupBatch, LiveGroup } from "./live-group.ts";
 
@@ -91,7 +91,8 @@ export class RequiredGroups {
     if (!lifecycle.isClosing) await this.#wait(requiredGroupsCloseMs);
     // If the node has begun to close meanwhile, its deadline replaces that of the producer.
     while (lifecycle.isClosing && !this.isDrained) {
-      const wasWoken = await this.#wait(lifecycle.limitMs(Number.POSITIVE_INFINITY));
+      const leftMs = lifecycle.limitMs(Number.POSITIVE_INFINITY);
+      const wasWoken = await this.#wait(Math.floor(leftMs * requiredGroupsCloseShare));
       if (!wasWoken) return;
     }
   }
@@ -111,7 +112,8 @@ export class RequiredGroups {
   /** Says why no call may wait until "handled" now, if that is so. */
   #refusal(): string | undefined {
     if (!this.#isNodeLeaving) return undefined;
-    const absent = this.all.find(({ members }) => members.size === 0);
+    // A group that has stopped has handled everything, and has sent its workers away.
+    const absent = this.all.find(({ isStopped, members }) => !isStopped && members.size === 0);
     return absent && `the node is closing, and the required group "${absent.name}" has no worker`;
   }
 
