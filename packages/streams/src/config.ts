@@ -301,6 +301,12 @@ export const prefetchWaitMs = 1_000;
  */
 export const stuckMemberMs = 30_000;
 
+/**
+ * How long the items of a consumer group may have no worker before that is reported, in
+ * milliseconds. An ordinary restart of the workers takes less.
+ */
+export const noWorkerMs = 30_000;
+
 /** How often a group with unfinished items checks what is holding it up, in milliseconds. */
 export const groupReviewMs = 5_000;
 

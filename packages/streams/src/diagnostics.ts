@@ -53,6 +53,8 @@ const produced = v.object({
    * in the last hour.
    */
   lost: losses,
+  /** The calls of `trySend()` that did not send their item. */
+  refusedSends: count,
   /** The most recently refused consumers by peer, and the reasons. */
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
   /**
@@ -64,6 +66,10 @@ const produced = v.object({
     v.array(
       v.object({
         name: text,
+        /** True if it is one of the producer's `requiredGroups`. */
+        required: v.boolean(),
+        /** The items that the producer has dropped from the group's queue. */
+        lost: count,
         waitingItems: count,
         waitingBytes: count,
         unacknowledged: count,
@@ -217,6 +223,24 @@ export const streamsMetrics = {
     kind: "gauge",
     help: "Items at members of consumer groups that they have not acknowledged.",
     unit: "items",
+    label: "stream",
+  }),
+  groupWaiting: defineMetric("mosaik_stream_group_items_waiting", {
+    kind: "gauge",
+    help: "Items that wait at this producer for a worker of the consumer group STREAM#GROUP, measured every five seconds.",
+    unit: "items",
+    label: "group",
+  }),
+  groupLost: defineMetric("mosaik_stream_group_items_lost_total", {
+    kind: "counter",
+    help: "Items that this producer has dropped before the consumer group STREAM#GROUP had handled them.",
+    unit: "items",
+    label: "group",
+  }),
+  sendsRefused: defineMetric("mosaik_stream_sends_refused_total", {
+    kind: "counter",
+    help: "Calls of trySend() that did not send their item.",
+    unit: "calls",
     label: "stream",
   }),
   refusals: defineMetric("mosaik_stream_refusals_total", {

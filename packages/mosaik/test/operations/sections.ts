@@ -15,6 +15,7 @@ export function producedStream(stream: string, differs: object = {}): ProducedSt
     lag: { policy: "drop-oldest", itemsMax: 32, bytesMax: 1_000 },
     consumers: {},
     refused: {},
+    refusedSends: 0,
     ...differs,
   };
 }

@@ -254,7 +254,7 @@ export class RawConsumer {
       },
       onUnreadable: () => {
         this.#unreadable.add(1);
-        this.#mismatch.skip();
+        this.#mismatch.record();
       },
       asksLoad: this.#best?.needsLoads === true,
       onLoad: (producer, consumers, isSubscribed) => {

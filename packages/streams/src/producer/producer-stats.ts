@@ -6,6 +6,9 @@ import type { SubscriptionInfo } from "../connected-peers.ts";
 import { type ProducedStream, streamsMetrics } from "../diagnostics.ts";
 import { formatLagChoice } from "../lag-choice.ts";
 import { LossCount } from "../loss-count.ts";
+import { LossWatch } from "../loss-watch.ts";
+import { GroupLosing } from "../problems.ts";
+import type { LiveGroup } from "./live-group.ts";
 import type { MemberStream } from "./member-stream.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
@@ -25,6 +28,10 @@ export class ProducerStats {
   #stateFailedAtMs = Number.NEGATIVE_INFINITY;
   #hasAccepted = false;
   readonly #lost: LossCount;
+  /** The consumer groups that have lost items, by name. The problem outlasts a group that is given up. */
+  readonly #losingGroups = new Map<string, LossWatch>();
+  #refusedSends = 0;
+  #refusedSendsCounter: Counter | undefined;
 
   constructor(context: ServiceContext, meter: MeterScope, stream: string) {
     this.#meter = meter;
@@ -46,6 +53,43 @@ export class ProducerStats {
 
   get lost(): ProducedStream["lost"] {
     return this.#lost.figures;
+  }
+
+  /** Counts items that a consumer group will never handle, and reports that as a problem. */
+  countGroupLoss(group: LiveGroup, items: number): void {
+    if (items === 0) return;
+    this.countLost(items);
+    group.stats.countLost(items);
+    (this.#losingGroups.get(group.name) ?? this.#watchLosses(group.name)).record();
+  }
+
+  #watchLosses(group: string): LossWatch {
+    for (const [name, { isReporting }] of this.#losingGroups) {
+      if (!isReporting) this.#losingGroups.delete(name);
+    }
+    const message =
+      "data loss: the producer has dropped items of a consumer group whose workers were too slow or away";
+    const watch = new LossWatch(this.#context, (problems) =>
+      problems.set(GroupLosing, { stream: this.#stream, group }, message),
+    );
+    this.#losingGroups.set(group, watch);
+    return watch;
+  }
+
+  /** Ends the problems of groups that have lost items, because the producer has closed. */
+  clearProblems(): void {
+    for (const watch of this.#losingGroups.values()) watch[Symbol.dispose]();
+  }
+
+  /** The number of calls of `trySend()` that did not send their item. */
+  get refusedSends(): number {
+    return this.#refusedSends;
+  }
+
+  countRefusedSend(): void {
+    this.#refusedSends++;
+    this.#refusedSendsCounter ??= this.#meter.counter(streamsMetrics.sendsRefused, this.#stream);
+    this.#refusedSendsCounter.add();
   }
 
   countTooSlow(consumer: PeerId): void {
@@ -73,27 +117,27 @@ export class ProducerStats {
   }
 
   /** Counts the items of a consumer group that the producer gives up. */
-  countUnfinished(group: string, items: number): void {
+  countUnfinished(group: LiveGroup, items: number): void {
     if (items === 0) return;
-    this.countLost(items);
+    this.countGroupLoss(group, items);
     const message =
       "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or use an event log";
-    this.#context.log.child(this.#stream).warn(message, { group, items });
+    this.#context.log.child(this.#stream).warn(message, { group: group.name, items });
   }
 
   /** Counts the items that a slow consumer group loses because the producer does not wait for it, and warns once. */
-  countOverrun(group: string, items: number): void {
+  countOverrun(group: LiveGroup, items: number): void {
     if (items === 0) return;
-    this.countLost(items);
+    this.countGroupLoss(group, items);
     const message =
       "data loss: the queue of a consumer group is full, and its oldest items are dropped so that the stream can go on: add members, make the producer wait for the group by naming it in requiredGroups, or use an event log";
-    this.#warnOnce(message, { group });
+    this.#warnOnce(message, { group: group.name });
   }
 
   /** Warns once that the producer is waiting for a consumer. */
   warnOfStall(consumer: PeerId): void {
     const message =
-      "the producer waits for a consumer that hardly reads: read faster, or use another lag policy";
+      "the producer waits for a consumer that hardly reads: if it sends to a next stage, look at that stage first; otherwise read faster, or use another lag policy";
     this.#warnOnce(message, { consumer });
   }
 

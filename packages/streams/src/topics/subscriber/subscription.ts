@@ -135,7 +135,7 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
       return { subject, value: message.decode(this.#format), publisher, missed };
     } catch (error) {
       this.#missed++;
-      this.#subscriber.mismatch.skip();
+      this.#subscriber.mismatch.record();
       this.report({ count: 1, reason: "unreadable", publisher }, error);
       return undefined;
     }

@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+import { defineStream, silentLogger } from "../../src/index.ts";
+import { createTestCluster } from "../../src/testing.ts";
+
+test("a required group without workers is reported on time, although the test kit skips idle time", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+  const source = await cluster.addNode();
+  const Orders = defineStream<number>("orders");
+  const producer = source.streams.produce(Orders, { requiredGroups: ["ledger"] });
+  await cluster.advance(600_000);
+  await producer.send(1);
+  await cluster.advance(31_000);
+  expect(source.status.value.problems).toMatchObject([{ name: "stream.no-worker" }]);
+  source.streams.work(Orders, "ledger", () => {});
+  await cluster.advanceUntil(producer.flush());
+  expect(source.status.value.problems).toEqual([]);
+});

@@ -1,0 +1,32 @@
+import type { Counter, Gauge, MeterScope } from "@mosaik/primitives";
+import type { ServiceContext } from "@mosaik/transport";
+import { streamsMetrics } from "../diagnostics.ts";
+
+/** The metrics of a consumer group at a producer. Peers choose the names of groups, so the series end with their group. */
+export class GroupStats implements Disposable {
+  readonly waiting: Gauge;
+  readonly #meter: MeterScope;
+  readonly #lostCounter: Counter;
+  #lost = 0;
+
+  constructor({ meter }: ServiceContext, stream: string, group: string) {
+    const label = `${stream}#${group}`;
+    this.#meter = meter.scope();
+    this.waiting = this.#meter.gauge(streamsMetrics.groupWaiting, label);
+    this.#lostCounter = this.#meter.counter(streamsMetrics.groupLost, label);
+  }
+
+  /** The number of items that the group has lost. */
+  get lost(): number {
+    return this.#lost;
+  }
+
+  countLost(items: number): void {
+    this.#lost += items;
+    this.#lostCounter.add(items);
+  }
+
+  [Symbol.dispose](): void {
+    this.#meter[Symbol.dispose]();
+  }
+}
