@@ -143,7 +143,7 @@ const faults: Readonly<Record<string, Fault>> = {
       return consumers.some(({ dropped }) => dropped > 0);
     },
     title: "archive cannot keep up with telemetry",
-    remedy: /^the consumer is slow, not the producers/,
+    remedy: /^look at its next stage first/,
     fix: (plant) => {
       plant.archiveMs = 0;
       plant.readingMs = 500;

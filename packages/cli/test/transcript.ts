@@ -5,7 +5,7 @@ import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.
 const times =
   "rttMs|uptimeMs|clockAheadMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|committed|" +
   "commitsPerSecond|sequence|celsius|calls|callsPerSecond|bytesPerSecond|p50Ms|p99Ms|exp|iat|" +
-  "token|watches|leases|usedBytes|limitBytes|capacityBytes";
+  "token|watches|leases|usedBytes|limitBytes|capacityBytes|refusedSends";
 
 /** Numbers in table cells. */
 const cells = /(?<= {2})(\d+% of )?\d+( [kMG]?B)?(?= {2}|$)/gm;

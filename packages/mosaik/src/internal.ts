@@ -57,6 +57,7 @@ export {
 } from "./operations/snapshot/rates.ts";
 export { missingSpacesOf, spacesOffered } from "./operations/snapshot/spaces.ts";
 export {
+  longestQueueOf,
   type ObservedProducer,
   type ObservedRefusal,
   type ObservedStream,

@@ -38,6 +38,7 @@ const rowsOf = (text: string): TopRows => ({
       bytesPerSecond: 0,
       dropped: 0,
       waitingItems: 0,
+      refusedSends: 0,
     },
   ],
   groups: [

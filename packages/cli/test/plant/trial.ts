@@ -79,7 +79,7 @@ const deeds: readonly (readonly [RegExp, (plant: Plant, named: string) => unknow
   [/missing: (.+?) → start \d of them again/, restart],
   [/check (?:its|the|their) (?:connection|machine)/, (plant) => plant.memory.heal()],
   [/(\S+) halted in .+ → free up space on its disk/, free],
-  [/the consumer is slow, not the producers/, quicken],
+  [/otherwise share the work/, quicken],
   [/(\S+) cannot read \S+ from .+ → define the stream with the same/, restart],
 ];
 

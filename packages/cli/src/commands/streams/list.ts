@@ -3,6 +3,8 @@ import { formatBytes } from "@mosaik/primitives/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import {
   compareReports,
+  countOf,
+  type ObservedProducer,
   type ObservedRefusal,
   type ObservedStream,
   type ObservedSubscription,
@@ -72,18 +74,21 @@ const streamColumns: readonly Column<StreamRow>[] = [
   { title: "BYTES/S", of: ({ bytesPerSecond }) => formatBytes(bytesPerSecond), align: "right" },
   { title: "DROPPED", of: ({ dropped }) => String(dropped), align: "right" },
   { title: "WAITING", of: ({ waitingItems }) => String(waitingItems), align: "right" },
+  { title: "REFUSED", of: ({ refusedSends }) => String(refusedSends), align: "right" },
 ];
 
-/** A producer and a consumer of a stream with their subscription. */
+/** A producer and a consumer of a stream with their subscription, or the queue of a consumer group at a producer. */
 interface SubscriptionRow {
   readonly [name: string]: unknown;
   readonly producer: string;
   readonly consumer: string;
-  /** `subscribed`, or the reason why not. */
+  /** `subscribed`, or the reason why not. For a consumer group, how many nodes have workers. */
   readonly state: string;
   /** The consumer group that shares the stream, and the items that this member has not acknowledged. */
   readonly group?: string;
   readonly unacknowledged?: number;
+  /** Whether the producer requires the group. Only the row of the group itself has this. */
+  readonly required?: boolean;
   /** The consumer's filter, and how many items it has left out. */
   readonly filter?: string;
   readonly lag?: string;
@@ -96,7 +101,7 @@ interface SubscriptionRow {
   readonly uptimeMs?: number;
 }
 
-/** Prints the subscriptions of a stream, including refused ones. */
+/** Prints the subscriptions of a stream, including refused ones, and its consumer groups. */
 export async function showStream(
   environment: Environment,
   name: string,
@@ -126,7 +131,10 @@ function findStream({ streams }: StreamFacts, name: string): ObservedStream {
 }
 
 function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
-  const rows = stream.subscriptions.map(subscriptionRow);
+  const rows = [
+    ...stream.producers.flatMap(groupRows),
+    ...stream.subscriptions.map(subscriptionRow),
+  ];
   // A pair of nodes has one row. The producer's word counts before the consumer's.
   const addRefusals = (side: ObservedRefusal["by"]): void => {
     for (const { producer, consumer, reason, by } of stream.refusals) {
@@ -147,7 +155,27 @@ function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
       rows.push({ producer: "", consumer, state: "no producer" });
     }
   }
-  return rows.sort((a, b) => (a.producer + a.consumer < b.producer + b.consumer ? -1 : 1));
+  // The workers of a group follow its row.
+  const keyOf = ({ producer, group = "", consumer }: SubscriptionRow): string =>
+    `${producer} ${group} ${consumer}`;
+  return rows.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
+}
+
+/** Items wait for a group and not for one of its workers, so a group has a row even without workers. */
+function groupRows({ peer, groups = [] }: ObservedProducer): SubscriptionRow[] {
+  return groups.map(({ name, required, members, unacknowledged, lost, waitingItems }) => {
+    const nodes = Object.keys(members).length;
+    return {
+      producer: peer,
+      consumer: "",
+      state: nodes === 0 ? "no worker" : `workers on ${countOf(nodes, "node")}`,
+      group: name,
+      required,
+      unacknowledged,
+      dropped: lost,
+      waitingItems,
+    };
+  });
 }
 
 function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {
@@ -181,7 +209,7 @@ const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
   { title: "PRODUCER", of: ({ producer }) => labelOrNone(producer), style: () => "cyan" },
   { title: "CONSUMER", of: ({ consumer }) => labelOrNone(consumer), style: () => "cyan" },
   { title: "STATE", of: ({ state }) => state },
-  { title: "GROUP", of: ({ group }) => group ?? "" },
+  { title: "GROUP", of: ({ group = "", required }) => (required ? `${group} (required)` : group) },
   { title: "UNACKNOWLEDGED", of: (row) => formatCount(row.unacknowledged), align: "right" },
   { title: "FILTER", of: ({ filter }) => filter ?? "" },
   { title: "LAG", of: ({ lag }) => lag ?? "" },

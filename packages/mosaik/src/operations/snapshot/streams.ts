@@ -75,6 +75,12 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
   return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+/** The largest number of items that wait at one producer for one consumer or consumer group. */
+export function longestQueueOf({ producers, subscriptions }: ObservedStream): number {
+  const queues = [...subscriptions, ...producers.flatMap(({ groups = [] }) => groups)];
+  return Math.max(0, ...queues.map(({ waitingItems }) => waitingItems));
+}
+
 interface StreamDraft extends ObservedStream {
   readonly producers: ObservedProducer[];
   readonly consumers: ObservedStream["consumers"][number][];

@@ -229,6 +229,6 @@ function tooSlow(
     evidence: parts.join("; "),
     remedy: hasStopped
       ? "it is frozen, cut off or blocked: check its log, or restart it"
-      : "the consumer is slow, not the producers: add another consumer, or let it skip items",
+      : "look at its next stage first, if it has one; otherwise share the work with streams.work(), or let it skip items",
   });
 }
