@@ -8,6 +8,10 @@ export interface ConsumerGroup {
   /** Items that wait for a member. */
   readonly waitingItems: number;
   readonly waitingBytes: number;
+  /** Items that the producers have dropped from its queues. */
+  readonly lost: number;
+  /** The number of producers that require it. */
+  readonly requiredBy: number;
 }
 
 /** The consumer groups of a stream, sorted by name. */
@@ -16,12 +20,14 @@ export function consumerGroupsOf({
 }: Pick<ObservedStream, "producers">): ConsumerGroup[] {
   const found = new Map<string, ConsumerGroup>();
   for (const { groups = [] } of producers) {
-    for (const { name, members, waitingItems, waitingBytes } of groups) {
+    for (const { name, members, waitingItems, waitingBytes, lost, required } of groups) {
       const known = found.get(name) ?? {
         name,
         members: new Map(),
         waitingItems: 0,
         waitingBytes: 0,
+        lost: 0,
+        requiredBy: 0,
       };
       const sums = new Map(known.members);
       for (const [peer, items] of Object.entries(members)) {
@@ -32,6 +38,8 @@ export function consumerGroupsOf({
         members: sums,
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
+        lost: known.lost + lost,
+        requiredBy: known.requiredBy + Number(required),
       });
     }
   }

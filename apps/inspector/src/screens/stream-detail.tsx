@@ -124,6 +124,7 @@ const producerColumns: readonly Column<ObservedProducer>[] = [
     cell: (row) => <SafeText text={limitsOf(row)} max={80} />,
   },
   countColumn("lost", "Lost in 1 h", ({ lost }) => lost.lastHour),
+  countColumn("refused", "Refused sends", ({ refusedSends }) => refusedSends),
 ];
 
 const unacknowledgedOf = ({ members }: ConsumerGroup): number =>
@@ -163,6 +164,8 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
     cell: ({ waitingItems, waitingBytes }) =>
       `${formatCount(waitingItems)} items, ${formatBytes(waitingBytes)}`,
   },
+  countColumn("lost", "Lost", ({ lost }) => lost),
+  countColumn("required", "Required by producers", ({ requiredBy }) => requiredBy),
 ];
 
 const refusalColumns: readonly Column<ObservedRefusal>[] = [

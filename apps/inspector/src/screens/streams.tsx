@@ -1,4 +1,4 @@
-import { type ObservedStream, sumOf } from "mosaik/internal";
+import { longestQueueOf, type ObservedStream, sumOf } from "mosaik/internal";
 import { lostOf } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatRate } from "../parts/format.ts";
@@ -15,8 +15,6 @@ const rateOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond));
 const bytesOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ bytesPerSecond }) => bytesPerSecond));
-const waitingOf = ({ subscriptions }: ObservedStream): number =>
-  Math.max(0, ...subscriptions.map(({ waitingItems }) => waitingItems));
 
 const columns: readonly Column<ObservedStream>[] = [
   {
@@ -39,7 +37,7 @@ const columns: readonly Column<ObservedStream>[] = [
   countColumn("consumers", "Consumers", ({ consumers }) => consumers.length),
   countColumn("rate", "Items", rateOf, formatRate),
   countColumn("bytes", "Bytes", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
-  countColumn("waiting", "Longest queue", waitingOf),
+  countColumn("waiting", "Longest queue", longestQueueOf),
   countColumn("lost", "Lost in 1 h", lostOf),
   countColumn("refused", "Refused", ({ refusals }) => refusals.length),
 ];

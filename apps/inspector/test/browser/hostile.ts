@@ -113,6 +113,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           lag: { policy: short, itemsMax: 1, bytesMax: 1 },
           consumers: { [other]: { ...figures, waitingItems: 1, waitingBytes: 1 } },
           lost: { total: 0, lastHour: 0 },
+          refusedSends: 1,
           refused: { [short]: { at: 1, reason: short } },
         },
       },

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { join } from "node:path";
 import type { Locator, Page } from "playwright";
 import { beforeAll, expect, it } from "vitest";
+import { producedStream } from "../../../../packages/mosaik/test/operations/sections.ts";
 import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import type { Fact } from "../../src/model/fact.ts";
 import { checkedThemes, picture, startProgram, startServer, useRig } from "./rig.ts";
@@ -130,5 +131,41 @@ it("shows a table instead of a drawing that nobody could read, until a filter na
   await expect
     .poll(() => page.locator(".box strong").allTextContents())
     .toEqual(["node-149", "node-150", "queue-150"]);
+  expect(faults).toEqual([]);
+});
+
+it("shows the backlog and the losses of each consumer group of a stream, also without workers", async () => {
+  const [source, worker] = ["1".repeat(64), "2".repeat(64)];
+  const empty = { required: false, lost: 0, waitingBytes: 0, unacknowledged: 0, members: {} };
+  const groups = [
+    { ...empty, name: "archive", waitingItems: 64, lost: 280, members: { [worker]: 1 } },
+    { ...empty, name: "ledger", waitingItems: 900, required: true },
+    { ...empty, name: "search", waitingItems: 0, members: { [worker]: 0 } },
+  ];
+  const to = { produced: { orders: producedStream("orders", { groups }) }, consumed: {} };
+  const nodes = Object.entries({ source, worker }).map(([name, peer]): Fact => {
+    const entry = { tags: [`name=${name}`], addresses: [], offers: {}, signedAt: 1 };
+    return { at: 1, kind: "entry", peer, entry };
+  });
+  const { page, faults } = await rig.show(
+    [
+      { at: 1, kind: "began", network: "pipeline", me: "" },
+      ...nodes,
+      { at: 1, kind: "section", peer: source, name: "streams", delta: { to } } as Fact, // a section's value is plain
+    ],
+    "?s=topology",
+  );
+  const notesOf = (hasText: string) =>
+    page.locator(".box", { hasText }).locator("> span").allTextContents();
+  await expect.poll(() => notesOf("ledger")).toEqual(["required", "900 waiting", "no worker"]);
+  expect(await notesOf("archive")).toEqual(["64 waiting", "280 lost"]);
+  expect(await notesOf("search")).toEqual(["0 waiting"]);
+  for (const theme of ["light", "dark"] as const) {
+    await page.emulateMedia({ colorScheme: theme });
+    await picture(page, `pipeline-topology-${theme}`);
+    if (checkedThemes.includes(theme)) expect(await findSerious(page, theme)).toEqual([]);
+  }
+  await page.getByRole("button", { name: "Show as tables" }).click();
+  await page.getByRole("row", { name: /^orders stream archive .*64 waiting, 280 lost/ }).waitFor();
   expect(faults).toEqual([]);
 });

@@ -4,7 +4,7 @@ import { sanitize } from "../../model/sanitize.ts";
 import { formatRate } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import type { Arrow, Box, Diagram } from "./diagram.ts";
-import type { End } from "./flows.ts";
+import type { End, Note } from "./flows.ts";
 import { layOut, type Outline, type Size } from "./layout.ts";
 
 /** The most nodes that a box names. */
@@ -139,6 +139,10 @@ function linesOf(box: Box) {
   return { kind, title: `${program} × ${nodes.length}`, named, more: nodes.length - named.length };
 }
 
+function notesIn(box: Box): readonly Note[] {
+  return "channel" in box ? (box.channel.notes ?? []) : [];
+}
+
 function BoxContent({ box }: { readonly box: Box }) {
   const { kind, title, named, more } = linesOf(box);
   const first = "channel" in box ? box.channel : box.nodes[0];
@@ -149,6 +153,11 @@ function BoxContent({ box }: { readonly box: Box }) {
       <strong title={title}>
         {named.length === 0 ? <EndLink end={first} /> : <bdi>{title}</bdi>}
       </strong>
+      {notesIn(box).map(({ text, isBad }) => (
+        <span key={text} class={isBad ? "bad" : undefined}>
+          {text}
+        </span>
+      ))}
       {named.map((node) => (
         <span key={node.id} title={node.name}>
           <EndLink end={node} />
@@ -182,9 +191,12 @@ export function EndLink({ end }: { readonly end: End }) {
 
 function sizeOf(box: Box): Size {
   const { kind, title, named, more } = linesOf(box);
-  const small = [kind, ...named.map(({ name }) => name), more > 0 ? `and ${more} more` : ""].filter(
-    Boolean,
-  );
+  const small = [
+    kind,
+    ...notesIn(box).map(({ text }) => text),
+    ...named.map(({ name }) => name),
+    more > 0 ? `and ${more} more` : "",
+  ].filter(Boolean);
   const widest = Math.max(
     widthOf(title, "600 14px"),
     ...small.map((line) => widthOf(line, "12px")),

@@ -12,7 +12,9 @@ import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosai
 import { nameOf, peerIn, peersOf, roleOf, tagsOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "../../model/snapshot.ts";
+import { type ConsumerGroup, consumerGroupsOf } from "../../model/streams.ts";
 import type { View } from "../../model/view.ts";
+import { formatCount } from "../../parts/format.ts";
 
 /** Something that data passes through on its way from one node to another. */
 export interface Channel {
@@ -27,12 +29,20 @@ export interface Channel {
   /** Unique among all channels. */
   readonly id: string;
   readonly name: string;
+  /** Short lines about its state, such as its backlog. */
+  readonly notes?: readonly Note[];
   /** Where its own screen is, if it has one. */
   readonly address?: {
     readonly screen: string;
     readonly selected: string;
     readonly group?: string;
   };
+}
+
+/** A fact about a channel. A bad one is highlighted. */
+export interface Note {
+  readonly text: string;
+  readonly isBad: boolean;
 }
 
 /** A node at one end of a flow. */
@@ -160,28 +170,42 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         perSecond: itemsPerSecond,
       };
     });
-    // Only the producers know the rate of a consumer, and its group. One without producers is still waiting for items.
+    // Only the producers know the rate of a consumer, and its group.
     const byConsumer = Map.groupBy(subscriptions, ({ consumer }) => consumer);
+    const consume = (from: Channel, peer: string, group?: string): void => {
+      const own = byConsumer.get(peer)?.filter((one) => one.group === group) ?? [];
+      const rate = sumOf(own.map((one) => one.itemsPerSecond));
+      flows.push({ from, to: nodeEnd(snapshot, peer), verb: "consumes", perSecond: rate });
+    };
+    // A group without workers is drawn too, because that is where items pile up.
+    for (const group of consumerGroupsOf({ producers })) {
+      const channel: Channel = {
+        kind: "consumer group",
+        id: `${stream.id} ${group.name}`,
+        name: group.name,
+        notes: notesOf(group),
+        address,
+      };
+      flows.push({ from: stream, to: channel, verb: "" });
+      for (const peer of group.members.keys()) consume(channel, peer, group.name);
+    }
     for (const peer of new Set([...byConsumer.keys(), ...consumers.map(({ peer }) => peer)])) {
-      const to = nodeEnd(snapshot, peer);
-      const own = byConsumer.get(peer) ?? [];
-      if (own.length === 0) flows.push({ from: stream, to, verb: "consumes" });
-      for (const [group, its] of Map.groupBy(own, ({ group }) => group)) {
-        const from: Channel =
-          group === undefined
-            ? stream
-            : { kind: "consumer group", id: `${stream.id} ${group}`, name: group, address };
-        if (from !== stream) flows.push({ from: stream, to: from, verb: "" });
-        flows.push({
-          from,
-          to,
-          verb: "consumes",
-          perSecond: sumOf(its.map((one) => one.itemsPerSecond)),
-        });
-      }
+      const own = byConsumer.get(peer);
+      // A consumer without producers is still waiting for items.
+      if (own === undefined || own.some(({ group }) => group === undefined)) consume(stream, peer);
     }
     return flows;
   });
+}
+
+function notesOf({ requiredBy, members, waitingItems, lost }: ConsumerGroup): Note[] {
+  const notes: Note[] = [];
+  if (requiredBy > 0) notes.push({ text: "required", isBad: false });
+  // Even an empty backlog has its line, so that the drawing does not jump when items come and go.
+  notes.push({ text: `${formatCount(waitingItems)} waiting`, isBad: false });
+  if (lost > 0) notes.push({ text: `${formatCount(lost)} lost`, isBad: true });
+  if (members.size === 0) notes.push({ text: "no worker", isBad: waitingItems > 0 });
+  return notes;
 }
 
 function topicFlows(snapshot: Snapshot, peer: Peer): Flow[] {

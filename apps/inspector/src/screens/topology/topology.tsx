@@ -115,10 +115,16 @@ function rowsOf(flows: readonly Flow[]): Flow[] {
   return [...Map.groupBy(flows, keyOf).values()].flatMap((same) => same.slice(0, 1));
 }
 
+function detailsOf(end: End): string | undefined {
+  if (end.kind === "node") return end.part;
+  const { kind, notes = [] } = end;
+  return [kind, ...notes.map(({ text }) => text)].join(", ");
+}
+
 function endColumn(name: "from" | "to", title: string): Column<Flow> {
   const cell = ({ [name]: end }: Flow) => (
     <span>
-      <EndLink end={end} /> <small>{end.kind === "node" ? end.part : end.kind}</small>
+      <EndLink end={end} /> <small>{detailsOf(end)}</small>
     </span>
   );
   return { name, title, by: (flow) => flow[name].name, cell };
