@@ -41,28 +41,46 @@ test.each<[line: string, cause?: () => unknown]>([
 /** Enough to fill the window of a consumer, which has 4 MiB, and the producer's queue. */
 const flood = Array<string>(60).fill("x".repeat(100_000));
 
-test("`streams sub` prints every item of a burst", async () => {
+test("`streams sub --consume` prints every item of a burst", async () => {
   const lag = { policy: "wait", maxItems: 2 } as const;
   await using producer = node.streams.produce(defineStream<string>("trades"), { lag });
-  const running = mosaik(`streams sub trades -o value --limit ${flood.length}`, {});
+  const running = mosaik(`streams sub trades --consume -o value --limit ${flood.length}`, {});
   await producer.when.subscribed();
   for (const item of flood) await producer.send(item);
   expect((await running).out.match(/\n/g)?.length).toBe(flood.length);
 });
 
+test("`streams sub` leaves a producer offline, says so, and prints once a consumer has come", async () => {
+  const Blocks = defineStream<number>("blocks");
+  await using producer = node.streams.produce(Blocks);
+  const onErr = vi.fn();
+  const running = mosaik("streams sub blocks -o value --limit 1", { onErr });
+  await expect
+    .poll(() => onErr.mock.calls.join(), { timeout: 10_000 })
+    .toMatch(/are offline.*--consume/);
+  expect(producer.trySend(1)).toBe("offline");
+  const shown = JSON.parse((await mosaik("streams show blocks --json", {})).out);
+  expect(shown.subscriptions).toMatchObject([{ state: "passive" }]);
+  const listed = JSON.parse((await mosaik("streams ls --json", {})).out);
+  expect(listed.streams).toMatchObject([{ name: "blocks", consumers: 0 }]);
+  await using _consumer = node.streams.consume(Blocks);
+  await producer.send(2);
+  expect((await running).out).toBe("2\n");
+});
+
 test("`streams sub -o value` reports on stderr that a producer has dropped items", async () => {
   const lag = { policy: "drop-oldest", maxItems: 2 } as const;
   await using producer = node.streams.produce(defineStream<string>("quotes"), { lag });
-  const running = mosaik("streams sub quotes -o value", { until: /last/ });
+  const running = mosaik("streams sub quotes --consume -o value", { until: /last/ });
   await producer.when.subscribed();
   await Promise.all([...flood, "last"].map((item) => producer.send(item)));
-  expect((await running).err).toMatch(/\d+ items lost/);
+  expect((await running).err).toMatch(/\d+ items missed/);
 });
 
 test("`streams sub` does not wait for a pager, which would stall the producer", async () => {
   await using producer = node.streams.produce(defineStream<number>("ticks"));
   const onStalled = vi.fn();
-  const running = mosaik("streams sub ticks --limit 2", { onStalled });
+  const running = mosaik("streams sub ticks --consume --limit 2", { onStalled });
   await producer.when.subscribed();
   for (const item of [1, 2]) await producer.send(item);
   expect((await running).exitCode).toBe(0);

@@ -68,7 +68,7 @@ test.each([
     await mosaik(`streams pub ${name} ${text}`);
     expect((await consumer[Symbol.asyncIterator]().next()).value).toEqual(value);
     await using producer = node.streams.produce(defineStream(`${name}-out`, { schema }));
-    const printed = json(`streams sub ${name}-out --limit 1`);
+    const printed = json(`streams sub ${name}-out --consume --limit 1`);
     await producer.when.subscribed();
     await producer.send(value);
     expect((await printed).item).toEqual(nested);
@@ -80,7 +80,7 @@ test("a raw stream is written and printed as it is, without --codec", async () =
   await mosaik("streams pub in hello");
   const { value } = await consumer[Symbol.asyncIterator]().next();
   await using producer = node.streams.produce(defineStream("out", { codec: rawCodec }));
-  const printed = mosaik("streams sub out --limit 1 -o value");
+  const printed = mosaik("streams sub out --consume --limit 1 -o value");
   await producer.when.subscribed();
   await producer.send(value);
   expect(await printed).toBe("hello");

@@ -13,10 +13,12 @@ const figures = {
   filtered: count,
   uptimeMs: v.number(),
 };
-/** The filter and the lag policy that a consumer chose. */
+/** What a consumer chose. */
 const choices = {
   filter: v.optional(text),
   lag: v.optional(text),
+  /** True if the consumer only looks. What it misses is no loss. */
+  passive: v.optional(v.boolean()),
 };
 const losses = v.object({ total: count, lastHour: count });
 const identity = {

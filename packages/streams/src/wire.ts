@@ -47,6 +47,8 @@ const Subscribe = v.object({
       concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
     }),
   ),
+  /** True if the consumer only looks, see `Subscribers.passive`. A member of a group cannot be passive. */
+  passive: v.optional(v.boolean()),
   /** The next item that the consumer lacks, if it knows a run of the producer. */
   resume: v.optional(v.object({ incarnation: bytes(8, 8), sequence: count(0) })),
   /**

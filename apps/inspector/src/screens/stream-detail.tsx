@@ -76,9 +76,10 @@ function troubleOf(subscription: ObservedSubscription): number {
 }
 
 /** The items that a consumer takes, in words. */
-function choiceOf({ filter, lag, group }: ObservedSubscription): string {
+function choiceOf({ filter, lag, group, passive }: ObservedSubscription): string {
   const choices = [
     group === undefined ? "" : `a share, as a member of ${group}`,
+    passive ? "only looks (passive)" : "",
     filter ?? "",
     lag ?? "",
   ].filter((choice) => choice !== "");
@@ -195,7 +196,10 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
         name="subscriptions"
         caption="Subscriptions"
         columns={columns}
-        rows={subscriptions.toSorted((a, b) => troubleOf(b) - troubleOf(a))}
+        rows={[
+          ...subscriptions.toSorted((a, b) => troubleOf(b) - troubleOf(a)),
+          ...stream.passiveSubscriptions,
+        ]}
         keyOf={({ producer, consumer }) => `${producer} ${consumer}`}
       />
       {groups.length > 0 && (

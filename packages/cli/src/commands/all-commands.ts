@@ -299,7 +299,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<name>", "stream's name or id prefix")
         .action(run(async () => (await import("./streams/list.ts")).showStream)),
-      command("sub", inspecting, "subscribe to a stream and print its items")
+      command("sub", inspecting, "print the items of a stream, without affecting its producers")
         .argument("<name>", "name of the stream")
         .option("--peer <id>", "only from the peer with this name, id or id prefix")
         .option("--with-tag <tag>", "only from peers with this tag; repeatable", collect)
@@ -309,6 +309,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           collect,
         )
         .option("--schema <file>", "only items that match the schema that this module exports")
+        .option("--consume", "count as a consumer: bring producers online, and affect their pace")
         .option("--limit <number>", "stop after this many items", parseCount)
         .option("--stream-version <number>", streamVersionText, parseCount)
         .addOption(codecOption())

@@ -117,6 +117,11 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     return this.#raw.producers;
   }
 
+  /** @internal True if a passive consumer is subscribed only to producers that are offline. */
+  get areProducersOffline(): boolean {
+    return this.#raw.areProducersOffline;
+  }
+
   /**
    * The totals of all subscriptions since the consumer was created, including subscriptions that
    * have ended.

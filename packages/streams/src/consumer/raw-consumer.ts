@@ -7,7 +7,13 @@ import {
   type Timer,
   WatchSource,
 } from "@mosaik/primitives";
-import { checkInteger, checkOptions, jitter, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkInteger,
+  checkOptions,
+  hideOptions,
+  jitter,
+  type OptionNames,
+} from "@mosaik/primitives/internal";
 import type { ProblemReporter } from "@mosaik/transport";
 import {
   attemptsMax,
@@ -98,6 +104,11 @@ export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "lat
   readonly prefer?: PeerPreference;
   /** Closes the consumer when it aborts. Its loops end at once and without an error, even if items are unread. */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * @internal Only looks, for tools. Producers neither wait for this consumer nor count it, and skip
+   * the items that it is too slow for.
+   */
+  readonly passive?: boolean;
   /** Advanced settings. */
   readonly tuning?: {
     /**
@@ -109,7 +120,7 @@ export interface ConsumeOptions<Item = unknown, Start extends StreamStart = "lat
   };
 }
 
-export const consumeOptions: OptionNames<ConsumeOptions> = {
+const optionNames: OptionNames<ConsumeOptions> = {
   start: true,
   peers: true,
   own: "boolean",
@@ -119,8 +130,11 @@ export const consumeOptions: OptionNames<ConsumeOptions> = {
   best: true,
   prefer: true,
   signal: true,
+  passive: "boolean",
   tuning: true,
 };
+
+export const consumeOptions: OptionNames<ConsumeOptions> = hideOptions(optionNames, ["passive"]);
 
 /** The consumer group that a raw consumer is a member of. */
 export interface GroupSubscription {
@@ -161,7 +175,8 @@ export class RawConsumer {
   readonly #best: BestProducers | undefined;
   readonly #own: boolean;
   readonly #meter: MeterScope;
-  readonly #offer: Disposable;
+  /** Undefined if the consumer is passive. */
+  readonly #offer: Disposable | undefined;
   readonly #search: Disposable;
   readonly #onClose: () => void;
   readonly #subscriptions = new Map<PeerId, Subscription>();
@@ -240,6 +255,7 @@ export class RawConsumer {
         window: windowBytes,
         ...(start !== "latest" && { start: start === "initial-state" ? start : "first" }),
         ...(this.#best && { asksOnline: true }),
+        ...(options.passive && { passive: true, asksOnline: true }),
         ...(membership && { group: membership.group }),
         ...(options.filter && { filter: encodeFilter(options.filter) }),
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
@@ -275,8 +291,11 @@ export class RawConsumer {
     this.#problems = environment.context.diagnostics.problems(this.#consumer.log);
     this.#mismatch = new MismatchWatch(context, { kind: "stream", name: definition.name });
     this.#unreadable = new LossCount(context.clock);
-    environment.consumerCounts.change(definition.id, own, 1);
-    this.#offer = discovery.offer("stream.consumer", definition.id);
+    // A new producer waits for the consumers that are announced here.
+    if (!options.passive) {
+      environment.consumerCounts.change(definition.id, own, 1);
+      this.#offer = discovery.offer("stream.consumer", definition.id);
+    }
     this.#meter = context.meter.scope();
     this.#consumer.stats.measure(this.#meter, definition.name);
     this.#search = discovery.holdSearch("stream.producer", definition.id);
@@ -299,6 +318,12 @@ export class RawConsumer {
   get producers(): readonly SubscriptionInfo[] {
     const stream = this.definition.id;
     return this.#established().map(({ peer, figures }) => ({ stream, peer, ...figures }));
+  }
+
+  /** True if there are subscriptions, and all of their producers have said that they are offline. */
+  get areProducersOffline(): boolean {
+    const established = [...this.#subscriptions.values()].filter(({ stream }) => stream);
+    return established.length > 0 && established.every(({ isUnavailable }) => isUnavailable);
   }
 
   /** The totals of all subscriptions, including subscriptions that have ended. */
@@ -328,7 +353,7 @@ export class RawConsumer {
       const offline = this.#subscriptions.get(peer)?.isUnavailable;
       return [peer, { ...figures, unreadable, ...(offline && { offline }) }] as const;
     });
-    const { filter, lag } = this.#consumer.request;
+    const { filter, lag, passive } = this.#consumer.request;
     return {
       name,
       stream,
@@ -339,6 +364,7 @@ export class RawConsumer {
       ...(this.#consumer.request.group && { group: this.#consumer.request.group.name }),
       ...(filter && { filter: formatFilter(filter) }),
       ...(lag && { lag: formatLagChoice(lag) }),
+      ...(passive && { passive }),
       ...this.totals,
       unreadable: this.#unreadable.figures,
       producers: Object.fromEntries(producers),
@@ -391,8 +417,10 @@ export class RawConsumer {
     this.#measuring?.cancel();
     this.#reviews?.[Symbol.dispose]();
     this.#onClose();
-    this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
-    this.#offer[Symbol.dispose]();
+    if (this.#offer !== undefined) {
+      this.#consumer.environment.consumerCounts.change(this.definition.id, this.#own, -1);
+      this.#offer[Symbol.dispose]();
+    }
     this.#search[Symbol.dispose]();
     this.sampler.close();
     for (const subscription of this.#subscriptions.values()) subscription.close();

@@ -54,7 +54,7 @@ export class Subscription implements IncomingStreamEvents {
   isProducerClosing = false;
   /**
    * True from when the producer fails or says that it is offline, until it is subscribed and online.
-   * Only a consumer with `best` keeps track of this.
+   * Only a consumer that is passive or has `best` keeps track of this.
    */
   isUnavailable = false;
   readonly #consumer: SubscribingConsumer;

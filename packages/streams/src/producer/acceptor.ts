@@ -155,6 +155,7 @@ export class ConsumerAdmission {
     if (this.offered.codec !== request.codec || version === undefined) return "incompatible";
     if (info === undefined || (request.lag?.policy === "wait" && !allowsWait)) return "not-allowed";
     const isMember = request.group !== undefined;
+    if (isMember && request.passive) return "not-allowed";
     const isAllowed = judge(gate, info, (holds) => this.#isAllowed(info.peer, isMember, holds));
     if (isAllowed instanceof Promise) return isAllowed;
     if (!isAllowed) return "not-allowed";

@@ -32,10 +32,22 @@ export class SharedEgress {
   #latest = 0;
   #next: Pace | undefined;
   #isScheduled = false;
+  readonly #bytesPerSecond: number;
+  #spare: SharedEgress | undefined;
 
   constructor(clock: Clock, bytesPerSecond: number) {
     this.#clock = clock;
+    this.#bytesPerSecond = bytesPerSecond;
     this.#budget = byteBudget(bytesPerSecond, clock.monotonic());
+  }
+
+  /**
+   * The bandwidth that these consumers leave unused. Their bytes count against it, but its bytes do
+   * not count against them. So the total keeps its average, and not even a large item delays them.
+   */
+  get spare(): SharedEgress {
+    this.#spare ??= new SharedEgress(this.#clock, this.#bytesPerSecond);
+    return this.#spare;
   }
 
   /**
@@ -57,7 +69,9 @@ export class SharedEgress {
   }
 
   spend(sender: Pace, bytes: number): void {
-    this.#budget.spend(this.#clock.monotonic(), bytes);
+    const now = this.#clock.monotonic();
+    this.#budget.spend(now, bytes);
+    if (this.#spare !== undefined) this.#spare.#budget.spend(now, bytes);
     this.#received.set(sender, bytes + (this.#received.get(sender) ?? 0));
   }
 

@@ -31,6 +31,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   readonly lag: Subscribe["lag"];
   /** True if the consumer gets all items as the producer encodes them. */
   readonly isPlain: boolean;
+  /** True if the consumer only looks. */
+  readonly isPassive: boolean;
   /** The version in which the consumer gets the items. */
   readonly version: number;
   /** The catalog entry of the consumer. */
@@ -72,6 +74,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     readonly selection: Selection | undefined;
     readonly lag: Subscribe["lag"];
     readonly isPlain: boolean;
+    readonly isPassive: boolean;
     /** True if the consumer expects `online` messages. */
     readonly reportsOnline: boolean;
     readonly limits: PaceLimits;
@@ -94,6 +97,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.selection = init.selection;
     this.lag = init.lag;
     this.isPlain = init.isPlain;
+    this.isPassive = init.isPassive;
     this.#reportsOnline = init.reportsOnline;
     this.#pace = createPace(init.clock, init.limits, () => this.drained());
     this.#onProgress = init.onProgress;
@@ -250,7 +254,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   }
 
   /** Ends the subscription now. */
-  close(reason: "done" | "going-away" | "not-allowed" | "too-slow"): void {
+  close(reason: "done" | "going-away" | "not-allowed" | "no-capacity" | "too-slow"): void {
     this.#link.close(reason);
   }
 

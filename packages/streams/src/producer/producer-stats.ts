@@ -183,8 +183,8 @@ export class ProducerStats {
     this.#meter.gauge(streamsMetrics.consumers, this.#stream).set(count);
   }
 
-  accept(consumer: PeerId): void {
-    this.#hasAccepted = true;
+  accept({ info: { peer: consumer }, isPassive }: OutgoingStream | MemberStream): void {
+    if (!isPassive) this.#hasAccepted = true;
     this.#refused.delete(consumer);
     if (!this.#context.names.isTool(consumer)) this.#emit("stream.subscribed", { consumer });
   }
@@ -196,7 +196,9 @@ export class ProducerStats {
     if (this.#refused.size > refusedMax && oldest !== undefined) this.#refused.delete(oldest);
     this.#context.meter.counter(streamsMetrics.refusals, reason).add();
     this.#emit("stream.refused", { consumer, reason });
-    if (reason !== "incompatible") return;
+  }
+
+  warnOfIncompatible(consumer: PeerId): void {
     const message = "a consumer cannot decode this stream: use the same definition on both nodes";
     this.#context.log.child(this.#stream).warn(message, { consumer });
   }
@@ -216,6 +218,7 @@ export class ProducerStats {
 export function figuresOf({
   queue,
   backlog,
+  isPassive,
   uptimeMs,
 }: OutgoingStream | MemberStream): Omit<SubscriptionInfo, "stream" | "peer"> {
   const { items = 0, bytes = 0, filtered = 0 } = backlog?.queue ?? {};
@@ -225,6 +228,7 @@ export function figuresOf({
     dropped: queue.dropped,
     filtered: filtered + queue.filtered,
     uptimeMs,
+    ...(isPassive && { passive: true }),
   };
 }
 

@@ -125,8 +125,8 @@ export class ConsumerModel {
     if (isNew && start === "latest" && run.openedAt <= this.startedAt) return undefined;
     const lacking = range(from, n).filter((each) => this.#wants(each)).length;
     const { recent, lag } = run.plan;
-    const mayDrop =
-      selects === "latest-by" || (lag.policy === "drop-oldest" && lag.maxItems < ample);
+    const dropsOldest = lag.policy === "drop-oldest" || this.#plan.isPassive;
+    const mayDrop = selects === "latest-by" || (dropsOldest && lag.maxItems < ample);
     if (lacking > 0 && recent === ample && !mayDrop && !(isNew && start === "latest")) {
       return `lacks ${lacking} items before ${name}, which its producer still had`;
     }

@@ -23,6 +23,7 @@ export interface ConsumerPlan {
   readonly selects: "all" | "filter" | "latest-by";
   readonly windowBytes: number;
   readonly pauses: boolean;
+  readonly isPassive?: true;
   /** How long after each start of its process it begins. */
   readonly afterMs: number;
 }
@@ -39,6 +40,8 @@ export interface Plan {
   readonly faults: readonly FaultName[];
   /** Whether the handlers of one worker throw for long enough to open its circuit. */
   readonly hasFailingWorker: boolean;
+  /** Whether each process also has two passive consumers, one of which never reads. */
+  readonly hasPassiveConsumers: boolean;
 }
 
 const faults = [
@@ -81,5 +84,6 @@ export function planOf(dice: Dice, seed: number): Plan {
     processes,
     faults: seed % 4 === 0 ? cleanFaults : dice.some(faults, 0.5),
     hasFailingWorker: hasGroup && dice.chance(0.5),
+    hasPassiveConsumers: seed % 3 === 0,
   };
 }

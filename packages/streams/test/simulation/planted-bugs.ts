@@ -1,5 +1,5 @@
 import type { PlantedBug } from "@mosaik/simulator";
-import type { Plan } from "./plan.ts";
+import { ample, type Plan } from "./plan.ts";
 
 /** Bugs that the model must find. */
 export const plantedBugs: readonly PlantedBug<Plan>[] = [
@@ -10,5 +10,19 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /of its key has only failed/,
     needs: ({ processes }) => processes.some(({ concurrency }) => concurrency > 0),
     seed: 2,
+  },
+  {
+    name: "passive-counts",
+    bug: "a producer counts its passive consumers, and waits for them",
+    patches: [
+      { from: "const isPassive = message.passive === true;", to: "const isPassive = false;" },
+    ],
+    violation: /cannot send its last items/,
+    needs: ({ hasPassiveConsumers, processes }) =>
+      hasPassiveConsumers &&
+      processes.some(
+        ({ producer }) => producer?.lag.policy === "wait" && producer.lag.maxItems < ample,
+      ),
+    seed: 18,
   },
 ];

@@ -47,6 +47,15 @@ const closeMs = 3_000;
 /** The longest time that a handler takes unless it is aborted. It is enough to notice a lost connection. */
 const slowMsMax = 10_000;
 
+const passivePlan: ConsumerPlan = {
+  isPassive: true,
+  start: "latest",
+  selects: "all",
+  windowBytes: 4_096,
+  pauses: true,
+  afterMs: 0,
+};
+
 /** Live streams with their late consumers and a consumer group, through the public API. */
 export const streams: Workload<Plan> = {
   name: "streams",
@@ -173,6 +182,16 @@ class Story implements WorkloadRun {
     for (const [index, plan] of consumers.entries()) {
       void this.#consume(process, plan, `consumer ${index} of ${process.machine.name}`, life);
     }
+    if (this.#plan.hasPassiveConsumers) {
+      void this.#consume(
+        process,
+        passivePlan,
+        `the passive consumer of ${process.machine.name}`,
+        life,
+      );
+      // A producer that waited for this consumer could never send its last items.
+      process.node.streams.consume(Orders, { passive: true, tuning: { windowBytes: 1_024 } });
+    }
     if (concurrency > 0) this.#work(process, concurrency, life);
     return {
       close: async () => {
@@ -214,6 +233,9 @@ class Story implements WorkloadRun {
       });
       const send = async (count: number): Promise<void> => {
         for (const end = run.sent + count; run.sent < end; run.sent++) {
+          if (plan.waits && producer.online && producer.consumers.every(({ passive }) => passive)) {
+            this.#sim.violation(`run ${id} is online without a consumer that counts`);
+          }
           await producer.send(orderOf(id, run.sent));
         }
       };
@@ -255,6 +277,7 @@ class Story implements WorkloadRun {
       model.startedAt = sim.now;
       const consumer: ConsumerFrom<Order, StreamStart> = node.streams.consume(Orders, {
         start,
+        passive: plan.isPassive === true,
         tuning: { windowBytes: plan.windowBytes },
         ...(plan.selects === "filter" && { filter: { isEven: true } }),
         ...(plan.selects === "latest-by" && { lag: { latestBy: "key" } }),

@@ -82,7 +82,7 @@ interface SubscriptionRow {
   readonly [name: string]: unknown;
   readonly producer: string;
   readonly consumer: string;
-  /** `subscribed`, or the reason why not. For a consumer group, how many nodes have workers. */
+  /** `subscribed`, `passive`, or why there is no subscription. For a consumer group, how many nodes have workers. */
   readonly state: string;
   /** The consumer group that shares the stream, and the items that this member has not acknowledged. */
   readonly group?: string;
@@ -133,7 +133,7 @@ function findStream({ streams }: StreamFacts, name: string): ObservedStream {
 function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
   const rows = [
     ...stream.producers.flatMap(groupRows),
-    ...stream.subscriptions.map(subscriptionRow),
+    ...[...stream.subscriptions, ...stream.passiveSubscriptions].map(subscriptionRow),
   ];
   // A pair of nodes has one row. The producer's word counts before the consumer's.
   const addRefusals = (side: ObservedRefusal["by"]): void => {
@@ -184,7 +184,7 @@ function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {
   return {
     producer,
     consumer,
-    state: "subscribed",
+    state: subscription.passive ? "passive" : "subscribed",
     items,
     bytes,
     dropped: dropped + unreadable,

@@ -46,7 +46,7 @@ export async function publish(
       if (!(await waitAtMost(systemClock, dialledWithinMs, Promise.allSettled([subscribed]))))
         connectToAll(session);
       await subscribed;
-      const consumers = producer.consumers.length;
+      const consumers = producer.consumers.filter(({ passive }) => !passive).length;
       const sent = await sendAll(environment, item, options, producer, session.signal);
       await producer.flush({ signal: session.deadline });
       printer.one({ stream: name, sent, consumers }, () => [

@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import type { Codec, PeerId, Schema } from "@mosaik/primitives";
 import { onAbort, validate } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
@@ -25,9 +26,10 @@ export type SubOptions = InspectFlags &
     readonly limit?: number | undefined;
     readonly filter?: readonly string[] | undefined;
     readonly schema?: string | undefined;
+    readonly consume?: boolean | undefined;
   };
 
-/** Prints the matching items of a stream as they arrive, and gaps where items were lost. */
+/** Prints the matching items of a stream as they arrive, and gaps where it has missed items. */
 export async function subscribe(
   environment: Environment,
   name: string,
@@ -42,6 +44,7 @@ export async function subscribe(
     const definition = await definitionOf(environment, name, options, session);
     await using consumer = node.streams.consume(definition, {
       peers: (peer) => isSelected(peer, options),
+      passive: options.consume !== true,
     });
     await Promise.race([
       consumer.when.subscribed({ signal: session.deadline }),
@@ -54,6 +57,7 @@ export async function subscribe(
       options,
       `subscribed to '${name}' from ${consumer.producers.length} producers`,
     );
+    using _offline = watchOffline(consumer, (text) => notice(environment, options, text));
     let left = options.limit ?? Number.POSITIVE_INFINITY;
     using _closing = onAbort(signal, () => void consumer.close());
     for await (const delivery of consumer.deliveries()) {
@@ -71,13 +75,30 @@ export async function subscribe(
         );
         continue;
       }
-      // This does not wait for the reader of the output, because a pager would then stall the producer.
+      // This does not wait for the reader of the output, because a pager would then cause gaps, or
+      // stall the producer with `--consume`.
       print(printer, delivery, definition.codec);
       if (delivery.kind === "item") left -= 1;
       if (left <= 0) break;
     }
     signal.throwIfAborted();
   });
+}
+
+/** How often to check whether the producers are offline, in milliseconds. */
+const offlineCheckMs = 500;
+
+/** Explains why no items come, each time that all producers have gone offline. */
+function watchOffline(consumer: Consumer<unknown>, tell: (text: string) => void): Disposable {
+  const text = `the producers of '${consumer.definition.name}' are offline: they wait for consumers, and this command only looks. Still waiting; add --consume to count as a consumer`;
+  let wereOffline = false;
+  const check = (): void => {
+    if (consumer.areProducersOffline && !wereOffline) tell(text);
+    wereOffline = consumer.areProducersOffline;
+    timer = systemClock.after(offlineCheckMs, check);
+  };
+  let timer = systemClock.after(offlineCheckMs, check);
+  return { [Symbol.dispose]: () => timer.cancel() };
 }
 
 /** How long to wait for another producer to accept after the first refusals, in milliseconds. */
@@ -148,7 +169,7 @@ function print(printer: Printer, delivery: Delivery<unknown>, codec: Codec<unkno
 }
 
 function gapText(count: number | undefined) {
-  return { text: `${count ?? "some"} items lost`, style: "yellow" } as const;
+  return { text: `${count ?? "some"} items missed`, style: "yellow" } as const;
 }
 
 /**

@@ -34,3 +34,16 @@ test("two consumers on one node count as two", () => {
   const [stream] = streamsOf([{ peer: "reader", streams: { produced: {}, consumed } }]);
   expect(stream?.consumers).toHaveLength(2);
 });
+
+test("a passive consumer is kept apart from those that totals and problems are about", () => {
+  const tool = { items: 1, bytes: 1, dropped: 9, waitingItems: 9, waitingBytes: 9, passive: true };
+  const produced = { readings: producedStream("readings", { consumers: { tool } }) };
+  const consumed = { 1: { ...consumedStream("readings"), passive: true } };
+  const streams = streamsOf([
+    { peer: "sensor", streams: { produced, consumed: {} } },
+    { peer: "tool", streams: { produced: {}, consumed } },
+  ]);
+  expect(streams).toMatchObject([
+    { consumers: [], subscriptions: [], passiveSubscriptions: [{ consumer: "tool" }] },
+  ]);
+});

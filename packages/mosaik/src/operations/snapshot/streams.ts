@@ -12,6 +12,8 @@ export interface ObservedStream {
   /** A node may have several consumers of a stream. */
   readonly consumers: readonly (ConsumedStream & { readonly peer: string })[];
   readonly subscriptions: readonly ObservedSubscription[];
+  /** The subscriptions that only look. They are kept apart, so that they enter no total and cause no problem. */
+  readonly passiveSubscriptions: readonly ObservedSubscription[];
   readonly refusals: readonly ObservedRefusal[];
 }
 
@@ -69,7 +71,7 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
   }
   for (const node of nodes) {
     for (const consumed of Object.values(node.streams?.consumed ?? {})) {
-      addConsumer(draftOf(consumed), node, consumed);
+      if (!consumed.passive) addConsumer(draftOf(consumed), node, consumed);
     }
   }
   return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -85,6 +87,7 @@ interface StreamDraft extends ObservedStream {
   readonly producers: ObservedProducer[];
   readonly consumers: ObservedStream["consumers"][number][];
   readonly subscriptions: ObservedSubscription[];
+  readonly passiveSubscriptions: ObservedSubscription[];
   readonly refusals: ObservedRefusal[];
 }
 
@@ -102,6 +105,7 @@ function emptyDraft({
     producers: [],
     consumers: [],
     subscriptions: [],
+    passiveSubscriptions: [],
     refusals: [],
   };
 }
@@ -121,7 +125,8 @@ function addProducer(
   for (const [consumer, reported] of Object.entries(produced.consumers)) {
     const was = before?.consumers[consumer];
     const group = produced.groups?.find(({ members }) => Object.hasOwn(members, consumer));
-    stream.subscriptions.push({
+    const subscriptions = reported.passive ? stream.passiveSubscriptions : stream.subscriptions;
+    subscriptions.push({
       ...reported,
       producer: peer,
       consumer,

@@ -154,7 +154,7 @@ function lostKeys(
 /** True if a subscription loses items, or if its send queue is nearly full. */
 export function isFallingBehind(subscription: ObservedSubscription): boolean {
   const { policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
-  if (skipsItems(subscription)) return false;
+  if (subscription.passive || skipsItems(subscription)) return false;
   const share = policy === "disconnect" ? waitingShare : fullShare;
   return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
 }
