@@ -113,6 +113,8 @@ const Accepted = v.object({
   version: v.optional(version),
   /** True if the items have trace contexts, see `item-trace.ts`. */
   traces: v.optional(v.boolean()),
+  /** True if the lag policy of this subscription is `wait`. See `leaving`. */
+  waits: v.optional(v.boolean()),
   /** True if the producer applies the filter of `subscribe`. Otherwise the consumer does. */
   filters: v.optional(v.boolean()),
   /**
@@ -216,6 +218,12 @@ function isCount(value: number): boolean {
 const End = v.object({ kind: v.literal("end") });
 
 /**
+ * Last message from a consumer whose node closes, if the producer waits for it. It says how many
+ * items have arrived in this subscription. The consumer cannot know how many more there are.
+ */
+const Leaving = v.object({ kind: v.literal("leaving"), received: count(0) });
+
+/**
  * Asks how many consumers the producer of a stream has. A consumer may send this before it
  * subscribes.
  */
@@ -241,6 +249,7 @@ const StreamMessage = v.variant("kind", [
   LostKeys,
   Runs,
   End,
+  Leaving,
   AskLoad,
   Load,
 ]);

@@ -519,3 +519,36 @@ describe("a producer that never yields", () => {
       expect(consumer.totals.gaps).toBe(0);
     }));
 });
+
+describe("a consumer whose node closes", () => {
+  it.each([
+    { policy: "wait", sent: 500, read: 3, warned: [425, 72] },
+    { policy: "wait", sent: 10, read: 3, warned: [7] },
+    { policy: "wait", sent: 10, read: 10, inFlight: 2, warned: [2] },
+    { policy: "wait", sent: 10, read: 10, warned: [] },
+    { policy: "drop-oldest", sent: 500, read: 3, warned: [] },
+  ] as const)(
+    "causes warnings of $warned items under $policy, having read $read of $sent",
+    (story) =>
+      inCluster(async (cluster) => {
+        const { policy, sent, read, inFlight = 0, warned } = story;
+        const [atProducer, atConsumer] = [warnings(), warnings()];
+        const n0 = await cluster.nodeWith({ log: atProducer.log });
+        const n1 = await cluster.nodeWith({ log: atConsumer.log });
+        const producer = n0.streams.produce(Bytes, { lag: { policy } });
+        const windowBytes = 75 * (itemBytes + 32);
+        const consumer = n1.streams.consume(Bytes, { tuning: { windowBytes } });
+        await cluster.within(3_000, producer.when.online());
+        await flood(cluster, producer, sent);
+        for (let count = 0; count < read; count++) await consumer.receive();
+        await cluster.sleep(1_000);
+        await flood(cluster, producer, inFlight);
+        await n1.close();
+        await cluster.sleep(1_000);
+        const message = expect.stringContaining("data loss");
+        expect([...atProducer.lines, ...atConsumer.lines]).toMatchObject(
+          warned.map((items) => ({ message, facts: { items } })),
+        );
+      }),
+  );
+});

@@ -141,6 +141,14 @@ export class Inbox<Item> implements RawListener {
     return this.#head === this.#entries.length;
   }
 
+  get unreadUnderWait(): number {
+    let items = 0;
+    for (const entry of this.#entries) {
+      if (entry?.frames !== undefined && entry.source.waits) items += entry.items ?? 0;
+    }
+    return items;
+  }
+
   /** The position after the items and gaps that have been taken. */
   get position(): StreamPosition {
     const head = this.#entries[this.#head];

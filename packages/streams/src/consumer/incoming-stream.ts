@@ -41,6 +41,8 @@ import type { RawSource } from "./raw-source.ts";
  * must not throw.
  */
 export interface RawListener {
+  /** The number of unread items from subscriptions with the lag policy `wait`. */
+  readonly unreadUnderWait?: number;
   /** Called when a subscription is established. */
   onSubscribed?(source: RawSource): void;
   /**
@@ -243,6 +245,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   readonly peer: PeerId;
   /** True once the application has read what the producer had sent before the subscription. */
   isCaughtUp = false;
+  waits = false;
   readonly #consumer: ConsumerContext;
   readonly #tracker: SequenceTracker;
   readonly #events: IncomingStreamEvents;
@@ -374,6 +377,10 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
     this.#state = undefined;
     this.#timer.cancel();
     if (this.#assignments !== undefined) this.#credit.release(this.waiting); // a member drops what it has
+    const { isClosing } = this.#consumer.environment.context.lifecycle;
+    if (this.waits && isClosing && reason === "not-wanted") {
+      this.#link?.send({ kind: "leaving", received: this.#items });
+    }
     this.#abort.abort();
     this.#link?.close(reason === "unreachable" ? "timeout" : "done");
     this.#link = undefined; // unread items keep this stream, but must not keep the buffers of its connection
@@ -589,6 +596,7 @@ export class IncomingStream implements GroupSource, RunListener, LinkListener<St
   #start(accepted: AcceptedMessage): void {
     this.#filters = accepted.filters === true;
     this.#traces = accepted.traces === true;
+    this.waits = accepted.waits === true;
     this.#version = accepted.version ?? this.#version;
     this.#incarnation = encodeHex(accepted.incarnation);
     this.#hasBacklog = accepted.backlog !== undefined;

@@ -14,6 +14,8 @@ export interface RawSource {
   readonly traces: boolean;
   /** True if the producer applies the consumer's filter. Otherwise the listener must. */
   readonly filters: boolean;
+  /** True if the lag policy is `wait`, so that the application expects to read every item. */
+  readonly waits?: boolean;
   /**
    * Returns credit to the producer after the application has read items. Compute `cost` with
    * {@link framesCost}.

@@ -42,6 +42,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   readonly #since: number;
   readonly #pace: Pace | undefined;
   readonly #onProgress: () => void;
+  readonly #onLeaving: (stream: OutgoingStream, received: number) => void;
   readonly #onEnd: (stream: OutgoingStream, reason: CloseReason) => void;
   /**
    * True if items wait until the consumer returns credit. This flag keeps a thousand such consumers
@@ -83,6 +84,8 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     readonly clock: Clock;
     /** Called when the queue may have got shorter. */
     readonly onProgress: () => void;
+    /** Called when the node of a consumer with `wait` closes, with the number of items that have reached it. */
+    readonly onLeaving: (stream: OutgoingStream, received: number) => void;
     /** Called once, when the subscription has ended. */
     readonly onEnd: (stream: OutgoingStream, reason: CloseReason) => void;
   }) {
@@ -101,6 +104,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.#reportsOnline = init.reportsOnline;
     this.#pace = createPace(init.clock, init.limits, () => this.drained());
     this.#onProgress = init.onProgress;
+    this.#onLeaving = init.onLeaving;
     this.#onEnd = init.onEnd;
   }
 
@@ -259,6 +263,10 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   }
 
   message(message: StreamMessage): void {
+    if (message.kind === "leaving" && this.queue.policy === "wait") {
+      this.#onLeaving(this, message.received);
+      return this.close("done");
+    }
     if (message.kind !== "credit") return this.#link.close("protocol-violation");
     if (!this.queue.addCredit(message.bytes)) return this.#link.close("protocol-violation");
     this.hasRead = true;

@@ -134,6 +134,18 @@ export class ProducerStats {
     this.#warnOnce(message, { group: group.name });
   }
 
+  /** Counts the items that were queued or in flight for a consumer with `wait` when its node closed, and warns. */
+  countLeftBehind(stream: OutgoingStream, received: number): void {
+    const { queue, backlog, info } = stream;
+    const inFlight = Math.max(0, figuresOf(stream).items - received);
+    const items = inFlight + queue.waiting.items + (backlog?.queue.waiting.items ?? 0);
+    if (items === 0) return;
+    this.countLost(items);
+    const message =
+      'data loss: the node of a consumer closed before it had received all items, and the policy "wait" does not keep them for its return: use work() with requiredGroups, or an event log';
+    this.#context.log.child(this.#stream).warn(message, { consumer: info.peer, items });
+  }
+
   /** Warns once that the producer is waiting for a consumer. */
   warnOfStall(consumer: PeerId): void {
     const message =
