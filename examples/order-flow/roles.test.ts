@@ -42,7 +42,9 @@ async function setUpFlow() {
   const [east, west] = [await addBuilder("east"), await addBuilder("west")];
   const simulator = await addMember("simulator", "region=east");
   await runSimulator(simulator.node, simulator.zone);
-  const source = (await addMember("source")).zone.produce(Orders);
+  const source = (await addMember("source")).zone.produce(Orders, {
+    requiredGroups: ["simulators"],
+  });
   /** A call does not wait for the link to a preferred builder if another link is open, so this opens both. */
   const openLinks = async () => {
     await cluster.advance(2_000);

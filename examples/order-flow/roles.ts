@@ -9,8 +9,9 @@ import { Blocks, publish } from "./publish.ts";
 /** Streams made-up orders of eight new accounts. */
 export async function runSource(node: Node, zone: Zone): Promise<void> {
   const producer = zone.produce(Orders, {
+    requiredGroups: ["simulators"],
     onlineWhen: { tags: ["simulator"] },
-    lag: { policy: "wait", maxItems: 100 },
+    lag: { maxItems: 100 }, // a small backlog, because a crash of the source would lose it
   });
   const prefix = randomUUID();
   let sent = 0;

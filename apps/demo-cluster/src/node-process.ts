@@ -91,6 +91,7 @@ function obey(node: Node, running: Work, reporting: Disposable): void {
     partition: () => partition.cut(),
     heal: () => partition.heal(),
     pause: () => blockWhileExists(values["pause-file"]),
+    "stop-producing": () => running.close(),
     leave: () => void leave(),
   };
   process.on("message", (message) => commands[Command.parse(message).kind]());

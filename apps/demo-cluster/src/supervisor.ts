@@ -184,6 +184,10 @@ export class Supervisor {
 
   async #close(): Promise<void> {
     const leave = (names: string[]) => Promise.all(names.map((name) => this.leave(name)));
+    // The source of a pipeline stops first. A later summary would make its aggregator wait for recorders that have left.
+    for (const { name, role } of this.#members.values()) {
+      if (role === "aggregator") this.#send(name, { kind: "stop-producing" });
+    }
     // The data nodes go last. A recorder finishes its job before it leaves, and needs them to store the result.
     const clients = [...this.#members.values()].filter(({ role }) => !storing.includes(role));
     await leave(clients.map(({ name }) => name));

@@ -36,7 +36,8 @@ export function aggregator({ node, name, reporter, key }: RoleContext): Work {
   });
   const summaries = node.streams.produce(Summaries, {
     allow: anyOf(flowOf(Summaries).to),
-    recent: { items: 600 }, // for recorders that start late or are cut off
+    requiredGroups: ["recorders"],
+    recent: { items: 600 }, // for recordings that start late or are cut off
   });
   reporter.produces(summaries);
   let latest: SharedMap<string, Summary> | undefined;
