@@ -12,8 +12,7 @@ import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchCases as spaceCases } from "./spaces/bench.ts";
 import { logCases, benchCases as speedCases, sideTitles as speedSides } from "./speed/bench.ts";
-import { benchStreams } from "./streams/bench.ts";
-import { benchCases as streamCases } from "./streams/cases.ts";
+import { benchStreams, streamCases } from "./streams/bench.ts";
 import { benchCases as topicCases } from "./topics/bench.ts";
 import { benchCases as weightCases } from "./weight/bench.ts";
 import { benchCases as workflowCases } from "./workflows/bench.ts";
@@ -306,6 +305,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "typed-rows-1024-1to1",
       "typed-rows-1024-1to4",
       "raw-1024-1to1",
+      "pipeline-64",
     ],
     titles: {
       "typed-text-N-1to1": "Typed items of N bytes with four fields",
@@ -313,6 +313,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "typed-rows-N-1to4": "Typed items of N bytes with about 60 fields, to 4 consumers",
       "raw-N-1to1": "Raw items of N bytes",
       "raw-N-1to16": "Raw items of N bytes, to 16 consumers",
+      "pipeline-N": "Three stages with a concurrency of N",
     },
     sides: { nats: "NATS", tls: "Bare TLS", libp2p: "Bare libp2p" },
     packages: [nats],

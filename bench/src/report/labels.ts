@@ -159,6 +159,11 @@ export const labels: Readonly<Record<string, string>> = {
   // streams
   producerCpuUs: "Producer CPU time per item (µs)",
   consumerCpuUs: "Consumer CPU time per item (µs)",
+  handledCpuUs: 'CPU time of all stages per item, until "handled" (µs)',
+  plainCpuUs: "CPU time of all stages per item, with plain sends (µs)",
+  handledCpuRatio: 'CPU time until "handled" ÷ with plain sends',
+  handledItemsPerSecond: 'Items per second, until "handled"',
+  plainItemsPerSecond: "Items per second, with plain sends",
 
   // discovery
   joinedMaxMs: "Longest time until a new node has found its peers (ms)",

@@ -1,14 +1,18 @@
 import type { BenchOptions } from "../options.ts";
 import { killChildren } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
-import type { OnOutcome } from "../run-cases.ts";
+import { type OnOutcome, runCases } from "../run-cases.ts";
 import { selectNamed, selectSides } from "../select.ts";
 import { type Broker, startBroker } from "./broker.ts";
 import { type BenchCase, benchCases } from "./cases.ts";
 import { Crew } from "./crew.ts";
 import { figuresOf } from "./figures.ts";
 import { measure, plans } from "./measure.ts";
+import { pipelineCase } from "./pipeline.ts";
 import { type SideName, sideNames } from "./side.ts";
+
+/** The cases of one hop, which compare mosaik with other systems, and the pipeline, which has no other sides. */
+export const streamCases: readonly { readonly name: string }[] = [...benchCases, pipelineCase];
 
 /**
  * Measures the chosen cases. Returns `false` if one of them failed, and prints the reason to stderr.
@@ -16,7 +20,19 @@ import { type SideName, sideNames } from "./side.ts";
  * @throws `RangeError` if there is no such case or side.
  */
 export async function benchStreams(options: BenchOptions, onOutcome: OnOutcome): Promise<boolean> {
-  const cases = selectNamed(benchCases, options.cases);
+  const chosen = selectNamed(streamCases, options.cases);
+  const hops = benchCases.filter((one) => chosen.includes(one));
+  const hopsPassed = hops.length === 0 || (await benchHops(hops, options, onOutcome));
+  if (!chosen.includes(pipelineCase)) return hopsPassed;
+  const pipelinePassed = await runCases([pipelineCase], { ...options, cases: [] }, onOutcome);
+  return hopsPassed && pipelinePassed;
+}
+
+async function benchHops(
+  cases: readonly BenchCase[],
+  options: BenchOptions,
+  onOutcome: OnOutcome,
+): Promise<boolean> {
   const chosen = selectSides(sideNames, options.sides);
   const broker = chosen.includes("nats") ? await findBroker(options.met) : undefined;
   const sides = chosen.filter((side) => side !== "nats" || broker !== undefined);

@@ -18,7 +18,7 @@ function caseOf(codec: CodecName, bytes: number, consumers: number): BenchCase {
   return { name: `${codec}-${bytes}-1to${consumers}`, codec, bytes, consumers };
 }
 
-/** All cases. Neighbours with the same kind of items and the same number of consumers share their processes. */
+/** The cases of one hop. Neighbours with the same kind of items and the same number of consumers share their processes. */
 export const benchCases: readonly BenchCase[] = [
   caseOf("typed-text", 64, 1),
   caseOf("typed-text", 1_024, 1),
