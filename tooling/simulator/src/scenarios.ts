@@ -31,6 +31,7 @@ import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
+import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";
@@ -98,6 +99,8 @@ const solitary: readonly Workload[] = [
   slowLinks,
   // It aims its own faults, and needs calm between them.
   lifetimes,
+  // It needs no data nodes, and some of its seeds last for 15 minutes.
+  pipelines,
 ];
 
 /** What `pnpm sim` can run, by name. */

@@ -25,6 +25,7 @@ const summaries: Readonly<Record<string, string>> = {
   moves: "Data and locks that are moved between three spaces",
   names: "Releases that create one name in different spaces, with drops, moves and a restore",
   outbox: "PostgreSQL outboxes, with late commits, and failing relays and databases",
+  pipelines: "Four stages of streams with required groups, through crashes, deploys and outages",
   placement: "Where replicas live while machines are added, drained, restarted and lost",
   queue: "Job queues with misbehaving handlers",
   quota: "The quota, collection limits and eviction",

@@ -1,0 +1,100 @@
+import type { Dice, FaultName } from "@mosaik/simulator";
+import type { LagOptions } from "@mosaik/streams";
+
+/** A required consumer group. Streams are numbered from 0, which is the stream of the source. */
+export interface Stage {
+  readonly group: string;
+  readonly input: number;
+  /** The stream to which it passes its items on, unless they end here. */
+  readonly output: number | undefined;
+  /** The numbers of the machines that run a worker. */
+  readonly hosts: readonly number[];
+  readonly concurrency: number;
+}
+
+/** A reader that no producer requires, and that may therefore lose items. */
+export interface Bystander {
+  readonly kind: "consumer" | "group";
+  readonly input: number;
+  readonly msPerItem: number;
+}
+
+export interface Plan {
+  /** Four stages in a row, and a second required group beside one of them. */
+  readonly stages: readonly Stage[];
+  readonly machines: number;
+  readonly bystanders: readonly Bystander[];
+  /** The lag options of each stream. */
+  readonly lags: readonly LagOptions[];
+  readonly keys: number;
+  /** Whether the streams have `partitionBy`. Without it, no order is promised. */
+  readonly isPartitioned: boolean;
+  /** What the sends of the source wait for. All later stages send until "handled". */
+  readonly sourceUntil: "queued" | "handled";
+  /** The probability of each way in which a handler can misbehave. */
+  readonly hostility: number;
+  readonly faults: readonly FaultName[];
+  /** All machines of one stage go down together, for `ms` milliseconds. */
+  readonly outage: {
+    readonly hosts: readonly number[];
+    readonly how: "killed" | "close";
+    readonly ms: number;
+  };
+}
+
+const faults = [
+  "kill",
+  "restart",
+  "deploy",
+  "deploy-kill",
+  "restart-everything",
+  "pause",
+  "isolate",
+  "partition",
+  "one-way",
+  "reset",
+  "lossy",
+  "throwing-handlers",
+] as const;
+
+/** Draws a plan. Idle time is expensive, so only every eighth seed goes without a stage for 15 minutes. */
+export function planOf(dice: Dice, seed: number): Plan {
+  // With eight machines, the four stages share none. With fewer, a node also works on what it produces.
+  const machines = dice.pick([3, 5, 8]);
+  const numbers = Array.from({ length: machines }, (_, number) => number);
+  const anyHosts = (): number[] => dice.sample(numbers, dice.between(2, 3));
+  const row = ["decode", "enrich", "price", "ledger"].map((group, input) => ({
+    group,
+    input,
+    output: input < 3 ? input + 1 : undefined,
+    hosts: machines === 8 ? [2 * input, 2 * input + 1] : anyHosts(),
+  }));
+  const audit = { group: "audit", input: dice.between(0, 3), output: undefined, hosts: anyHosts() };
+  const stages = [...row, audit].map((one) => ({ ...one, concurrency: dice.pick([1, 4, 16]) }));
+  // An outage that takes all producers of the stage with it would leave nobody to wait for the stage.
+  const leavesProducer = ({ input, hosts }: Stage): boolean =>
+    row[input - 1]?.hosts.some((host) => !hosts.includes(host)) ?? true;
+  return {
+    stages,
+    machines,
+    bystanders: Array.from({ length: dice.pick([0, 4]) }, () => ({
+      kind: dice.pick(["consumer", "consumer", "group"]),
+      input: dice.between(0, 3),
+      msPerItem: dice.pick([1, 300]),
+    })),
+    lags: row.map(() => ({
+      policy: dice.pick(["disconnect", "drop-oldest", "wait"]),
+      ...dice.pick([{ maxItems: 1 }, { maxItems: 4 }, { maxItems: 16 }, { maxBytes: 200 }, {}]),
+    })),
+    keys: dice.pick([2, 6, 12]),
+    isPartitioned: dice.chance(0.8),
+    sourceUntil: dice.pick(["queued", "queued", "handled"]),
+    hostility: dice.pick([0, 0.02, 0.08]),
+    faults: dice.sample(faults, dice.between(0, 5)),
+    outage: {
+      hosts: dice.pick(stages.filter(leavesProducer)).hosts,
+      how: dice.pick(["killed", "close"]),
+      ms: seed % 8 === 0 ? 900_000 : dice.between(100, 8_000),
+    },
+  };
+}

@@ -1,0 +1,25 @@
+import type { PlantedBug } from "@mosaik/simulator";
+import type { Plan } from "./plan.ts";
+
+/** Bugs that the model must find. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  {
+    name: "handled-by-one-group",
+    bug: "a send resolves when the first of two required groups has handled its item",
+    patches: [
+      {
+        from: "!this.#groups.delete(group) || this.#groups.size > 0",
+        to: "!this.#groups.delete(group)",
+      },
+    ],
+    violation: /has resolved before/,
+    seed: 1,
+  },
+  {
+    name: "rejected-item-stays",
+    bug: "the item of a rejected send stays in the queues of the required groups",
+    patches: [{ from: "for (const withdraw of this.#groups.values()) withdraw();", to: "" }],
+    violation: /its send had rejected/,
+    seed: 2,
+  },
+];
