@@ -1,3 +1,4 @@
+import { rawCodec } from "@mosaik/primitives";
 import "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
 import { warnings } from "../../discovery/test/cluster.ts";
@@ -175,6 +176,48 @@ describe('a send until "handled"', () => {
       expect(items).toEqual([0]);
     }));
 
+  it("is withdrawn if its handler throws, so that the retries do not pile up copies", () =>
+    inCluster(async (cluster) => {
+      const { hub, producer, startWorker } = await rig(cluster);
+      hub.streams.work(Raw, "decoders", (item, { attempt, signal }) =>
+        Promise.all([producer.send(item, { until: "handled", signal }), attempt < 4 && fail()]),
+      );
+      const source = hub.streams.produce(Raw);
+      await source.send(7);
+      await cluster.sleep(10_000);
+      const { items } = await startWorker();
+      await source.flush();
+      expect(items).toEqual([7]);
+    }));
+
+  it("waits for room however large the waiting items are", () =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const Blobs = defineStream<Uint8Array>("blobs", { codec: rawCodec });
+      const producer = streams.produce(Blobs, { requiredGroups: ["ledger"] });
+      const worker = streams.work(Blobs, "ledger", () => {});
+      const [blob, { signal }] = [new Uint8Array(4_000_000), new AbortController()];
+      await Promise.all(numbers(20).map(() => producer.send(blob, { until: "handled", signal })));
+      expect(worker.totals.completed).toBe(20);
+    }));
+
+  it("does not make its stage look stuck while a slow next stage keeps moving", () =>
+    inCluster(async (cluster) => {
+      const { hub, producer, startWorker } = await rig(cluster);
+      await startWorker(() => cluster.sleep(2_000));
+      hub.streams.work(
+        Raw,
+        "decoders",
+        (item, { signal }) => producer.send(item, { until: "handled", signal }),
+        { concurrency: 32 },
+      );
+      const { log, lines } = warnings();
+      const source = (await cluster.nodeWith({ log })).streams.produce(Raw);
+      await sendAll(source, 60);
+      await source.flush();
+      expect(lines).toEqual([]);
+    }));
+
   it("keeps no flush waiting and is no loss once it has aborted, even if its handler hangs", () =>
     inCluster(async (cluster) => {
       const { producer, startWorker, losses } = await rig(cluster);
@@ -233,7 +276,10 @@ describe("a closing producer", () => {
       if (hasWorker) await startWorker(fail);
       await sendAll(producer, 3);
       const call = sendHandled(producer, 3);
+      const flushed = producer.flush().catch((error: unknown) => error);
       expect(await timeOf(producer.close())).toBe(25_000);
+      expect(await flushed).toMatchObject({ code: "CLOSED" });
+      await expect(producer.flush()).rejects.toMatchObject({ code: "CLOSED" });
       expect(losses()).toEqual([{ group: "ledger", items: 3 }]);
       expect(call.outcome).toMatchObject({ code: "CLOSED", data: { item: 3 } });
     }),

@@ -30,6 +30,8 @@ export interface ItemRun {
    * `close()` has stopped waiting. The item then goes to another member. With `partitionBy`, the
    * handler has four seconds to return before that can happen. If it takes longer, a warning is
    * logged, and it may overlap with later items of its key.
+   *
+   * It also aborts when the handler has thrown, which ends the calls that it has left running.
    */
   readonly signal: AbortSignal;
 }

@@ -20,6 +20,8 @@ import type { GroupBatch, LiveGroup } from "./live-group.ts";
  */
 export class RequiredGroups {
   readonly all: readonly LiveGroup[];
+  /** The sequence of the first item that was lost when the producer closed, or infinity. */
+  lostFrom = Number.POSITIVE_INFINITY;
   readonly #context: ServiceContext;
   /** All calls that wait until "handled", including those that still wait for room. */
   readonly #sends = new Set<HandledSend>();
@@ -101,6 +103,7 @@ export class RequiredGroups {
   close(): void {
     this.#work[Symbol.dispose]();
     this.#rejectSends("the producer has closed");
+    this.lostFrom = Math.min(...this.all.map(({ queue }) => queue.position));
   }
 
   #wait(ms: number): Promise<boolean> {
