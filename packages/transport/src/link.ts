@@ -98,11 +98,13 @@ export class FramedLink<Value, Reasons extends ReasonTable>
   }
 
   get stalledMs(): number {
-    const { sentAt = Number.NEGATIVE_INFINITY, isWaiting } = this.#writer.channel;
+    const { sentAt = Number.NEGATIVE_INFINITY, deliveryMs = 0, isWaiting } = this.#writer.channel;
     const now = this.#init.clock.monotonic();
     // Bytes that wait for their turn get nearer to it with everything that the connection delivers.
     const deliveringUntil = this.#home.deliveringUntil(isWaiting ? now : sentAt);
-    return now - Math.max(sentAt, Math.min(now, deliveringUntil, sentAt + congestedMsMax));
+    // Once bytes have arrived, their time in flight must not turn into a stall: the peer could not answer any sooner.
+    const movingUntil = Math.max(deliveringUntil, sentAt + deliveryMs);
+    return now - Math.max(sentAt, Math.min(now, movingUntil, sentAt + congestedMsMax));
   }
 
   /** Bytes sent and received, and bytes that wait. */

@@ -119,3 +119,21 @@ test("a link whose route becomes much longer is full again after half a minute",
   await world.run(20_000);
   expect(received.bytes - before).toBeGreaterThan(0.9 * 20 * megabit.bytesPerSecond);
 });
+
+test("the time that its last bytes were in flight does not count as a stall once they have arrived", async () => {
+  const { world, network, sender, receiver, received } = await connect({ latencyMs: [10, 10] });
+  const link = await world.settle(sender.echo.context.open(Bulk, receiver.peer));
+  link.listen({ message: () => {}, closed: () => {} });
+  const deliver = async (bytes: number) => {
+    const total = received.bytes + bytes;
+    link.sendData(frame(frameKinds.data, new Uint8Array(bytes)));
+    await world.runUntil(() => received.bytes >= total, { withinMs: 2_000 });
+    await world.run(50);
+  };
+  await deliver(2_000_000); // the window grows, so the next bytes leave at once
+  network.change(megabit);
+  await deliver(100_000);
+  expect(link.stalledMs).toBeLessThan(200);
+  await world.run(2_000);
+  expect(link.stalledMs).toBeGreaterThanOrEqual(2_000);
+});

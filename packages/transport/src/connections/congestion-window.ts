@@ -2,6 +2,11 @@ import { congestionLimits } from "../config.ts";
 
 const { windowBytes } = congestionLimits;
 
+/** The round trip of a mark. It is 0 until the receipt has come. */
+export interface MarkTiming {
+  roundTripMs: number;
+}
+
 /** A mark that the peer has not answered yet. */
 interface PendingMark {
   /** The bytes that were sent between the previous mark and this mark. */
@@ -11,6 +16,7 @@ interface PendingMark {
   readonly inFlightBytes: number;
   /** True if it was sent into an empty link, so that its round trip replaces the shortest. */
   readonly isProbe: boolean;
+  readonly timing: MarkTiming;
 }
 
 /**
@@ -29,6 +35,8 @@ interface PendingMark {
  * message overtakes them too.
  */
 export class CongestionWindow {
+  /** The timing of the mark that will follow the bytes that are sent now. */
+  nextMark: MarkTiming = { roundTripMs: 0 };
   readonly #marks: PendingMark[] = [];
   #bytes: number = windowBytes.first;
   #inFlightBytes = 0;
@@ -93,7 +101,9 @@ export class CongestionWindow {
       sentAt: now,
       inFlightBytes: this.#inFlightBytes,
       isProbe,
+      timing: this.nextMark,
     });
+    this.nextMark = { roundTripMs: 0 };
     this.#unmarkedBytes = 0;
   }
 
@@ -104,6 +114,7 @@ export class CongestionWindow {
     this.#inFlightBytes -= mark.bytes;
     this.#confirmedUntil = mark.sentAt;
     const roundTripMs = now - mark.sentAt;
+    mark.timing.roundTripMs = roundTripMs;
     const sinceReceiptMs = now - this.#receiptAt;
     this.#receiptAt = now;
     if (mark.isProbe || roundTripMs < this.#roundTripMsMin) this.#roundTripMsMin = roundTripMs;

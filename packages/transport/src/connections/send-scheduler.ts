@@ -2,7 +2,7 @@ import type { Clock, Timer } from "@mosaik/primitives";
 import { microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import { coalesceBytesMax, congestionLimits, linkBacklogBytesMax } from "../config.ts";
 import type { Channel, ChannelListener } from "../transport.ts";
-import { CongestionWindow } from "./congestion-window.ts";
+import { CongestionWindow, type MarkTiming } from "./congestion-window.ts";
 
 /** The connection of a {@link SendScheduler}, as the scheduler uses it. */
 export interface SendSchedulerOwner {
@@ -128,6 +128,8 @@ class ScheduledChannel implements Channel {
   #writes: WaitingWrite[] = [];
   #waitingBytes = 0;
   #listener: ChannelListener | undefined;
+  /** The mark behind the last bytes that were passed on, until the next write. */
+  #lastMark: MarkTiming | undefined;
   #wasFull = false;
   /** An `ending` channel takes its turns until its last bytes are sent. */
   #state: "open" | "ending" | "over" = "open";
@@ -140,6 +142,10 @@ class ScheduledChannel implements Channel {
 
   get isWaiting(): boolean {
     return this.#writes.length > 0;
+  }
+
+  get deliveryMs(): number {
+    return this.#lastMark?.roundTripMs ?? 0;
   }
 
   get full(): boolean {
@@ -155,10 +161,10 @@ class ScheduledChannel implements Channel {
     if (this.#state !== "open") return true;
     if (this.#writes.length === 0 && this.#scheduler.admits(byteLength)) {
       this.#channel.write(bytes, sent);
-      this.sentAt = this.#scheduler.now;
-      this.#scheduler.sent(byteLength);
+      this.#countSent(byteLength);
     } else {
       if (!this.isWaiting) this.sentAt = this.#scheduler.now; // the wait begins now, not at the last write
+      this.#lastMark = undefined;
       this.#writes.push({ rest: bytes, heldBytes: byteLength, sent });
       this.#waitingBytes += byteLength;
       this.#scheduler.enlist(this);
@@ -177,11 +183,16 @@ class ScheduledChannel implements Channel {
       this.#waitingBytes -= piece.byteLength;
       this.#channel.write(piece, write.sent && releasing(write, piece.byteLength));
     }
-    this.sentAt = this.#scheduler.now;
-    this.#scheduler.sent(bytes);
+    this.#countSent(bytes);
     if (this.#writes.length > 0) return true;
     if (this.#state === "ending") this.#channel.end();
     return false;
+  }
+
+  #countSent(bytes: number): void {
+    this.sentAt = this.#scheduler.now;
+    this.#lastMark = this.#scheduler.window.nextMark;
+    this.#scheduler.sent(bytes);
   }
 
   notifyIfDrained(): void {

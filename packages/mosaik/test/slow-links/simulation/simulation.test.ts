@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { slowLinks } from "./workload.ts";
 
 // In even seeds, the link turns slow in mid-flow. More seeds: pnpm sim slow-links --seeds 200
-test.each([1, 2, 3, 4, 7, 22, 230, 278, 538])(
+test.each([1, 2, 3, 4, 7, 22, 230, 278, 538, 361205064])(
   "a slow link loses nothing and raises no alarm (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([slowLinks], seed);
