@@ -312,6 +312,26 @@ describe("a closing producer", () => {
       expect(call.outcome).toBe("handled");
     }));
 
+  it("tells a worker what was lost if items still move at the deadline of its node", () =>
+    inCluster(async (cluster) => {
+      const { hub, producer, losses } = await rig(cluster);
+      const gaps: unknown[] = [];
+      const worker = (await cluster.node()).streams.work(
+        Entries,
+        "ledger",
+        () => cluster.sleep(500),
+        {
+          onGap: ({ count }) => void gaps.push(count),
+        },
+      );
+      await worker.when.subscribed();
+      await sendAll(producer, 80);
+      await hub.close();
+      await cluster.sleep(30_000);
+      expect(gaps).toEqual([expect.any(Number)]);
+      expect(losses()).toEqual([{ group: "ledger", items: gaps[0] }]);
+    }));
+
   it.each([4_000, 60_000])("takes over the deadline of %i ms when its node closes", (timeoutMs) =>
     inCluster(async (cluster) => {
       const { hub, producer, losses, timeOf } = await rig(cluster);
