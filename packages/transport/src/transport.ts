@@ -238,7 +238,7 @@ export interface Channel {
   readonly full: boolean;
   /** @internal When bytes last left a channel that takes turns with others, or began to wait there, in milliseconds of the monotonic clock. */
   readonly sentAt?: number;
-  /** How long the peer took to confirm the last bytes that left, in milliseconds. It is 0 until then. */
+  /** @internal How long the peer took to confirm the last bytes that left, in milliseconds. It is 0 until then. */
   readonly deliveryMs?: number;
   /** @internal True while such a channel has bytes that wait for their turn. */
   readonly isWaiting?: boolean;
