@@ -46,6 +46,7 @@ import {
 } from "./jobs/queue/operations/transitions/registering.ts";
 import { rescueJobs } from "./jobs/queue/operations/transitions/rescuing.ts";
 import { expireEndedJobs } from "./jobs/queue/operations/transitions/retention.ts";
+import { endWaitsForWorkers } from "./jobs/queue/operations/transitions/retrying.ts";
 import { dropSchedulesOf } from "./jobs/schedule/firing-operations.ts";
 import { reportRuns } from "./jobs/worker/operations.ts";
 import { startChild, tellRelatives } from "./jobs/workflow/operations/family-operations.ts";
@@ -142,6 +143,7 @@ function wake(queue: QueueWrite): void {
     queue.move(id, job, { ...job, state: "waiting" });
   }
   for (const id of queue.dueJobs("sleeping", 0)) stepWriterOf(queue).wake(id);
+  endWaitsForWorkers(queue);
   expireDeclinedJobs(queue);
   stepWriterOf(queue).sweep();
   familyOf(queue).resume();

@@ -59,8 +59,7 @@ interface Arrival<Value> {
  * 3. A parked run has no slot. When its job wakes, it gets the next free slot before any new job does. If none comes
  *    soon, the handlers in the slots may be waiting for something that it holds, so it is handed over. If it holds a
  *    lock, it resumes without a slot instead.
- * 4. While this worker keeps failing and another is healthy, a parked run is handed over when its job wakes, unless it
- *    must stay.
+ * 4. A parked run is handed over when its job wakes if the queue prefers another worker, unless the run must stay.
  */
 export class Dispatcher<Value> {
   readonly #init: WorkerInit<Value> & RunInit<Value>;
@@ -287,8 +286,8 @@ export class Dispatcher<Value> {
     if (held === undefined) return;
     const isInTime = this.#host.startDeadline.allows(arrival.delivery);
     if (!isInTime || !this.#host.isWorking()) return this.#giveBack(token);
-    const handsOver = arrival.delivery.mayHandOver && this.#circuit.shouldHandOver;
-    if (handsOver && held.waitingRun?.mustStay === false) return this.#giveBack(token);
+    if (arrival.assignment.shouldHandOver && !held.waitingRun?.mustStay)
+      return this.#giveBack(token);
     if (this.#hasFreeSlot) return this.#run(held, arrival);
     if (held.waitingRun === undefined) return this.#giveBack(token);
     // The queue assigns the job of a parked run even if there is no free slot.

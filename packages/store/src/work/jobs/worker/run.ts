@@ -662,6 +662,7 @@ export class Run<Value> {
       error,
       progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
+      isRetryLast: lastAttempt(this.#retryBudget) === this.#assignment.attempt + 1,
       pauseMs,
       skipsCompensation: severity === "final-without-compensation",
       isInterrupted: this.#isFinalCrash(thrown) || undefined,

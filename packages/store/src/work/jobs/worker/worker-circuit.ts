@@ -29,8 +29,6 @@ export class WorkerCircuit {
   #trialTimer: Timer | undefined;
   /** The names of the steps whose latest attempts have succeeded. `undefined` stands for the code outside of steps. */
   readonly #workingSteps = new Set<string | undefined>();
-  /** The failures since the last success, including those of retries. */
-  #failedAttempts = 0;
 
   constructor(context: ServiceContext, queue: string, host: CircuitHost) {
     this.#context = context;
@@ -46,11 +44,6 @@ export class WorkerCircuit {
 
   get isOpen(): boolean {
     return this.#breaker.isOpen;
-  }
-
-  /** Retries count here, because a few workflows would never open the circuit, and would use up their attempts on this worker. */
-  get shouldHandOver(): boolean {
-    return this.#failedAttempts >= workerCircuit.failures;
   }
 
   /** The `trialSlots` of a worker that holds this many jobs. */
@@ -91,7 +84,6 @@ export class WorkerCircuit {
   /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
   failed(error: unknown, isRetry: boolean, step?: string): void {
     this.#workingSteps.delete(step);
-    this.#failedAttempts++;
     if (isRetry) return this.#watch.failAgain(error);
     const { clock, log } = this.#context;
     this.#watch.fail(error);
@@ -107,7 +99,6 @@ export class WorkerCircuit {
   reset(): void {
     if (this.#breaker.isOpen) this.#host.changed();
     this.#breaker.succeed();
-    this.#failedAttempts = 0;
   }
 
   close(): void {

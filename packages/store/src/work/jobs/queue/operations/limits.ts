@@ -81,6 +81,10 @@ export const queueLimits = {
   idleWorkerWaitMs: 60_000,
   /** How often a suspect that waits for the workers of other queues looks again, in milliseconds. */
   suspectRetryMs: 1_000,
+  /** How long a last attempt waits for another worker, in milliseconds. That worker may be busy for hours. */
+  lastAttemptWaitMs: 300_000,
+  /** How many of the newest jobs are examined for a trial. Each costs a read, and jobs that have run are rarely the newest. */
+  trialCandidates: 32,
   /** How long a job stays declined before it becomes a dead letter, in milliseconds. It outlasts a long weekend. */
   declinedMs: (7 * 86_400_000) as number,
   /** The longest stored reason of a decline, in characters. */

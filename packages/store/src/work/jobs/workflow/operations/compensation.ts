@@ -71,7 +71,7 @@ export function applyCompensations(table: Table, job: JobRecord, now: number): J
     const cause: Cause = { error, failures, losses, sequence: flow.sequence };
     table.put(sectionPrefix(flow.stepLog, "cause"), layout.encode(causeLayout, cause));
     // The job has used up its attempts or its losses, and the compensations need their own.
-    const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0 } as const;
+    const fresh = { state: "waiting", atMs: now, failures: 0, losses: 0, retry: null } as const;
     return { ...job, ...fresh, isResuming: true, flow: { ...flow, ending: state } };
   }
   // A compensation has failed. The dead letter keeps its `ending`, so that a retry goes on compensating.

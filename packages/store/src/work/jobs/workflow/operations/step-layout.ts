@@ -33,7 +33,11 @@ import {
   type ReadonlyTable,
 } from "../../../../engine/table.ts";
 import { counterLayout, errorTextLayout } from "../../queue/operations/records/fields.ts";
-import type { JobRecord } from "../../queue/operations/records/job-record.ts";
+import {
+  type JobRecord,
+  type PendingRetry,
+  pendingRetryLayout,
+} from "../../queue/operations/records/job-record.ts";
 import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 
 /** What a record of a step log stands for. */
@@ -88,6 +92,8 @@ export interface StepRecord {
   readonly attempts: number;
   /** How often a step has asked to be retried later, which costs it no attempt. */
   readonly postponements: number;
+  /** It is set after a failed attempt, and passes to the job when the backoff ends. */
+  readonly retry?: PendingRetry | undefined;
   /** The number of restarts of the job before this record was first stored. It is a part of the idempotency key. */
   readonly generation: number;
   readonly hasCompensation: boolean;
@@ -146,6 +152,7 @@ export const stepLayout: Layout<StepRecord> = layout.struct({
   dueAt: counterLayout,
   attempts: counterLayout,
   postponements: counterLayout,
+  retry: layout.optional(pendingRetryLayout),
   generation: counterLayout,
   hasCompensation: layout.flag,
   isInDoubt: layout.flag,

@@ -21,6 +21,8 @@ export interface StepChange {
   readonly tookMs?: number | undefined;
   readonly postponements?: number | undefined;
   readonly dueInMs?: number | undefined;
+  /** It is set if a failed attempt will be retried, and says whether that retry will be the last attempt. */
+  readonly isRetryLast?: boolean | undefined;
   /** How long the whole queue has to wait. */
   readonly pauseMs?: number | undefined;
   readonly output?: Uint8Array | undefined;
@@ -83,6 +85,7 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
     tookMs: layout.optional(durationLayout),
     postponements: layout.optional(counterLayout),
     dueInMs: layout.optional(durationLayout),
+    isRetryLast: layout.optional(layout.flag),
     pauseMs: layout.optional(durationLayout),
     output: layout.optional(outputLayout),
     error: layout.optional(errorTextLayout),

@@ -210,6 +210,8 @@ export class StepWriter {
       state,
       atMs: state === job.state ? job.atMs : now,
       isResuming: true,
+      // A run that has seen every outcome has made the retries that were due.
+      retry: flow.sequence > sequence ? job.retry : null,
       flow: { ...flow, wakeAt: wakeAt === neverMs ? 0 : wakeAt, isParked, holdsLock, loggedLines },
     });
   }
@@ -317,6 +319,7 @@ export class StepWriter {
       postponements = 0,
       output = null,
       error = "",
+      isRetryLast,
     } = change;
     const { now } = this.#context;
     const job = this.#job(id);
@@ -352,6 +355,7 @@ export class StepWriter {
       dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
       attempts,
       postponements,
+      retry: isRetryLast === undefined ? undefined : { failedOn: job.worker, mayWait: isRetryLast },
       generation: before?.generation ?? flow.generation,
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,
@@ -386,6 +390,8 @@ export class StepWriter {
     this.#host.change(id, {
       ...job,
       losses,
+      // The run has got further, so the retry for which it was assigned is under way or over.
+      retry: null,
       error: errorAfter(job, before, step),
       flow: {
         ...flow,
@@ -564,6 +570,10 @@ export class StepWriter {
     const endedAt = outcome.state === "waiting" ? 0 : this.#context.now;
     this.#replace(id, name, step, { ...step, ...outcome, sequence, endedAt });
     this.#changeFlow(id, { sequence });
+    if (step.retry === undefined) return;
+    const job = this.#job(id);
+    // If several backoffs have ended, a last attempt decides where the job runs.
+    if (!job.retry?.mayWait) this.#host.change(id, { ...job, retry: step.retry });
   }
 
   /** Lets a job know that its step log has a new outcome. */

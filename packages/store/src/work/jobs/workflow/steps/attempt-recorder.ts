@@ -1,5 +1,6 @@
 import { equalBytes, inspectable } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
+import { retryDefaults } from "../../config.ts";
 import { describeFailure, isPermanent, PermanentError, postponementsMax } from "../../failure.ts";
 import { queueMetrics } from "../../metrics.ts";
 import { retryDelayMs } from "../../queue/settings.ts";
@@ -133,7 +134,8 @@ export class AttemptRecorder {
 
     const dueInMs = later?.delayMs ?? backoffMs;
     log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
-    return { ...failure, state: "waiting", dueInMs };
+    const isRetryLast = number + 1 === (step.settings.retry.attempts ?? retryDefaults.attempts);
+    return { ...failure, state: "waiting", dueInMs, isRetryLast };
   }
 
   /**

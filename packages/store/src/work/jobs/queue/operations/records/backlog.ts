@@ -1,5 +1,17 @@
-import { afterAllKeys, compareKeys, type Key, type Table } from "../../../../../engine/table.ts";
-import { indexKey, type JobIndex, readIndex } from "./job-index.ts";
+import {
+  afterAllKeys,
+  compareKeys,
+  counterKey,
+  type Key,
+  type Table,
+} from "../../../../../engine/table.ts";
+import {
+  indexKey,
+  indexPrefixes,
+  type JobIndex,
+  readIndex,
+  readIndexBackwards,
+} from "./job-index.ts";
 import type { JobRecord } from "./job-record.ts";
 import { plainWaitingEnd } from "./key-record.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
@@ -50,6 +62,15 @@ export class Backlog {
     this.store();
     this.#index.store();
     return (start, limit) => readIndex(this.#table, { start, end: plainWaitingEnd }, limit);
+  }
+
+  /** The last index keys of a rank, with the newest job first. */
+  newest(rank: number, limit: number): Key[] {
+    this.store();
+    this.#index.store();
+    const start = indexPrefixes.waiting + counterKey(rank);
+    const end = indexPrefixes.waiting + counterKey(rank + 1);
+    return readIndexBackwards(this.#table, { start, end }, limit);
   }
 
   /** Passes the jobs that are still waiting on to the index and the ages. */

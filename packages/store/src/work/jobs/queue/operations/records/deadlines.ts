@@ -14,7 +14,7 @@ export function deadlineFrom(dueMs: number, ms: number | undefined): JobDeadline
 }
 
 /** When a job fails unless it has ended; `undefined` if never. Undoing its steps must not be cut short. */
-function deadlineOf(job: JobRecord): number | undefined {
+export function deadlineOf(job: JobRecord): number | undefined {
   if (job.deadline === null || hasEnded(job.state) || isCompensating(job)) return undefined;
   return job.deadline.atMs;
 }

@@ -53,6 +53,7 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
  * The ranks at the front of the waiting jobs. `parked`: its handler waits in the memory of a worker, and may hold
  * resources there. `suspect`: the job has lost so many runs that it may be what kills its
  * workers. `lastRun`: one more lost run makes it a dead letter. The other jobs follow by their priorities.
+ * Each priority has two ranks, of which the first is for the jobs that are set aside; see retrying.ts.
  */
 export const ranks = { parked: 0, lastRun: 1, suspect: 2, firstPriority: 3 } as const;
 
@@ -62,7 +63,8 @@ export function rankOf(job: JobRecord): number {
   if (isParked(job)) return ranks.parked;
   if (losses >= queueLimits.losses - 1) return ranks.lastRun;
   if (losses >= queueLimits.suspectLosses) return ranks.suspect;
-  return ranks.firstPriority + queueLimits.priority - priority;
+  const asideRank = ranks.firstPriority + 2 * (queueLimits.priority - priority);
+  return job.asideUntil === undefined ? asideRank + 1 : asideRank;
 }
 
 /** The time in the index for a sleeping job that waits for no time. */
@@ -95,6 +97,11 @@ export function offerKeys(id: Key, job: JobRecord): Key[] {
     queueKeys.declinedByPlace + counterKey(rankOf(job)) + rest,
     queueKeys.declinedByVersion + counterKey(job.decline.version) + rest,
   ];
+}
+
+/** The further index key of a job that is set aside, by which its wait ends. */
+export function asideKey(id: Key, { order }: JobRecord, untilMs: number): Key {
+  return queueKeys.aside + counterKey(untilMs) + counterKey(order) + id;
 }
 
 /** The prefix of the index keys of the jobs that a worker is running. */

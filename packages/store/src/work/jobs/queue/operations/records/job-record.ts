@@ -91,6 +91,20 @@ export const jobProgressLayout: Layout<JobProgress> = layout.struct({
   sequence: counterLayout,
 });
 
+/** The attempt of a job or step that follows a failure. */
+export interface PendingRetry {
+  /** The worker on which the previous attempt has failed. */
+  readonly failedOn: number;
+  /** Whether it is the last attempt, and has not used up its wait for another worker. */
+  readonly mayWait: boolean;
+}
+
+/** The layout of a {@link PendingRetry}. */
+export const pendingRetryLayout: Layout<PendingRetry> = layout.struct({
+  failedOn: counterLayout,
+  mayWait: layout.flag,
+});
+
 /** A job as it is stored. */
 export interface JobRecord {
   readonly state: JobState;
@@ -132,6 +146,10 @@ export interface JobRecord {
   /** When its present attempt began, and the worker that has run it last. The time is 0 if that attempt is stored. */
   readonly startedMs: number;
   readonly ranOn: number;
+  /** It is set if its next run retries the job or a step. It outlasts the assignment, which may be given back. */
+  readonly retry: PendingRetry | null;
+  /** Until when this waiting job is set aside for another worker; see retrying.ts. */
+  readonly asideUntil?: number | undefined;
   /** The last error. */
   readonly error: string;
   /** The numbers of the attempts and of the pages of its log that were ever stored. */
@@ -323,6 +341,8 @@ const jobFields = {
   token: counterLayout,
   startedMs: counterLayout,
   ranOn: counterLayout,
+  retry: layout.nullable(pendingRetryLayout),
+  asideUntil: layout.optional(counterLayout),
   error: errorTextLayout,
   storedAttempts: counterLayout,
   logPages: counterLayout,

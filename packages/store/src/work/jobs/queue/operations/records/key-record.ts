@@ -43,7 +43,7 @@ export const keyRecordLayout: Layout<KeyRecord> = layout.struct({
 });
 
 /** In the index of waiting jobs, the numbers from this one on are not ranks, but stand for the lines of keys. */
-const firstLine = 3e15;
+const firstLine = 4.1e15;
 
 /** The end of the waiting jobs that have no key. */
 export const plainWaitingEnd: Key = indexPrefixes.waiting + counterKey(firstLine);

@@ -47,6 +47,8 @@ export interface JobAssignment {
   readonly loggedLines: number;
   /** The token of the job's suspended run on this worker, which continues if it is still in memory; 0 if there is none. */
   readonly continues: number;
+  /** Whether that run is parked, and should leave the job to another worker. Only its worker knows whether it can. */
+  readonly shouldHandOver?: boolean | undefined;
   /** The value of the job. It is empty if `omittedBytes` is set. */
   readonly value: Uint8Array;
   /** The size of a value that is too large for the mailbox. The worker reads such a value from its job. */
@@ -61,8 +63,6 @@ export interface JobDelivery {
   readonly startBy: number;
   /** The token of an assignment whose arrival the worker has to confirm before it gets more jobs; 0 if there is none. */
   readonly awaitedToken: number;
-  /** Whether some of the jobs continue suspended runs, and another worker is healthy and could take them. */
-  readonly mayHandOver: boolean;
   readonly assignments: readonly JobAssignment[];
 }
 
@@ -89,7 +89,6 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
     assignedAt: counterLayout,
     startBy: counterLayout,
     awaitedToken: counterLayout,
-    mayHandOver: layout.flag,
     assignments: layout.list(
       layout.struct({
         ...runFields,
@@ -105,6 +104,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         hasRecords: layout.flag,
         loggedLines: counterLayout,
         continues: counterLayout,
+        shouldHandOver: layout.optional(layout.flag),
         value: jobValueLayout,
         omittedBytes: layout.optional(counterLayout),
         trace: layout.nullable(layout.bytes()),

@@ -54,6 +54,7 @@ export function newRecord(
     token: 0,
     startedMs: 0,
     ranOn: 0,
+    retry: null,
     error: "",
     storedAttempts: 0,
     logPages: 0,

@@ -111,7 +111,7 @@ export interface QueueHead {
   wakeAt: number;
   /** No job starts before this time, because a handler was told to wait. */
   pausedUntil: number;
-  /** When a job was last given to a worker that was not being avoided. */
+  /** When a job was last given to a worker that was not being avoided, or was set aside instead. */
   assignedAt: number;
   /** The latest series of failed attempts, or `null` if something has succeeded since. */
   failing: FailureSeries | null;

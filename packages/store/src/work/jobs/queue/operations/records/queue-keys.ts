@@ -25,6 +25,7 @@
  * | `w`, `d`, `b`, `Z`, `W`, `c`, `f` or `x`, … | a page of the index of a state; see job-index.ts |
  * | `w` line, order, id | the rank of a waiting job with a key; the lines sort after all pages |
  * | `E` time, … | a page of the index of deadlines; see deadlines.ts |
+ * | `_` time, … | a page of the index of the jobs that are set aside; see retrying.ts |
  * | `X` or `Y`, … | a page of an index by which declined jobs are offered; see declining.ts |
  * | `V` version, worker | nothing: the index of workers by the version up to which they were offered the declined jobs |
  * | `K` key | the `KeyRecord` of a key that is in use |
@@ -77,6 +78,7 @@ export const queueKeys = {
   profile: "m",
   formerWorkers: "M",
   deadline: "E",
+  aside: "_",
   age: "g",
   mailbox: "a",
   worker: "k",

@@ -353,6 +353,10 @@ export class QueueWorkers {
     return index === queueKeys.barredWorker ? !this.hasHealthyWorker() : index !== undefined;
   }
 
+  isHealthy(number: number): boolean {
+    return healthIndexOf(this.get(number)) !== undefined;
+  }
+
   isAvoided(number: number): boolean {
     return (
       this.#head.openCircuits > 0 && hasOpenCircuit(this.get(number)) && this.hasHealthyWorker()
@@ -377,9 +381,9 @@ export class QueueWorkers {
     }
   }
 
-  /** The free worker whose turn it is. */
-  nextFree(): number | undefined {
-    return this.listFree(1, this.#head.lastWorker + 1)[0] ?? this.listFree(1)[0];
+  /** The free worker whose turn it is, or whose turn follows a given worker's. */
+  nextFree(after: number = this.#head.lastWorker): number | undefined {
+    return this.listFree(1, after + 1)[0] ?? this.listFree(1)[0];
   }
 
   /** The first free workers, from a number on. */

@@ -21,6 +21,7 @@ import { countStart, forgetStarts, rateLimitedUntil } from "../records/rate-limi
 import { mayGetJobs, workerForSuspect, workerWithRetainedRun } from "./choosing-workers.ts";
 import { DeclinedJobOffers } from "./declining.ts";
 import type { QueueWrite } from "./queue-write.ts";
+import { setAside, workerForRetry } from "./retrying.ts";
 
 /** What one write has given to the workers so far. */
 interface HandedOut {
@@ -59,11 +60,9 @@ export function assignJobs(queue: QueueWrite): void {
   for (const [number, assignments] of handedOut.byWorker) {
     const { startWithinMs, awaitedToken } = workers.get(number);
     const startBy = assignedAt + startWithinMs;
-    const mayHandOver =
-      assignments.some(({ continues }) => continues !== 0) && workers.hasHealthyWorker(number);
     // Trials must not hide that the handlers of all other workers hang.
     if (!workers.isAvoided(number)) head.assignedAt = assignedAt;
-    postDelivery(table, number, { assignedAt, startBy, awaitedToken, mayHandOver, assignments });
+    postDelivery(table, number, { assignedAt, startBy, awaitedToken, assignments });
   }
 }
 
@@ -78,7 +77,8 @@ function suppliesOf(queue: QueueWrite, handedOut: HandedOut): Supply[] {
 
 function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   const { head, workers } = queue;
-  const readBacklog = queue.backlog.reader(head.counts.waiting - head.keys.waiting);
+  const openBacklog = () => queue.backlog.reader(head.counts.waiting - head.keys.waiting);
+  let readBacklog = openBacklog();
   // The first rank that may still start, and the first job without a key that may.
   let start = indexPrefixes.waiting;
   let plainStart = start;
@@ -105,22 +105,88 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
         break;
       }
       const isSuspect = rank < ranks.firstPriority;
-      const number = isSuspect
-        ? workerForSuspect(queue, job)
-        : (workerWithRetainedRun(queue, job) ?? free);
-      const { lastWorker } = head;
-      // Suspects that no worker can take must not hold up the other jobs.
-      if (number === undefined) start = indexPrefixes.waiting + counterKey(rank + 1);
-      else handOut(handedOut, number, startRun(queue, id, job, number));
-      // A job that returns to its handler takes nobody's turn.
-      if (!isSuspect && number !== free) head.lastWorker = lastWorker;
+      const trial = !isSuspect && workers.isAvoided(free) ? jobForTrial(queue, rank) : undefined;
+      if (trial !== undefined) {
+        handOut(handedOut, free, startRun(queue, trial, queue.indexedJob(trial), free));
+        readBacklog = openBacklog(); // the old reader would still find that job
+        break;
+      }
+      const outcome = isSuspect
+        ? dealSuspect(queue, handedOut, id, job)
+        : dealJob(queue, handedOut, id, job, free);
       if (job.key === null) plainStart = keyAfter(key);
+      // The next job of the key may belong to a rank that this write has passed.
+      else if (
+        outcome === "started" &&
+        start !== indexPrefixes.waiting &&
+        queue.rules.keyConcurrency > 1
+      )
+        queue.wakeBy(queue.context.now);
+      // Jobs that wait for certain workers must not hold up the other jobs.
+      if (outcome === "waits") start = indexPrefixes.waiting + counterKey(rank + 1);
       // A suspect may have taken a slot of the worker whose turn it is, or reserved all of them.
-      if (isSuspect) break;
+      if (isSuspect || outcome !== "started") break;
       if (workers.get(free).awaitedToken !== 0) break;
     }
     if (!hasFound) return;
   }
+}
+
+/** What has become of a job whose turn it was. If it `waits`, so does the rest of its rank. */
+type TurnOutcome = "started" | "set-aside" | "waits";
+
+function dealSuspect(
+  queue: QueueWrite,
+  handedOut: HandedOut,
+  id: Key,
+  job: JobRecord,
+): TurnOutcome {
+  const number = workerForSuspect(queue, job);
+  if (number === undefined) return "waits";
+  handOut(handedOut, number, startRun(queue, id, job, number));
+  return "started";
+}
+
+/** Gives a job to the worker whose turn it is, unless the job prefers another worker. */
+function dealJob(
+  queue: QueueWrite,
+  handedOut: HandedOut,
+  id: Key,
+  job: JobRecord,
+  free: number,
+): TurnOutcome {
+  const { head, workers, context } = queue;
+  const usual = workerWithRetainedRun(queue, job) ?? free;
+  const number = workerForRetry(queue, job, usual);
+  if (number !== undefined) {
+    const { lastWorker } = head;
+    handOut(handedOut, number, startRun(queue, id, job, number));
+    // A job that returns to its handler takes nobody's turn.
+    if (number === usual && usual !== free) head.lastWorker = lastWorker;
+    return "started";
+  }
+  if (job.asideUntil !== undefined) return "waits";
+  setAside(queue, id, job);
+  handedOut.jobs++;
+  // The job could have started, so its wait is no sign that the handlers of the other workers hang.
+  if (!workers.isAvoided(free)) head.assignedAt = context.now;
+  return "set-aside";
+}
+
+/**
+ * The newest job of a rank that has no key and has never run. The first job may belong to the batch of bad inputs that
+ * has opened the circuit, and would say nothing about the worker.
+ */
+function jobForTrial(queue: QueueWrite, rank: number): Key | undefined {
+  // Programs rely on the order of events, and on the order of jobs under a global concurrency.
+  if (queue.isSupplied || queue.rules.concurrency > 0) return undefined;
+  return queue.backlog
+    .newest(rank, queueLimits.trialCandidates)
+    .map(idInIndex)
+    .find((id) => {
+      const job = queue.indexedJob(id);
+      return job.attempt === 0 && !queue.isAboutToBeCancelled(job);
+    });
 }
 
 /**
@@ -139,7 +205,10 @@ function continueParked(queue: QueueWrite, handedOut: HandedOut, id: Key, job: J
   // The running jobs may be waiting for something that the parked handler holds. So it has to let go, or, if that would
   // end a lock in silence, to go on beside them.
   if (isReachable && (!isBlocked || job.flow?.holdsLock === true)) {
-    handOut(handedOut, job.worker, startRun(queue, id, job, job.worker));
+    const shouldHandOver =
+      queue.workers.isAvoided(job.worker) || workerForRetry(queue, job, job.worker) !== job.worker;
+    const assignment = startRun(queue, id, job, job.worker);
+    handOut(handedOut, job.worker, shouldHandOver ? { ...assignment, shouldHandOver } : assignment);
     return true;
   }
   queue.dismiss(job);

@@ -38,6 +38,8 @@ export type Report = {
       readonly kind: "failed";
       readonly error: string;
       readonly retryInMs: number | null;
+      /** Whether the retry will be the last attempt. */
+      readonly isRetryLast?: boolean | undefined;
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
       /** Whether a dead letter keeps its steps in effect and its children running. */
@@ -75,6 +77,7 @@ export const reportLayout: Layout<Report> = layout.variant("kind", {
     ...reportFields,
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
+    isRetryLast: layout.optional(layout.flag),
     pauseMs: layout.optional(durationLayout),
     skipsCompensation: layout.optional(layout.flag),
     isInterrupted: layout.optional(layout.flag),
@@ -230,7 +233,18 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
           : queue.dueIn(retryInMs);
       if (retryInMs !== null) noteRetry(queue.head, job, atMs);
       const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
-      const after: JobRecord = { ...failed, failures: job.failures + 1, ...withoutRun, ...next };
+      // The events of a consumer group go to whichever worker is free.
+      const retry =
+        retryInMs === null || queue.isSupplied
+          ? null
+          : { failedOn: job.worker, mayWait: report.isRetryLast === true };
+      const after: JobRecord = {
+        ...failed,
+        retry,
+        failures: job.failures + 1,
+        ...withoutRun,
+        ...next,
+      };
       if (retryInMs === null && report.skipsCompensation)
         return queue.failWithoutCompensation(id, job, after);
       return queue.move(id, job, after);

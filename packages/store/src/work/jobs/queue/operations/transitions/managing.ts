@@ -188,6 +188,7 @@ export function retryJob(
     startedMs: 0,
     isResuming: false,
     isInterrupted: undefined,
+    retry: null,
     failures: 0,
     losses: 0,
     postponements: 0,

@@ -18,6 +18,7 @@ import { releaseName, takeName } from "../records/duplicates.ts";
 import { joinGroup, leaveGroup } from "../records/failure-groups.ts";
 import { sampleQueue } from "../records/history.ts";
 import {
+  asideKey,
   idInIndex,
   indexKey,
   indexPrefixes,
@@ -377,7 +378,11 @@ export class QueueWrite {
 
   #enter(id: Key, entering: JobRecord): void {
     const failureGroup = entering.state === "failed" ? joinGroup(this, id, entering) : 0;
-    const job = entering.failureGroup === failureGroup ? entering : { ...entering, failureGroup };
+    let job = entering.failureGroup === failureGroup ? entering : { ...entering, failureGroup };
+    if (job.asideUntil !== undefined) {
+      if (job.state === "waiting") this.index.add(asideKey(id, job, job.asideUntil));
+      else job = { ...job, asideUntil: undefined };
+    }
     const { state, key, atMs, decline } = job;
     // In any other state, the job begins anew with all workers.
     const keepsDecline = decline === null || state === "declined" || state === "running";
@@ -406,6 +411,7 @@ export class QueueWrite {
     this.head.counts[state]--;
     if (job.failureGroup !== 0) leaveGroup(this, id, job);
     if (state === "waiting" && isParked(job)) this.head.woken--;
+    if (job.asideUntil !== undefined) this.index.remove(asideKey(id, job, job.asideUntil));
     // A result belongs to the state that the job is leaving.
     deleteOutput(this.table, id, job);
     if (job.unique !== null) releaseName(this.table, job.unique, job);
