@@ -72,10 +72,18 @@ export const pendingCallsMax = 65_536;
 export const inputBytesMax = 256 * 1024 * 1024;
 
 /**
- * How long a function sheds old calls after the last call that expired or was shed, in milliseconds.
- * It is the default timeout, so it outlasts the work that was accepted in between.
+ * How long a function sheds old calls after the last call that expired, or was shed while the
+ * function was busy, in milliseconds. It is the default timeout, so it outlasts the work that was
+ * accepted in between.
  */
 export const sheddingMs = 10_000;
+
+/**
+ * A function counts as busy for `sheddingMs` after a turn of the event loop that started its calls
+ * has lasted this share of a refused call's timeout. In an overload, turns grow to between a quarter
+ * and half of the timeout.
+ */
+export const busyTurnShare = 0.1;
 
 /** Default of `maxConcurrent`: more calls than a process handles well, few enough for its memory. */
 export const maxConcurrentDefault = 16_384;

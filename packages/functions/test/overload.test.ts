@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { isMosaikError } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { ProblemsSection } from "@mosaik/transport/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, inject, it } from "vitest";
 import { defineFunction, functions, itemsOf, type ServeOptions } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -160,17 +160,84 @@ describe("once a call has expired before it could start", () => {
       expect(await callInPause(100, 1_500)).toEqual(["UNKNOWN_OUTCOME", "ok"]);
     }));
 
-  it("the shedding ends after ten seconds without an expired or a shed call", () =>
+  it("refusals do not prolong the shedding of an idle function", () =>
     inCluster(async (cluster) => {
       const { callInPause } = await start(cluster, waiting);
       await callInPause(900);
       const outcomes: string[] = [];
-      for (const restMs of [8_500, 8_500, 9_000]) {
+      for (const restMs of [8_500, 0]) {
         await cluster.sleep(restMs);
         outcomes.push(...(await callInPause(1_500)));
       }
-      expect(outcomes).toEqual(["no-capacity", "no-capacity", "ok"]);
+      expect(outcomes).toEqual(["no-capacity", "ok"]);
     }));
+
+  it("further expired calls prolong the shedding of an idle function", () =>
+    inCluster(async (cluster) => {
+      const { callInPause } = await start(cluster, waiting);
+      for (let left = 2; left > 0; left--) {
+        await callInPause(900);
+        await cluster.sleep(8_500);
+      }
+      expect(await callInPause(1_500)).toEqual(["no-capacity"]);
+    }));
+
+  it.each([
+    ["prolongs the shedding for ten seconds after a long turn", blocking, 160, "no-capacity"],
+    ["does not prolong the shedding after a short turn", blocking, 140, "ok"],
+    ["does not prolong the shedding after a call that only waits", waiting, 160, "ok"],
+  ])("a refusal %s", (_, handler, ms, second) =>
+    inCluster(async (cluster) => {
+      const { call, callInPause } = await start(cluster, handler);
+      await callInPause(900);
+      await call(ms);
+      await call(0); // a later turn must not hide the long turn
+      const outcomes: string[] = [];
+      for (let left = 3; left > 0; left--) {
+        await cluster.sleep(8_000);
+        outcomes.push(...(await callInPause(1_500)));
+      }
+      expect(outcomes).toEqual(["no-capacity", second, "ok"]);
+    }),
+  );
+});
+
+const seeds = Array.from({ length: 20 }, (_, index) => index + 1).slice(0, inject("seedsMax"));
+
+describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", (seed) => {
+  it("takes uploads that need most of their timeout", () =>
+    inCluster(
+      async (cluster) => {
+        const Upload = defineFunction<Uint8Array, void>("upload");
+        const [server, device] = [await cluster.node(), await cluster.node()];
+        server.functions.serve(Upload, () => {});
+        const upload = async (bytes: number): Promise<string> => {
+          await cluster.sleep(1_000);
+          return outcomeOf(device.functions.call(Upload, new Uint8Array(bytes)));
+        };
+        expect(await upload(750_000)).toBe("ok");
+        expect(await upload(1_300_000)).toBe("UNKNOWN_OUTCOME");
+        expect(await upload(750_000)).toBe("no-capacity");
+        for (let left = 10; left > 0; left--) expect(await upload(750_000)).toBe("ok");
+        expect(server.status.value.problems).toEqual([]);
+      },
+      { seed, latencyMs: [10, 30], bytesPerSecond: 125_000 },
+    ));
+
+  it("serves a distant caller whose round trip needs most of its timeout", () =>
+    inCluster(
+      async (cluster) => {
+        const { call, callInPause, offer, problems } = await start(cluster, waiting);
+        expect(await call(0, 500)).toBe("ok");
+        await callInPause(500);
+        const shedding = await offer(2, 10, () => call(0, 500));
+        expect(await shedding.outcomes[0]).toBe("no-capacity");
+        const { outcomes } = await offer(2, 60, () => call(0, 500));
+        await expectAllOk(outcomes);
+        expect(problems()).toEqual([]);
+      },
+      { seed, latencyMs: [140, 160] },
+    ));
 });
 
 /** Calls per second. */

@@ -261,6 +261,7 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("no-capacity");
     call.inputBytes = this.#windowBytes ?? call.inputBytes;
     if (!this.#hasRoom(call, "running")) return this.#refuse("no-capacity");
+    this.#shedder.start();
     // Calls of many requests arrive together, so each call gets its own empty context.
     return detached(() => this.#start(call, value, send));
   }
