@@ -57,7 +57,11 @@ export interface CallOptions {
    * seconds of silence.
    */
   readonly timeoutMs?: number;
-  /** Cancels the call when it aborts. The handler's `signal` then aborts as well. */
+  /**
+   * Cancels the call when it aborts. The handler's `signal` then aborts as well. A `TimeoutError`,
+   * as from `AbortSignal.timeout()`, counts towards avoiding the handler, if the call was sent and
+   * has received nothing.
+   */
   readonly signal?: AbortSignal;
   /**
    * Filters the handlers that may get the call. `allow.serve` of the definition applies as well.

@@ -391,7 +391,13 @@ export class PendingCall implements OutgoingCall {
   }
 
   #abort(reason: unknown): void {
-    this.#withdraw();
+    const current = this.#current;
+    if (current !== undefined) {
+      const isSent = !current.link.cancel(current.number);
+      // Once a call streams, its handler has responded, and a time limit is an ordinary way to end it.
+      if (isSent && !this.#isStreaming && isTimeout(reason)) this.#countFailure(current.handler);
+      else current.handler.release();
+    }
     this.#settle("aborted");
     this.#reject(reason);
   }
@@ -514,6 +520,12 @@ const failureTexts: Readonly<Record<Exclude<CallFailure, "closed">, string>> = {
   invalid: "returned a value that does not fit its schema or codec",
   "not-allowed": "was stopped, because its `allow` no longer allows this node",
 };
+
+/** True for the reason of `AbortSignal.timeout()`. It may come from another realm, where `instanceof` fails. */
+function isTimeout(reason: unknown): boolean {
+  if (typeof reason !== "object" || reason === null) return false;
+  return "name" in reason && reason.name === "TimeoutError";
+}
 
 /** Summarises how often each reason occurs, such as `no-capacity: 2, unreachable: 1`. */
 function summary(refusals: ReadonlyMap<PeerId, HandlerRefusal>): string {
