@@ -232,6 +232,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     titles: {
       "group-N": "A group, with callers on N of the nodes",
       "blocking-N": "A handler that blocks its process, with callers on N of the nodes",
+      "awaiting-N": "A handler that blocks after an `await`, with callers on N of the nodes",
       "pool-N": "A pool with `maxConcurrent`, with callers on N of the nodes",
     },
     sides: {},

@@ -1,7 +1,7 @@
 import type { Access } from "../data/calls.ts";
 
 /** What is overloaded. */
-export const targets = ["group", "blocking", "pool"] as const;
+export const targets = ["group", "blocking", "awaiting", "pool"] as const;
 
 /** How many requests each target can handle in a second. */
 export const capacity = 25;

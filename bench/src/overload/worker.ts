@@ -35,6 +35,12 @@ function block(ms: number): void {
   Atomics.wait(cell, 0, 0, ms);
 }
 
+/** Blocks in a later turn of the event loop than the turn that started its call, as after a query. */
+async function blockAfterAwait(): Promise<void> {
+  await sleep(1);
+  block(workMs);
+}
+
 /** A pool that does not drop the work of callers who have given up. */
 function createPool(): () => Promise<void> {
   const connections = Array.from({ length: poolSize }, () => Promise.resolve());
@@ -106,6 +112,7 @@ const answers: Answers<Calls> = {
       const key = parseGroupKey(setup.groupKey);
       await node.groups.join(Book, { key, founders: 1, storage: "memory" });
     } else if (setup.target === "blocking") node.functions.serve(Work, () => block(workMs));
+    else if (setup.target === "awaiting") node.functions.serve(Work, blockAfterAwait);
     else node.functions.serve(Work, createPool(), { maxConcurrent: 2 * capacity });
     return node.invite();
   },
