@@ -99,10 +99,13 @@ export function countOwnVote(core: Core): void {
 
 /** Answers a vote request. */
 export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest): void {
+  // If our own leader runs for a later term, it has stepped down, and there is nobody to protect. It
+  // may still seem fresh, because after a pause we read its old heartbeats first (R11).
+  const hasSteppedDown = from === core.leader && message.term > core.term;
   // While we hear from a leader, we refuse without adopting the candidate's term. Otherwise one
   // member with a bad link could depose the leader again and again (R11). An observer never votes
   // (R3), and the answer to an old term tells the candidate that it is behind.
-  const fresh = !message.forced && core.hasFreshLeader;
+  const fresh = !message.forced && !hasSteppedDown && core.hasFreshLeader;
   if (core.kind === "observer" || fresh || message.term < core.term) {
     return answer(core, from, message, false);
   }

@@ -212,7 +212,10 @@ export const coreBugs = {
         from: "startElection(core, { pre: true, forced: false, ballotTerm: core.term + 1 });",
         to: "campaign(core, false);",
       },
-      { from: "const fresh = !message.forced && core.hasFreshLeader;", to: "const fresh = false;" },
+      {
+        from: "const fresh = !message.forced && !hasSteppedDown && core.hasFreshLeader;",
+        to: "const fresh = false;",
+      },
       { from: "if (granted) core.resetElectionTimer();", to: "" },
     ],
   },

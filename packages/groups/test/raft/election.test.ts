@@ -1,10 +1,12 @@
 import { describe, expect, it } from "vitest";
 import { noData } from "../../src/raft/log.ts";
 import { type MemberId, memberId, noInstance } from "../../src/raft/membership.ts";
-import type { VoteReply } from "../../src/raft/messages.ts";
+import type { VoteReply, VoteRequest } from "../../src/raft/messages.ts";
 import {
   genesis,
+  header,
   instance,
+  leader,
   limits,
   logOf,
   me,
@@ -61,6 +63,45 @@ describe("a candidate", () => {
     const later = campaignsTwice(false);
     later.receive(one, answer({ pre: false, granted: false, ballot: 2, term: 7 }));
     expect(later.node.status()).toMatchObject({ role: "follower", term: 7 });
+  });
+});
+
+describe.each([true, false])("a follower that has just heard its leader (pre-vote: %s)", (pre) => {
+  function following(): NodeFixture {
+    const fixture = new NodeFixture(me, logOf(1, 1));
+    fixture.receive(leader, { kind: "heartbeat", ...header, commit: 1, round: 0 });
+    fixture.sent();
+    return fixture;
+  }
+
+  function ask(fixture: NodeFixture, from: MemberId, changes: Partial<VoteRequest> = {}) {
+    const request = { instance, term: 2, pre, forced: false, lastIndex: 2, lastTerm: 1 };
+    fixture.receive(from, { kind: "vote-request", ...request, ...changes });
+    return fixture.sent().find(({ message }) => message.kind === "vote-reply")?.message;
+  }
+
+  it("votes for that leader in a later term", () => {
+    expect(ask(following(), leader)).toMatchObject({ granted: true, term: pre ? 1 : 2 });
+  });
+
+  it("refuses another member, and keeps its term", () => {
+    expect(ask(following(), one)).toMatchObject({ granted: false, term: 1 });
+  });
+
+  it("refuses a late request from the election that its leader has won", () => {
+    expect(ask(following(), leader, { term: 1 })).toMatchObject({ granted: false });
+  });
+
+  it("refuses that leader if its log is behind", () => {
+    expect(ask(following(), leader, { lastIndex: 1, lastTerm: 0 })).toMatchObject({
+      granted: false,
+    });
+  });
+
+  it("refuses that leader while its own data is in doubt", () => {
+    const fixture = following();
+    fixture.node.step({ kind: "duplicate-met" }, fixture.now);
+    expect(ask(fixture, leader)).toMatchObject({ granted: false, term: 1 });
   });
 });
 
