@@ -166,6 +166,16 @@ export const plans: readonly WorldPlan[] = [
   { ...small, name: "three voters: divergent logs, a leader elected twice", ...reelected },
   { ...small, name: "three voters: 3 terms, a transfer", termMax: 3, transfers: 1 },
   { ...small, name: "three voters: a write, pre-votes", preVotes: true, writes: 1 },
+  {
+    ...small,
+    name: "a leader that steps down and runs again: pre-votes",
+    termMax: 3,
+    hasLeader: true,
+    candidates: [0, 1], // the two others are equal
+    symmetric: false,
+    preVotes: true,
+    stepsDown: true,
+  },
   { ...small, name: "three voters: a write, a strong read", reads: 1, writes: 1 },
   {
     ...small,
