@@ -585,6 +585,9 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * over to the next connected normal voter, if there is one. Five minutes without a throw reset the count, and errors
    * with the detail `rollout` do not count.
    *
+   * A throw therefore means "this member cannot lead". Catch the errors that every member would get, such as a partner's
+   * outage, or the leadership keeps moving. Give requests a timeout, because a run that hangs never hands over.
+   *
    * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` settles once the run has ended.
    * A closing node waits up to five seconds for that.
    *

@@ -3,6 +3,10 @@ import type { ServiceContext } from "@mosaik/transport";
 import { FailureWatch } from "@mosaik/transport/internal";
 import { failingLeader } from "../config.ts";
 
+const advice =
+  "a throw from lead() means that this member cannot lead, so catch the errors that every member " +
+  "would get, and give requests a timeout, because a task that hangs never hands over";
+
 /** The throws of one call of `lead`. They count within a term, but their problem outlasts the hand-over. */
 export class LeadFailures implements Disposable {
   readonly #clock: Clock;
@@ -21,7 +25,13 @@ export class LeadFailures implements Disposable {
     const facts = { subject: `lead() of the group ${machine} (${group.slice(0, 8)})` };
     this.#clock = clock;
     this.#problems = problems;
-    this.#watch = new FailureWatch({ clock, problems, facts, threshold: failingLeader.throws });
+    this.#watch = new FailureWatch({
+      clock,
+      problems,
+      facts,
+      threshold: failingLeader.throws,
+      advice,
+    });
   }
 
   beginTerm(): void {

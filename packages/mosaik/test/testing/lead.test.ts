@@ -1,3 +1,4 @@
+import { ProblemsSection } from "@mosaik/transport/internal";
 import { createGroupKey, defineMachine, silentLogger } from "mosaik";
 import { createTestNode } from "mosaik/testing";
 import { expect, it } from "vitest";
@@ -44,4 +45,16 @@ it("does not skip the retries of a leader that keeps failing", async () => {
   void ticks.lead(() => Promise.reject(new Error("down")));
   await node.advance(60_000);
   expect(node.status.value.problems).toMatchObject([{ name: "handler.failing" }]);
+});
+
+it("tells the operator of a leader that keeps failing what a throw means", async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const ticks = await node.groups.join(Ticks, { key: createGroupKey(), founders: [node.peer] });
+  await ticks.when.isLeader();
+  void ticks.lead(() => Promise.reject(new Error("down")));
+  await node.advance(60_000);
+  await using inspection = await node.diagnostics.inspect(node.peer);
+  expect(JSON.stringify(await inspection.read(ProblemsSection))).toMatch(
+    /"remedy":"[^"]*cannot lead, so catch[^"]*a timeout/,
+  );
 });
