@@ -50,15 +50,21 @@ export const plainWaitingEnd: Key = indexPrefixes.waiting + counterKey(firstLine
 
 /** The entries of the waiting jobs of a key. Those of the jobs that hold the key come first. */
 export function lineRange({ number }: KeyRecord): { all: Range; holdersEnd: Key } {
-  const at = (part: number): Key =>
-    indexPrefixes.waiting + counterKey(firstLine + 2 * number + part);
-  return { all: { start: at(0), end: at(2) }, holdersEnd: at(1) };
+  const all = { start: linePrefix(number, 0), end: linePrefix(number + 1, 0) };
+  return { all, holdersEnd: linePrefix(number, 1) };
 }
 
 /** The key of a waiting job that has a key in the index of waiting jobs. */
 export function lineKey({ number }: KeyRecord, id: Key, job: JobRecord): Key {
-  const part = firstLine + 2 * number + (job.holdsKey ? 0 : 1);
   // A parked job must not stand behind a job that needs a slot, because the jobs in the slots may be waiting for it.
   const order = isParked(job) ? 0 : job.order;
-  return indexPrefixes.waiting + counterKey(part) + counterKey(order) + id;
+  return linePrefix(number, job.holdsKey ? 0 : 1) + counterKey(order) + id;
+}
+
+/** The prefix of one of the two parts of a line. */
+function linePrefix(number: number, part: 0 | 1): Key {
+  // The numbers of lines grow with the date. Beyond 2 ** 53 only even sums are exact, so the part is added to the last byte.
+  const even = indexPrefixes.waiting + counterKey(firstLine + 2 * number);
+  if (part === 0) return even;
+  return even.slice(0, -1) + String.fromCharCode(even.charCodeAt(even.length - 1) + 1);
 }
