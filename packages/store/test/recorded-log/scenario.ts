@@ -70,6 +70,7 @@ export async function runScenario(
   await useLocks(node);
   await useQueues(node, cluster);
   await useWorkflows(node, cluster);
+  await failBesideBusyWorker(node, cluster);
   await loseWorker(cluster);
   await useEventLogs(node, cluster);
   await useSchedules(node, cluster);
@@ -195,6 +196,30 @@ async function useWorkflows(node: Client, cluster: Cluster): Promise<void> {
   await assert.rejects(orders.waitFor("order"), /sold out/);
   await worker.close();
   await orders.restart("order");
+}
+
+/** Beside a busy worker, the last attempts of a job and a step wait in vain. A circuit then opens, and a trial closes it. */
+async function failBesideBusyWorker(node: Client, cluster: Cluster): Promise<void> {
+  const retry = { attempts: 2, backoffMs: 10 };
+  const queue = await node.open(defineQueue("retries", { schema, retry }));
+  const refuse = () => Promise.reject("refused");
+  await using _busy = queue.work(() => cluster.sleep(3_000));
+  await queue.add(0);
+  await cluster.sleep(100);
+  await using _failing = queue.work(
+    (job, run) => {
+      if (job === 0) return;
+      return job === 1 ? refuse() : run.step("charge", refuse);
+    },
+    { concurrency: 16 },
+  );
+  await queue.addMany([1, 2].map((value) => ({ value, totalTimeoutMs: 600 })));
+  await cluster.sleep(600);
+  const bad = { value: 1, retry: { attempts: 1 } };
+  await queue.addMany(Array.from({ length: 14 }, () => bad));
+  await cluster.sleep(200);
+  await queue.addMany([bad, { value: 0 }]);
+  await cluster.sleep(2_500);
 }
 
 /** The job earns a longer lease, to which its next worker changes. */

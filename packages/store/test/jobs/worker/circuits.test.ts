@@ -131,7 +131,8 @@ describe("a worker that keeps failing beside a full worker", () => {
       const { runs } = await startWorker(cluster, refuse, options);
       await addJobs(queue, 2);
       await cluster.sleep(5_000);
-      expect(runs).toHaveLength(40);
+      // The last attempt waits for the other worker.
+      expect(runs).toHaveLength(39);
     });
   });
 
@@ -149,7 +150,8 @@ describe("a worker that keeps failing beside a full worker", () => {
   it("gets the backlog once the other worker is reported as hanging", { tags: "slow" }, () =>
     withQueue(once, async (queue, cluster) => {
       await startWorker(cluster, hang);
-      await startWorker(cluster, (n) => n < 60 && refuse(), once);
+      // Trials take the newest jobs, and do not get as far as the good job.
+      await startWorker(cluster, (n) => n !== 30 && refuse(), once);
       await addJobs(queue, 61);
       await cluster.sleep(290_000);
       expect(await queue.counts()).toMatchObject({ completed: 0 });

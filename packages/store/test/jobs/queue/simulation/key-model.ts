@@ -12,7 +12,9 @@ interface Entry {
   readonly job: JobStatus;
   /** Whether it has started since it was added or retried. */
   readonly hasStarted: boolean;
-  /** Whether it has kept the turn that it had used for a worker which has declined it. */
+  /** Whether only its last attempt is left after a failure. It may then wait for another worker, while others pass it. */
+  readonly mayWait: boolean;
+  /** Whether it has kept its turn from before it was declined or has waited, or may be a trial, which needs no turn. */
   readonly keepsTurn?: boolean;
 }
 
@@ -21,6 +23,9 @@ type Jobs = ReadonlyMap<number, Entry>;
 
 /** A job that has lost this many runs goes first as soon as a worker suits it, and takes no part in the turns. */
 const suspectLosses = 2;
+
+/** The circuit of a worker cannot open before it has had this many failures. */
+const circuitFailures = 16;
 
 /** How long it may take a calm cluster to hear from a worker, and to show that in a watch, in milliseconds. */
 const reportMs = 200;
@@ -51,11 +56,15 @@ export function* checkKeys(
       const hasStarted = after.get(serial)?.hasStarted ?? false;
       after.delete(serial);
       if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
-      const entry = { serial, addedIn: addedIn.get(serial) ?? version, job, hasStarted };
+      const mayWait = job.failures > 0 && job.failures + 1 === journal.additions[serial]?.attempts;
+      const entry = { serial, addedIn: addedIn.get(serial) ?? version, job, hasStarted, mayWait };
       // One write can decline a job and offer it to the next worker.
       const isSameAttempt = step.before?.state === "running" && step.before.attempt === job.attempt;
       const keepsTurn =
-        step.before?.state === "declined" || (isSameAttempt && mayBeDeclined(serial));
+        mayWait ||
+        mayBeTrial(step, journal) ||
+        step.before?.state === "declined" ||
+        (isSameAttempt && mayBeDeclined(serial));
       if (isStart(step)) starts.push({ ...entry, keepsTurn });
       after.set(serial, { ...entry, hasStarted: hasStarted || isStart(step) });
     }
@@ -69,6 +78,16 @@ export function* checkKeys(
     if (plan.concurrency === 1) for (const { job } of starts) heldUntil.delete(job.key);
     before = after;
   }
+}
+
+/** Whether a step is the first start of a job without a key, at a time when the circuit of a worker may be open. */
+function mayBeTrial({ after, version }: Step, { runs }: Journal): boolean {
+  if (after?.state !== "running" || after.key !== undefined || after.attempt > 1) return false;
+  const failed = runs.filter(
+    (run) => run.token < version && (run.outcome === "threw" || run.abortCode === "TIMEOUT"),
+  );
+  const byWorker = Map.groupBy(failed, ({ worker }) => worker);
+  return [...byWorker.values()].some(({ length }) => length >= circuitFailures);
 }
 
 /** A successor has its place in the line from when it was added, although a watch shows it only when it takes over. */
@@ -214,7 +233,8 @@ function* checkTurns(
 ): Generator<string> {
   const wasReady = new Set(readyJobs(before, plan).map(({ serial }) => serial));
   const passed = readyJobs(after, plan).filter(
-    ({ serial, job }) =>
+    ({ serial, job, mayWait }) =>
+      !mayWait &&
       wasReady.has(serial) &&
       !held.has(job.key) &&
       starts.every((start) => start.job.key !== job.key),

@@ -1,0 +1,268 @@
+/** @module-tag slow */
+
+// Retries leave a broken worker, and neither they nor trials hold up a healthy worker.
+import { describe, expect, test } from "vitest";
+import { z } from "zod";
+import { defineQueue, type JobRun, type QueueOptions, silentLogger } from "../../src/index.ts";
+import { createTestCluster, type TestNode } from "../../src/testing.ts";
+
+const hourMs = 3_600_000;
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
+
+type Handler = (job: string, run: JobRun, node: TestNode) => unknown;
+
+function refuse(): never {
+  throw new Error("connect ECONNREFUSED");
+}
+
+async function start(seed: number, options: Partial<QueueOptions<string, unknown>> = {}) {
+  const Jobs = defineQueue<string>("jobs", { schema: z.string(), ...options });
+  const cluster = await createTestCluster({
+    seed,
+    dataNodes: 1,
+    latencyMs: [1, 3],
+    log: silentLogger,
+  });
+  const queue = await (await cluster.addNode()).open(Jobs);
+  const addWorker = async (handler: Handler, concurrency = 1) => {
+    const node = await cluster.addNode();
+    const runs: string[] = [];
+    const worker = (await node.open(Jobs)).work(
+      (job, run) => {
+        runs.push(job);
+        return handler(job, run, node);
+      },
+      { concurrency },
+    );
+    await cluster.advance(100);
+    return { node, worker, runs };
+  };
+  return {
+    queue,
+    addWorker,
+    /** Starts a healthy worker, and fills it with a long job. It must be the first worker. */
+    async addBusyWorker(forMs: number) {
+      const busy = await addWorker((job, { signal }, node) =>
+        node.sleep(job === "long" ? forMs : 50, signal),
+      );
+      await queue.add("long");
+      return busy;
+    },
+    add: (count: number, value: string) =>
+      queue.addMany(Array.from({ length: count }, () => ({ value }))),
+    async pass(seconds: number): Promise<void> {
+      for (let left = seconds; left > 0; left--) await cluster.advance(1_000 * Math.min(left, 1));
+    },
+    [Symbol.asyncDispose]: () => cluster.close(),
+  };
+}
+
+const kinds: readonly { kind: string; wrap(handler: Handler): Handler }[] = [
+  { kind: "job", wrap: (handler) => handler },
+  {
+    kind: "step",
+    wrap: (handler) => (job, run, node) => run.step("send", () => handler(job, run, node)),
+  },
+];
+
+const twice = { retry: { attempts: 2 } };
+const thrice = { retry: { attempts: 3 } };
+const refuseBad: Handler = (job) => job.startsWith("bad") && refuse();
+
+describe.each(kinds)("the retry of a $kind", ({ wrap }) => {
+  test.each(seeds)("goes to an idle worker (seed %i)", async (seed) => {
+    await using scene = await start(seed);
+    await scene.addWorker(wrap(refuse), 5);
+    await scene.addWorker(
+      wrap(() => {}),
+      5,
+    );
+    await scene.add(6, "mail");
+    await scene.pass(2);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 6 });
+  });
+
+  test.each(seeds)("does not die on a quiet queue (seed %i)", async (seed) => {
+    await using scene = await start(seed, thrice);
+    await scene.addWorker(wrap(refuse));
+    await scene.addWorker(wrap((_job, _run, node) => node.sleep(5_000)));
+    await scene.add(2, "mail");
+    await scene.pass(11);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 2 });
+  });
+
+  describe.each([
+    { situation: "two of three workers are broken", workers: 3, broken: 2, hasOutage: false },
+    { situation: "a worker stays broken after an outage", workers: 4, broken: 1, hasOutage: true },
+  ])("if $situation", ({ workers, broken, hasOutage }) => {
+    test.each(seeds.slice(0, 4))("does not die (seed %i)", async (seed) => {
+      await using scene = await start(seed, thrice);
+      let isDown = hasOutage;
+      for (let n = 0; n < workers; n++)
+        await scene.addWorker(
+          wrap((_job, _run, node) => (isDown || n < broken ? refuse() : node.sleep(1_000))),
+          5,
+        );
+      await scene.add(100, "mail");
+      await scene.pass(0.5);
+      isDown = false;
+      await scene.pass(25);
+      expect(await scene.queue.counts()).toMatchObject({ completed: 100, failed: 0 });
+    });
+  });
+
+  test.each([
+    { attempts: 3, totalTimeoutMs: undefined, waitSeconds: 0 },
+    { attempts: 2, totalTimeoutMs: 21_000, waitSeconds: 10 },
+    { attempts: 2, totalTimeoutMs: undefined, waitSeconds: 300 },
+  ])(
+    "waits $waitSeconds s after a passing error beside a job of an hour, with $attempts attempts",
+    async ({ attempts, totalTimeoutMs, waitSeconds }) => {
+      await using scene = await start(1, { retry: { attempts } });
+      await scene.addBusyWorker(hourMs);
+      let calls = 0;
+      await scene.addWorker(wrap(() => ++calls === 1 && refuse()));
+      await scene.queue.add("mail", { totalTimeoutMs });
+      await scene.pass(waitSeconds + 0.5);
+      expect(calls).toBe(1);
+      await scene.pass(1);
+      expect(await scene.queue.counts()).toMatchObject({ completed: 1 });
+    },
+  );
+
+  test.each(seeds)(
+    "keeps its place and its key while other jobs pass it (seed %i)",
+    async (seed) => {
+      await using scene = await start(seed, twice);
+      const { queue } = scene;
+      const busy = await scene.addBusyWorker(5_000);
+      const other = await scene.addWorker(
+        wrap((job, run, node) => (job === "slow" ? node.sleep(5_000) : refuseBad(job, run, node))),
+      );
+      await queue.add("bad of ann", { key: "ann", priority: 1 });
+      await queue.add("bad");
+      await scene.pass(2);
+      await queue.addMany([
+        { value: "ann", key: "ann", priority: 1 },
+        { value: "bob", key: "bob" },
+        { value: "slow", priority: -1 },
+      ]);
+      await scene.pass(1);
+      await queue.addMany([{ value: "later" }, { value: "urgent", priority: 2 }]);
+      await scene.pass(3);
+      expect(other.runs).toEqual(["bad of ann", "bad", "bob", "slow"]);
+      expect(busy.runs).toEqual(["long", "urgent", "bad of ann", "ann", "bad", "later"]);
+    },
+  );
+
+  test("stops waiting when the other worker begins to close", async () => {
+    await using scene = await start(1, twice);
+    const busy = await scene.addBusyWorker(8_000);
+    await scene.addWorker(wrap(refuse));
+    await scene.add(1, "mail");
+    await scene.pass(2);
+    expect(await scene.queue.counts()).toMatchObject({ waiting: 1 });
+    void busy.worker.close();
+    await scene.pass(1);
+    expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
+  });
+});
+
+describe("a last attempt that waits", () => {
+  test.each(["with", "without"])("holds up nothing, even as one of 600 %s keys", async (keys) => {
+    await using scene = await start(1, twice);
+    await scene.addBusyWorker(hourMs);
+    await scene.addWorker(refuseBad, 20);
+    // The good jobs between the bad jobs keep the circuit closed.
+    await scene.queue.addMany(
+      Array.from({ length: 800 }, (_, n) => ({
+        value: n % 4 === 0 ? "good" : "bad",
+        key: keys === "with" ? `${n}` : undefined,
+      })),
+    );
+    await scene.pass(4);
+    await scene.add(1, "good");
+    const hurried = await scene.queue.add("bad", { totalTimeoutMs: 7_000 });
+    await scene.pass(5);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 201, waiting: 600 });
+    expect(await scene.queue.get(hurried.id)).toMatchObject({ failures: 2 });
+  });
+
+  test("uses nothing of the queue's limits, and can be cancelled", async () => {
+    const limits = { globalConcurrency: 2, rate: { jobs: 3, perMs: hourMs } };
+    await using scene = await start(1, { ...twice, ...limits });
+    await scene.addBusyWorker(hourMs);
+    const { runs } = await scene.addWorker(refuseBad);
+    const { id } = await scene.queue.add("bad", { totalTimeoutMs: 9_000 });
+    await scene.pass(2);
+    await scene.add(2, "good");
+    await scene.queue.cancel(id);
+    await scene.pass(5);
+    expect(runs).toEqual(["bad", "good"]);
+    expect(await scene.queue.counts()).toMatchObject({ cancelled: 1, waiting: 1 });
+  });
+
+  test("does not make a long job look as if it hung", async () => {
+    await using scene = await start(1, { retry: { attempts: 2, backoffMs: 200_000 } });
+    const { node } = await scene.addBusyWorker(hourMs);
+    await scene.addWorker(refuse);
+    await scene.add(1, "mail");
+    await scene.pass(400);
+    expect(await scene.queue.counts()).toMatchObject({ waiting: 1 });
+    expect(node.status.value.problems).toEqual([]);
+  });
+});
+
+test.each(seeds)(
+  "only the run whose step has failed moves, unless it holds a lock (seed %i)",
+  async (seed) => {
+    await using scene = await start(seed);
+    await scene.addWorker(async (job, run, node) => {
+      if (job === "sleeping") return run.sleep("pause", 2_000);
+      await using _lock = job === "locked" ? await node.lock("account") : undefined;
+      await run.step("charge", refuse);
+    }, 3);
+    for (const job of ["sleeping", "locked", "failing"]) await scene.add(1, job);
+    const { runs } = await scene.addWorker((_job, run) => run.step("charge", () => {}), 3);
+    await scene.pass(5);
+    expect(runs).toEqual(["failing"]);
+  },
+);
+
+describe("a trial", () => {
+  test.each(seeds)("gets a healthy worker past a batch of bad inputs (seed %i)", async (seed) => {
+    await using scene = await start(seed);
+    await scene.addBusyWorker(hourMs);
+    await scene.addWorker(async (job, run, node) => {
+      await node.sleep(50);
+      refuseBad(job, run, node);
+    });
+    await scene.add(50, "bad");
+    await scene.add(20, "good");
+    await scene.pass(20);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 20 });
+  });
+
+  test.each([
+    { takes: "the newest job of the highest priority without a key", limits: {}, job: "new" },
+    {
+      takes: "the next job under a global concurrency",
+      limits: { globalConcurrency: 5 },
+      job: "old",
+    },
+  ])("takes $takes", async ({ limits, job }) => {
+    await using scene = await start(1, { retry: { attempts: 1 }, ...limits });
+    await scene.addBusyWorker(hourMs);
+    const { runs } = await scene.addWorker(refuse);
+    await scene.add(16, "bad");
+    await scene.pass(0.7);
+    await scene.queue.addMany([
+      { value: "old" },
+      { value: "new" },
+      { value: "ann", key: "ann" },
+      { value: "low", priority: -1 },
+    ]);
+    await scene.pass(1);
+    expect(runs.slice(16)).toEqual([job]);
+  });
+});
