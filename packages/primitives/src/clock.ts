@@ -19,6 +19,13 @@ export interface Clock {
    * so a simulation takes the same course however long that takes.
    */
   load<Module>(importing: Promise<Module>): Promise<Module>;
+  /**
+   * Keeps the test kit from skipping the next `ms` milliseconds as idle time, or until the result is disposed of. The kit
+   * adds the time that messages need. Call it if work becomes due by something that a skip leaves behind: a periodic
+   * check, or the monotonic clock of leases and connections. Only the clocks of the test kit have this method.
+   * @internal
+   */
+  preventSkips?(ms: number): Disposable;
 }
 
 /** Runs a function every `ms` milliseconds. Call the returned function to stop. */

@@ -137,6 +137,7 @@ export class NodeLifecycle implements Lifecycle {
   /** Runs the hooks, finishes the work and then calls `leave`, which closes the services and the connections. */
   async close(timeoutMs: number, leave: () => Promise<void>): Promise<void> {
     this.#deadline = { startMs: this.#clock.monotonic(), timeoutMs };
+    using _ = this.#clock.preventSkips?.(timeoutMs);
     if (this.#hooks.size > 0) await this.#runHooks();
     await this.#finishWork();
     const leaving = leave();

@@ -36,8 +36,17 @@ export const skipping = {
   choreMs: 60_000,
   /** No time is skipped for this long after the application has acted, so that its messages arrive. */
   afterActionMs: 1_000,
+  /** No time is skipped for this long after a timer that is no heartbeat, so that batches are sent. */
+  afterAlarmMs: 100,
+  /**
+   * Those two times, and the time after a fault, grow by this many of the network's longest latencies. That is enough to
+   * dial a node, open a link, and have a request forwarded, committed and answered.
+   */
+  travelHops: 20,
   /** A skip ends this long before anything is due: the data nodes must agree on the time, and their clients learn it. */
   leadMs: { soleDataNode: 1_000, cluster: 3_000 },
+  /** That time grows by this many latencies: one round trip among the data nodes, and one from a client. */
+  leadHops: 4,
   /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
   afterFaultMs: 30_000,
   /** No time is skipped for this long after a command of the application's own machine, while its members compare hashes. */

@@ -2,7 +2,7 @@ import { detached, isPromise } from "@mosaik/primitives/internal";
 import type { Outlook } from "@mosaik/store/internal";
 import { skipping, ticksPerPatience, waitLimitsMs } from "./config.ts";
 import { everyRealMs, RealWork, RealWorkWatch, tellAuthor } from "./real-work.ts";
-import { Timeline } from "./timeline.ts";
+import { Timeline, type TimelineInit } from "./timeline.ts";
 
 /** One run of a node, from its start to its end. */
 export interface Life {
@@ -52,9 +52,7 @@ interface CallbackRunInit extends Pick<CallbackRun, "what" | "life" | "callback"
 }
 
 /** Options of a {@link Driver}. */
-export interface TimeDriverInit {
-  readonly seed: number;
-  readonly startMs: number;
+export interface TimeDriverInit extends TimelineInit {
   readonly patienceMs: number;
   /** How long before anything is due a skip ends. */
   readonly leadMs: () => number;
@@ -100,7 +98,7 @@ export class Driver {
 
   constructor(init: TimeDriverInit) {
     this.#init = init;
-    this.timeline = new Timeline(init.seed, init.startMs, () => this.#wake());
+    this.timeline = new Timeline(init, () => this.#wake());
   }
 
   get isClosed(): boolean {
@@ -369,13 +367,20 @@ export class Driver {
     return [...this.#working].filter(({ calls, life }) => calls === 0 && life.state === "running");
   }
 
-  /** How much time can be skipped, up to shortly before the next thing that is due. */
+  /**
+   * How much time can be skipped, up to shortly before the next thing that is due.
+   *
+   * Work can be seen while it waits in a key space, waits for an alarm, or runs in the application. Between these places
+   * it is a message like any heartbeat, and a network with latency is hardly ever empty. So whenever work leaves one of
+   * them, the timeline stays busy for as long as that work can be on its way.
+   */
   #skippableMs(leftMs: number): number {
     const { timeline } = this;
-    const { unitMs, afterFaultMs } = skipping;
+    const { unitMs } = skipping;
+    const afterFaultMs = skipping.afterFaultMs + this.#init.travelMs;
     const leadMs = this.#init.leadMs();
     const worldMs = timeline.world.elapsedMs;
-    if (worldMs < this.#noSkipBeforeMs || timeline.isAfterAction) return 0;
+    if (worldMs < this.#noSkipBeforeMs || timeline.isBusy) return 0;
     let idleMs = Math.min(leftMs, timeline.nextAlarmMs - timeline.elapsedMs);
     if (idleMs < leadMs + unitMs) return 0;
     let calmAtMs = this.#faultAtMs + afterFaultMs;

@@ -8,6 +8,14 @@ interface Alarm {
   readonly set: () => void;
 }
 
+/** Options of a {@link Timeline}. */
+export interface TimelineInit {
+  readonly seed: number;
+  readonly startMs: number;
+  /** How long work may be on its way between nodes, where it cannot be seen, in milliseconds. */
+  readonly travelMs: number;
+}
+
 /**
  * The time of a test: that of a {@link World}, plus the idle time that was skipped.
  *
@@ -17,14 +25,19 @@ interface Alarm {
 export class Timeline {
   readonly world: World;
   readonly #alarms = new Set<Alarm>();
+  /** The periods that must be simulated. They end at times of the world. */
+  readonly #busyPeriods = new Set<{ readonly untilMs: number }>();
+  readonly #travelMs: number;
   readonly #skewMs: number;
   #skippedMs = 0;
   /** The duration of the timer that is firing now, if one is. */
   #firingMs: number | undefined;
   #actedAtMs = Number.NEGATIVE_INFINITY;
+  #alarmedAtMs = Number.NEGATIVE_INFINITY;
   readonly #wall: Clock;
 
-  constructor(seed: number, startMs: number, onScheduled: () => void) {
+  constructor({ seed, startMs, travelMs }: TimelineInit, onScheduled: () => void) {
+    this.#travelMs = travelMs;
     this.world = new World({ seed, onScheduled });
     this.#skewMs = startMs - this.world.clock().now();
     this.#wall = this.machineClock();
@@ -49,7 +62,17 @@ export class Timeline {
 
   /** Whether the application has just done something. A short timer that is set now may be a consequence of that. */
   get isAfterAction(): boolean {
-    return this.world.elapsedMs < this.#actedAtMs + skipping.afterActionMs;
+    return this.world.elapsedMs < this.#actedAtMs + skipping.afterActionMs + this.#travelMs;
+  }
+
+  /** Whether work that an action or an alarm has started may still be on its way, or a node has prevented skips. */
+  get isBusy(): boolean {
+    const { elapsedMs } = this.world;
+    for (const period of this.#busyPeriods) {
+      if (elapsedMs < period.untilMs) return true;
+      this.#busyPeriods.delete(period);
+    }
+    return this.isAfterAction || elapsedMs < this.#alarmedAtMs + skipping.afterAlarmMs + this.#travelMs;
   }
 
   acted(): void {
@@ -63,7 +86,8 @@ export class Timeline {
 
   /** The clock of one run of a node. It knows nothing of skips, which suits the transport and discovery. */
   machineClock(skewMs = 0): VirtualClock {
-    return this.world.clock({ skewMs: this.#skewMs + skewMs });
+    const clock = this.world.clock({ skewMs: this.#skewMs + skewMs });
+    return Object.assign(clock, { preventSkips: (ms: number) => this.#preventSkips(ms) });
   }
 
   /** For the key space: the date follows skips and so do timeouts, but leases and heartbeats do not. */
@@ -73,6 +97,7 @@ export class Timeline {
       monotonic: () => machine.monotonic(),
       soon: (run) => machine.soon(run),
       load: (importing) => machine.load(importing),
+      preventSkips: (ms) => this.#preventSkips(ms),
       // A timer that another timer sets is a repetition, such as the renewal of a lease, however long it is.
       after: (ms, run) => this.#after(machine, ms, run, this.#firingMs !== undefined),
     };
@@ -85,9 +110,17 @@ export class Timeline {
       monotonic: () => machine.monotonic() + this.#skippedMs,
       soon: (run) => machine.soon(run),
       load: (importing) => machine.load(importing),
+      preventSkips: (ms) => this.#preventSkips(ms),
       after: (ms, run) =>
         this.#after(machine, ms, run, ms === this.#firingMs && ms <= skipping.choreMs),
     };
+  }
+
+  #preventSkips(ms: number): Disposable {
+    const period = { untilMs: this.world.elapsedMs + ms + skipping.afterAlarmMs + this.#travelMs };
+    // A deadline that never comes cannot be skipped over.
+    if (Number.isFinite(ms)) this.#busyPeriods.add(period);
+    return { [Symbol.dispose]: () => void this.#busyPeriods.delete(period) };
   }
 
   /** Sets a timer of a service. Heartbeats and repeated chores ignore skips, or there would never be one. */
@@ -114,6 +147,8 @@ export class Timeline {
         timer?.cancel();
         timer = machine.after(alarm.dueMs - this.elapsedMs, () => {
           this.#alarms.delete(alarm);
+          // This is no action, or a heartbeat that has once been taken for an alarm would remain an alarm.
+          this.#alarmedAtMs = this.world.elapsedMs;
           run();
         });
         // The timer of a paused or crashed node does not fire, and must not prevent skips once it is due.

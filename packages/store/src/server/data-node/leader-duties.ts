@@ -43,7 +43,10 @@ export class LeaderDuties {
     if (nextExpiry === undefined) return;
     const dueAt = Math.min(nextExpiry, machine.reservations.dueAt);
     const expiryMs = hasBegun && !machine.store.hasChores ? dueAt - stamp.now : 0;
-    const waitMs = Math.min(expiryMs, leases.earliestMs - nowMs, schedules.waitMs(stamp.wallMs));
+    const workMs = Math.min(expiryMs, schedules.waitMs(stamp.wallMs));
+    // Once work is due, the outlook no longer shows it, although it has yet to reach a worker.
+    if (workMs <= clockRoundMs) this.#context.clock.preventSkips?.(Math.max(0, workMs));
+    const waitMs = Math.min(workMs, leases.earliestMs - nowMs);
     // The agreed time may jump forward, so a distant expiry is looked at again after each round of the clocks.
     if (waitMs !== Number.POSITIVE_INFINITY)
       this.#wakeIn(Math.max(0, Math.min(Math.ceil(waitMs), clockRoundMs)));

@@ -113,7 +113,8 @@ export class WorkerCircuit {
     this.#trialTimer?.cancel();
     if (openUntil === undefined) return;
     const waitMs = Math.ceil(openUntil - clock.monotonic());
-    if (waitMs > 0) this.#trialTimer = clock.after(waitMs, () => this.#awaitTrial());
-    else this.#host.changed();
+    if (waitMs <= 0) return this.#host.changed();
+    this.#trialTimer = clock.after(waitMs, () => this.#awaitTrial());
+    clock.preventSkips?.(waitMs); // skipped time would not count for the circuit
   }
 }
