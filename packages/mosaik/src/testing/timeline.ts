@@ -72,7 +72,9 @@ export class Timeline {
       if (elapsedMs < period.untilMs) return true;
       this.#busyPeriods.delete(period);
     }
-    return this.isAfterAction || elapsedMs < this.#alarmedAtMs + skipping.afterAlarmMs + this.#travelMs;
+    return (
+      this.isAfterAction || elapsedMs < this.#alarmedAtMs + skipping.afterAlarmMs + this.#travelMs
+    );
   }
 
   acted(): void {

@@ -26,7 +26,12 @@ function stopwatch(node: TestNode) {
   };
 }
 
-const latencies = [[0, 0], [1, 20], [20, 80], [1, 200]] as const;
+const latencies = [
+  [0, 0],
+  [1, 20],
+  [20, 80],
+  [1, 200],
+] as const;
 const sweep = Array.from({ length: 16 }, (_, seed) => ({
   seed,
   dataNodes: seed % 3 === 2 ? 3 : 1,
