@@ -2,7 +2,6 @@ import { createLogger, type Logger } from "@mosaik/primitives";
 import { invariant, TokenBucket } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import {
-  clockRoundMs,
   movePollMs,
   scheduleBatch,
   scheduleLateMs,
@@ -87,8 +86,7 @@ export class ScheduleTimers {
 
   /** How long the leader may wait before it calls {@link due}, in milliseconds. */
   waitMs(wallMs: number): number {
-    if (this.#earliestMs === Number.POSITIVE_INFINITY) return Number.POSITIVE_INFINITY;
-    return Math.min(this.#earliestMs - wallMs, clockRoundMs);
+    return this.#earliestMs - wallMs;
   }
 
   /** A batch of the writes that are due at an agreed wall-clock time. They stay due until they are applied. */
