@@ -3,7 +3,13 @@
 // Retries leave a broken worker, and neither they nor trials hold up a healthy worker.
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineQueue, type JobRun, type QueueOptions, silentLogger } from "../../src/index.ts";
+import {
+  defineQueue,
+  type JobRun,
+  type QueueOptions,
+  RetryLaterError,
+  silentLogger,
+} from "../../src/index.ts";
 import { createTestCluster, type TestNode } from "../../src/testing.ts";
 
 const hourMs = 3_600_000;
@@ -24,10 +30,10 @@ async function start(seed: number, options: Partial<QueueOptions<string, unknown
     log: silentLogger,
   });
   const queue = await (await cluster.addNode()).open(Jobs);
-  const addWorker = async (handler: Handler, concurrency = 1) => {
+  const addWorker = async (handler: Handler, concurrency = 1, definition = Jobs) => {
     const node = await cluster.addNode();
     const runs: string[] = [];
-    const worker = (await node.open(Jobs)).work(
+    const worker = (await node.open(definition)).work(
       (job, run) => {
         runs.push(job);
         return handler(job, run, node);
@@ -69,7 +75,7 @@ const twice = { retry: { attempts: 2 } };
 const thrice = { retry: { attempts: 3 } };
 const refuseBad: Handler = (job) => job.startsWith("bad") && refuse();
 
-describe.each(kinds)("the retry of a $kind", ({ wrap }) => {
+describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test.each(seeds)("goes to an idle worker (seed %i)", async (seed) => {
     await using scene = await start(seed);
     await scene.addWorker(wrap(refuse), 5);
@@ -151,9 +157,48 @@ describe.each(kinds)("the retry of a $kind", ({ wrap }) => {
       await queue.addMany([{ value: "later" }, { value: "urgent", priority: 2 }]);
       await scene.pass(3);
       expect(other.runs).toEqual(["bad of ann", "bad", "bob", "slow"]);
-      expect(busy.runs).toEqual(["long", "urgent", "bad of ann", "ann", "bad", "later"]);
+      // The steps keep the precedence of their parked runs.
+      const order =
+        kind === "step"
+          ? ["bad", "bad of ann", "urgent", "ann"]
+          : ["urgent", "bad of ann", "ann", "bad"];
+      expect(busy.runs).toEqual(["long", ...order, "later"]);
     },
   );
+
+  test("does not hold up a key that may run several jobs", async () => {
+    await using scene = await start(1, { ...twice, perKey: { concurrency: 10 } });
+    await scene.addBusyWorker(hourMs);
+    await scene.addWorker(wrap(refuseBad));
+    await scene.queue.add("bad", { key: "ann" });
+    await scene.pass(2);
+    await scene.queue.add("good", { key: "ann" });
+    await scene.pass(1);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 1, failed: 1 });
+  });
+
+  test("does not wait for a worker that has declined it", async () => {
+    await using scene = await start(1, thrice);
+    const Older = defineQueue<string>("jobs", { schema: z.string().startsWith("long") });
+    await scene.addWorker((_job, { signal }, node) => node.sleep(hourMs, signal), 1, Older);
+    await scene.add(1, "mail");
+    await scene.add(1, "long");
+    await scene.pass(1);
+    await scene.addWorker(wrap(refuse));
+    await scene.pass(5);
+    expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
+  });
+
+  test("stops waiting when it is promoted", async () => {
+    await using scene = await start(1, twice);
+    await scene.addBusyWorker(hourMs);
+    await scene.addWorker(wrap(refuse));
+    const { id } = await scene.queue.add("mail");
+    await scene.pass(2);
+    expect(await scene.queue.promote(id)).toBe(true);
+    await scene.pass(1);
+    expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
+  });
 
   test("stops waiting when the other worker begins to close", async () => {
     await using scene = await start(1, twice);
@@ -168,7 +213,53 @@ describe.each(kinds)("the retry of a $kind", ({ wrap }) => {
   });
 });
 
+test.each([undefined, "ann"])(
+  "a step that moves stays ahead of a backlog (key %s)",
+  async (key) => {
+    await using scene = await start(1, twice);
+    const handler: Handler = (job, run, node) =>
+      job === "bad" ? run.step("send", refuse) : node.sleep(1_000);
+    await scene.addWorker(handler);
+    await scene.addWorker(handler);
+    await scene.queue.add("bad", { key });
+    await scene.queue.addMany(Array.from({ length: 20 }, () => ({ value: "urgent", priority: 1 })));
+    await scene.pass(4);
+    expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
+  },
+);
+
 describe("a last attempt that waits", () => {
+  test("is replaced at once", async () => {
+    await using scene = await start(1, twice);
+    await scene.addBusyWorker(hourMs);
+    const { runs } = await scene.addWorker(refuseBad);
+    await scene.queue.add("bad", { id: "mail" });
+    await scene.pass(2);
+    await scene.queue.add("good", { id: "mail", replace: true });
+    await scene.pass(1);
+    expect(runs).toEqual(["bad", "good"]);
+  });
+
+  test("does not wait again after a postponement", async () => {
+    await using scene = await start(1, twice);
+    await scene.addWorker((job, { signal }, node) => {
+      if (job === "long") return node.sleep(hourMs, signal);
+      throw new RetryLaterError("not ready", { delayMs: 3_000 });
+    });
+    await scene.queue.add("long", { id: "first" });
+    await scene.addWorker((_job, run, node) =>
+      run.attempt > 1 ? undefined : node.sleep(10).then(refuse),
+    );
+    await scene.add(1, "mail");
+    await scene.pass(2);
+    await scene.queue.cancel("first");
+    await scene.pass(0.5);
+    // Each worker gets one, and only the first worker stays busy.
+    await scene.queue.addMany([1, 2].map(() => ({ value: "long", retry: { attempts: 1 } })));
+    await scene.pass(5);
+    expect(await scene.queue.counts()).toMatchObject({ completed: 1, running: 1 });
+  });
+
   test.each(["with", "without"])("holds up nothing, even as one of 600 %s keys", async (keys) => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
@@ -230,6 +321,17 @@ test.each(seeds)(
 );
 
 describe("a trial", () => {
+  test("takes the newest and the oldest job that has never run in turns", async () => {
+    await using scene = await start(1);
+    await scene.addBusyWorker(hourMs);
+    const { runs } = await scene.addWorker(refuse);
+    await scene.add(16, "bad");
+    await scene.pass(0.7);
+    await scene.queue.addMany(["a", "b", "c", "d"].map((value) => ({ value })));
+    await scene.pass(20);
+    expect(runs.slice(16)).toEqual(["d", "a", "c", "b"]);
+  });
+
   test.each(seeds)("gets a healthy worker past a batch of bad inputs (seed %i)", async (seed) => {
     await using scene = await start(seed);
     await scene.addBusyWorker(hourMs);

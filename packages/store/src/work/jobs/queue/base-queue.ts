@@ -591,9 +591,9 @@ export class BaseQueue<Value, Result, Input> {
    * Makes a delayed job due now. This ends its initial delay, or the backoff before its next
    * attempt. In a workflow, it also ends the backoff of failed steps, but never a sleep or a wait.
    * A sleeping workflow resumes, so it gets past a wait that a new release has removed. A
-   * declined job is offered to all workers again.
+   * declined job is offered to all workers again. A last attempt stops waiting for another worker.
    *
-   * @returns False if the job is not delayed, sleeping or declined, and has no step that waits for its next attempt.
+   * @returns False if the job is not delayed, sleeping or declined, and neither it nor a step waits for a retry.
    * @throws `TOO_LARGE` if thousands of its steps are waiting, so that one write cannot change them all.
    * @example
    * ```ts

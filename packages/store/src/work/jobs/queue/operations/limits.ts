@@ -83,7 +83,7 @@ export const queueLimits = {
   suspectRetryMs: 1_000,
   /** How long a last attempt waits for another worker, in milliseconds. That worker may be busy for hours. */
   lastAttemptWaitMs: 300_000,
-  /** How many of the newest jobs are examined for a trial. Each costs a read, and jobs that have run are rarely the newest. */
+  /** How many of the newest or oldest jobs are examined for a trial. Each costs a read. */
   trialCandidates: 32,
   /** How long a job stays declined before it becomes a dead letter, in milliseconds. It outlasts a long weekend. */
   declinedMs: (7 * 86_400_000) as number,

@@ -64,13 +64,14 @@ export class Backlog {
     return (start, limit) => readIndex(this.#table, { start, end: plainWaitingEnd }, limit);
   }
 
-  /** The last index keys of a rank, with the newest job first. */
-  newest(rank: number, limit: number): Key[] {
+  /** The index keys at one end of a rank, from that end inwards. */
+  readRank(rank: number, from: "oldest" | "newest", limit: number): Key[] {
     this.store();
     this.#index.store();
     const start = indexPrefixes.waiting + counterKey(rank);
     const end = indexPrefixes.waiting + counterKey(rank + 1);
-    return readIndexBackwards(this.#table, { start, end }, limit);
+    const read = from === "oldest" ? readIndex : readIndexBackwards;
+    return read(this.#table, { start, end }, limit);
   }
 
   /** Passes the jobs that are still waiting on to the index and the ages. */

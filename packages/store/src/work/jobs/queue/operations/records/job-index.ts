@@ -54,16 +54,18 @@ export const indexPrefixes: Readonly<Record<JobState, Key>> = {
  * resources there. `suspect`: the job has lost so many runs that it may be what kills its
  * workers. `lastRun`: one more lost run makes it a dead letter. The other jobs follow by their priorities.
  * Each priority has two ranks, of which the first is for the jobs that are set aside; see retrying.ts.
+ * A job that was handed over for a retry counts as having a priority above the highest.
  */
 export const ranks = { parked: 0, lastRun: 1, suspect: 2, firstPriority: 3 } as const;
 
 /** The rank of a job while it is waiting. Lower ranks start first. */
 export function rankOf(job: JobRecord): number {
-  const { losses, priority } = job;
+  const { losses, priority, isHandedOver } = job;
   if (isParked(job)) return ranks.parked;
   if (losses >= queueLimits.losses - 1) return ranks.lastRun;
   if (losses >= queueLimits.suspectLosses) return ranks.suspect;
-  const asideRank = ranks.firstPriority + 2 * (queueLimits.priority - priority);
+  const level = isHandedOver ? 0 : 1 + queueLimits.priority - priority;
+  const asideRank = ranks.firstPriority + 2 * level;
   return job.asideUntil === undefined ? asideRank + 1 : asideRank;
 }
 

@@ -150,6 +150,10 @@ export interface JobRecord {
   readonly retry: PendingRetry | null;
   /** Until when this waiting job is set aside for another worker; see retrying.ts. */
   readonly asideUntil?: number | undefined;
+  /** Whether its parked run was asked to leave a retry to another worker. It then goes before all priorities, as that run did. */
+  readonly isHandedOver?: boolean | undefined;
+  /** Whether any worker has ever declined it. */
+  readonly wasDeclined?: boolean | undefined;
   /** The last error. */
   readonly error: string;
   /** The numbers of the attempts and of the pages of its log that were ever stored. */
@@ -343,6 +347,8 @@ const jobFields = {
   ranOn: counterLayout,
   retry: layout.nullable(pendingRetryLayout),
   asideUntil: layout.optional(counterLayout),
+  isHandedOver: layout.optional(layout.flag),
+  wasDeclined: layout.optional(layout.flag),
   error: errorTextLayout,
   storedAttempts: counterLayout,
   logPages: counterLayout,

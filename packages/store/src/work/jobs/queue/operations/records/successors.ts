@@ -22,7 +22,7 @@ export function isUnderWay(job: JobRecord): boolean {
   if (hasEnded(state))
     return hasStepsInEffect(job) || (flow?.skipsCompensation === true && flow.hasChildren);
   if (flow !== null && flow.records > 0) return true;
-  return attempt > 0 && state !== "delayed" && state !== "declined";
+  return attempt > 0 && state !== "delayed" && state !== "declined" && job.asideUntil === undefined;
 }
 
 /** Whether a job with this record is the one that had its id at a version, or was waiting to take the id over. */

@@ -88,6 +88,8 @@ export interface WorkerRecord {
   offers: OfferCursor;
   /** Whether it has declined a job since it was last given one. */
   hasDeclined: boolean;
+  /** The number of jobs that it was given since its circuit opened. */
+  trials: number;
   /** Until this time, the jobs that fell asleep on it prefer it, because it has said that it keeps such handlers. */
   expectsUntil?: number | undefined;
   /** As the worker has reported them. */
@@ -143,6 +145,7 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   awaitedToken: counterLayout,
   offers: layout.struct({ version: counterLayout, start: keyLayout }),
   hasDeclined: layout.flag,
+  trials: counterLayout,
   expectsUntil: layout.optional(counterLayout),
   stuck: counterLayout,
   longStuck: counterLayout,
@@ -215,6 +218,7 @@ export class QueueWorkers {
       awaitedToken: 0,
       offers: { version: 0, start: "" },
       hasDeclined: false,
+      trials: 0,
       stuck: 0,
       longStuck: 0,
       startWithinMs: 0,
@@ -269,6 +273,7 @@ export class QueueWorkers {
       this.#head.longStuck += state.longStuck - worker.longStuck;
       Object.assign(worker, state);
       worker.trialSlots = trialSlots;
+      if (!isOpen) worker.trials = 0;
       worker.isHanging = isHanging;
       worker.payer = payer;
       if (receivedToken > 0 && receivedToken === worker.awaitedToken) confirmAll(worker);
@@ -283,6 +288,7 @@ export class QueueWorkers {
     this.#change(number, (worker) => {
       worker.assigned++;
       worker.hasDeclined = false;
+      if (hasOpenCircuit(worker)) worker.trials++;
       // Assignments that queue up on a slow link would all arrive too late to start, and be returned again and again.
       worker.unconfirmedBytes += valueBytesOf(assignment);
       if (worker.unconfirmedBytes >= queueLimits.unconfirmedBytes) worker.awaitedToken = token;

@@ -105,7 +105,8 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
         break;
       }
       const isSuspect = rank < ranks.firstPriority;
-      const trial = !isSuspect && workers.isAvoided(free) ? jobForTrial(queue, rank) : undefined;
+      const trial =
+        !isSuspect && workers.isAvoided(free) ? jobForTrial(queue, free, rank) : undefined;
       if (trial !== undefined) {
         handOut(handedOut, free, startRun(queue, trial, queue.indexedJob(trial), free));
         readBacklog = openBacklog(); // the old reader would still find that job
@@ -174,14 +175,15 @@ function dealJob(
 }
 
 /**
- * The newest job of a rank that has no key and has never run. The first job may belong to the batch of bad inputs that
- * has opened the circuit, and would say nothing about the worker.
+ * In turns, the newest and the oldest job of a rank that has no key and has never run. Either may belong to a batch of
+ * bad inputs, and would say nothing about the worker.
  */
-function jobForTrial(queue: QueueWrite, rank: number): Key | undefined {
+function jobForTrial(queue: QueueWrite, worker: number, rank: number): Key | undefined {
   // Programs rely on the order of events, and on the order of jobs under a global concurrency.
   if (queue.isSupplied || queue.rules.concurrency > 0) return undefined;
+  const from = queue.workers.get(worker).trials % 2 === 0 ? "newest" : "oldest";
   return queue.backlog
-    .newest(rank, queueLimits.trialCandidates)
+    .readRank(rank, from, queueLimits.trialCandidates)
     .map(idInIndex)
     .find((id) => {
       const job = queue.indexedJob(id);
@@ -207,8 +209,7 @@ function continueParked(queue: QueueWrite, handedOut: HandedOut, id: Key, job: J
   if (isReachable && (!isBlocked || job.flow?.holdsLock === true)) {
     const shouldHandOver =
       queue.workers.isAvoided(job.worker) || workerForRetry(queue, job, job.worker) !== job.worker;
-    const assignment = startRun(queue, id, job, job.worker);
-    handOut(handedOut, job.worker, shouldHandOver ? { ...assignment, shouldHandOver } : assignment);
+    handOut(handedOut, job.worker, startRun(queue, id, job, job.worker, { shouldHandOver }));
     return true;
   }
   queue.dismiss(job);
@@ -266,7 +267,13 @@ function mayStartAnother(queue: QueueWrite, handedOut: HandedOut): boolean {
   return true;
 }
 
-function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): JobAssignment {
+function startRun(
+  queue: QueueWrite,
+  id: Key,
+  job: JobRecord,
+  worker: number,
+  { shouldHandOver = false } = {},
+): JobAssignment {
   const token = queue.context.nextToken();
   const attempt = job.isResuming ? job.attempt : job.attempt + 1;
   const { flow } = job;
@@ -288,6 +295,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     token,
     startedMs: (job.isResuming && job.startedMs) || atMs,
     ranOn: worker,
+    isHandedOver: (shouldHandOver && job.retry !== null) || undefined,
     holdsKey,
     flow: flow && { ...flow, isParked: false, loggedLines },
   });
@@ -311,6 +319,7 @@ function startRun(queue: QueueWrite, id: Key, job: JobRecord, worker: number): J
     hasRecords,
     loggedLines,
     continues: job.worker === worker ? job.token : 0,
+    shouldHandOver: shouldHandOver || undefined,
     value: isMailed ? stored.value : noValue,
     omittedBytes: isMailed ? undefined : valueLength(stored),
     trace: job.trace,

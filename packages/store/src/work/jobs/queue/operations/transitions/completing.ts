@@ -214,6 +214,7 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
         ...withoutRun,
         ...due,
         error,
+        retry: null,
         postponements: job.postponements + 1,
         isResuming: true,
       });
@@ -241,6 +242,7 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
       const after: JobRecord = {
         ...failed,
         retry,
+        isHandedOver: undefined,
         failures: job.failures + 1,
         ...withoutRun,
         ...next,

@@ -55,6 +55,7 @@ export function declineJob(queue: QueueWrite, id: Key, job: JobRecord, reason: s
     atMs: now,
     ...withoutAttempt(job),
     decline: { reason, sinceMs, version, workers },
+    wasDeclined: true,
   });
 }
 

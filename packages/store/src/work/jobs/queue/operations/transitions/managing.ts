@@ -22,6 +22,7 @@ import { deleteSuccessor, readSuccessor } from "../records/successors.ts";
 import { checkRoom } from "./adding.ts";
 import { change } from "./change.ts";
 import type { QueueWrite } from "./queue-write.ts";
+import { endWaitForWorker } from "./retrying.ts";
 
 /** The jobs to change. A change that adds to the unfinished jobs is refused if there would be more than `capacity`. */
 export interface JobSelection {
@@ -199,12 +200,16 @@ export function retryJob(
   return true;
 }
 
-/** Ends the delay of a job or the backoff of its steps, and resumes it if it sleeps or is declined. Returns false if none applies. */
+/** Ends the delay of a job, its wait for another worker or the backoff of its steps, and resumes it if it sleeps or is declined. Returns false if none applies. */
 function promote(queue: QueueWrite, id: Key): boolean {
   const job = queue.job(id);
   if (job === undefined || hasEnded(job.state)) return false;
-  if (job.state !== "delayed" && job.state !== "declined")
-    return queue.extensions.some((extension) => extension.promote?.(id, job));
+  if (job.state !== "delayed" && job.state !== "declined") {
+    const isPromoted = queue.extensions.some((extension) => extension.promote?.(id, job));
+    if (job.asideUntil === undefined) return isPromoted;
+    endWaitForWorker(queue, id);
+    return true;
+  }
   // The deadline counts from when a job is first due, which is now if the job has never run.
   const deadline =
     job.attempt === 0 && job.state === "delayed"

@@ -383,6 +383,8 @@ export class QueueWrite {
       if (job.state === "waiting") this.index.add(asideKey(id, job, job.asideUntil));
       else job = { ...job, asideUntil: undefined };
     }
+    if (job.isHandedOver && job.state !== "waiting" && job.state !== "running")
+      job = { ...job, isHandedOver: undefined };
     const { state, key, atMs, decline } = job;
     // In any other state, the job begins anew with all workers.
     const keepsDecline = decline === null || state === "declined" || state === "running";

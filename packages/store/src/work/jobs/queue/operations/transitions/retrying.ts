@@ -21,10 +21,11 @@ import type { QueueWrite } from "./queue-write.ts";
 /** The worker for a job that would go to `usual` if it were no retry. It is `undefined` if the job should wait. */
 export function workerForRetry(
   queue: QueueWrite,
-  { retry }: JobRecord,
+  job: JobRecord,
   usual: number,
 ): number | undefined {
   const { workers } = queue;
+  const { retry } = job;
   if (retry === null) return usual;
   const hasOther = workers.hasHealthyWorker(retry.failedOn);
   // A last attempt is safer on the only healthy worker, although it has failed there, than as a trial.
@@ -32,7 +33,17 @@ export function workerForRetry(
   const suits = (number: number): boolean =>
     workers.isHealthy(number) && (number !== retry.failedOn || !hasOther);
   if (suits(usual)) return usual;
-  return findFreeWorker(queue, suits) ?? (retry.mayWait ? undefined : usual);
+  return findFreeWorker(queue, suits) ?? (mayWait(queue, job) ? undefined : usual);
+}
+
+function mayWait({ rules }: QueueWrite, job: JobRecord): boolean {
+  const { retry, key, wasDeclined, successorIn, flow } = job;
+  // Its replacement is waiting, and will do the work anyway.
+  if (successorIn > 0 && (flow === null || flow.records === 0)) return false;
+  // The jobs of a key start in order, so this job would hold up those that could run beside it.
+  if (key !== null && rules.keyConcurrency > 1) return false;
+  // A job that was declined might wait for a worker that cannot run it.
+  return retry?.mayWait === true && !wasDeclined;
 }
 
 /** Lets a waiting job wait for another worker, while the jobs behind it pass. */
@@ -47,11 +58,14 @@ export function setAside(queue: QueueWrite, id: Key, job: JobRecord): void {
 /** Leaves a batch of the jobs that were set aside for long enough to any worker, and sets the timer for the next. */
 export function endWaitsForWorkers(queue: QueueWrite): void {
   if (queue.head.counts.waiting === 0) return;
-  for (const id of queue.dueInIndex(queueKeys.aside, 0)) {
-    const job = queue.indexedJob(id);
-    const retry = job.retry && { ...job.retry, mayWait: false };
-    queue.move(id, job, { ...job, retry, asideUntil: undefined });
-  }
+  for (const id of queue.dueInIndex(queueKeys.aside, 0)) endWaitForWorker(queue, id);
+}
+
+/** Leaves a job that was set aside to any worker. */
+export function endWaitForWorker(queue: QueueWrite, id: Key): void {
+  const job = queue.indexedJob(id);
+  const retry = job.retry && { ...job.retry, mayWait: false };
+  queue.move(id, job, { ...job, retry, asideUntil: undefined });
 }
 
 /** The first of a batch of free workers that suits, in the order of their turns. */
