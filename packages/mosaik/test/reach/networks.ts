@@ -36,6 +36,7 @@ export class Internet {
   readonly #prefix = `mosaik${process.pid}-${count++}`;
   readonly #namespaces: string[] = [];
   readonly #hub: string;
+  readonly #addresses = new Map<Host, string>();
   #hosts = 0;
 
   constructor(families: Families) {
@@ -52,16 +53,29 @@ export class Internet {
 
   /** Adds a host behind a router of its own, which drops all that no host inside has asked for. */
   hostBehindNat(nat: Nat): Host {
-    const router = this.#attach("wan");
-    const host = this.#namespace();
-    this.#ip(router, `link add lan type veth peer name wan netns ${host}`);
-    const subnet = this.#hosts;
-    this.#configure(router, "lan", [`10.1.${subnet}.1/24`]);
-    this.#configure(host, "wan", [`10.1.${subnet}.2/24`]);
-    this.#ip(host, `route add default via 10.1.${subnet}.1`);
-    execFileSync("ip", ["netns", "exec", router, "sysctl", "-qw", "net.ipv4.ip_forward=1"]);
-    execFileSync("ip", ["netns", "exec", router, "nft", "-f", "-"], { input: natRules[nat] });
+    return this.#behindRouter(`10.1.${this.#hosts + 1}`, natRules[nat]);
+  }
+
+  /**
+   * Adds a container on a machine of its own, as with `docker run -p PORT:PORT`. All containers have the same private
+   * address. Their outbound connections get random ports, so hole punching cannot stand in for the published port.
+   */
+  hostBehindPublishedPort(port: number): Host {
+    return this.#behindRouter("172.17.0", natRules.symmetric + publishing(port, "172.17.0.2"));
+  }
+
+  /** Adds a host with a public address, whose firewall drops inbound connections to all ports but one. */
+  hostBehindFirewall(openPort: number): Host {
+    const host = this.publicHost();
+    this.#addRules(host, openingOnly(openPort));
     return host;
+  }
+
+  /** The public IPv4 address of a host, or of the router in front of it. */
+  addressOf(host: Host): string {
+    const address = this.#addresses.get(host);
+    if (address === undefined) throw new RangeError(`${host} is not a host of this network`);
+    return address;
   }
 
   /** Removes everything. The programs in it must have ended. */
@@ -69,9 +83,28 @@ export class Internet {
     for (const name of this.#namespaces.splice(0)) execFileSync("ip", ["netns", "del", name]);
   }
 
+  /** `subnet` has the first three bytes of the private addresses. */
+  #behindRouter(subnet: string, rules: string): Host {
+    const router = this.#attach("wan");
+    const host = this.#namespace();
+    this.#addresses.set(host, this.addressOf(router));
+    this.#ip(router, `link add lan type veth peer name wan netns ${host}`);
+    this.#configure(router, "lan", [`${subnet}.1/24`]);
+    this.#configure(host, "wan", [`${subnet}.2/24`]);
+    this.#ip(host, `route add default via ${subnet}.1`);
+    execFileSync("ip", ["netns", "exec", router, "sysctl", "-qw", "net.ipv4.ip_forward=1"]);
+    this.#addRules(router, rules);
+    return host;
+  }
+
+  #addRules(host: Host, rules: string): void {
+    execFileSync("ip", ["netns", "exec", host, "nft", "-f", "-"], { input: rules });
+  }
+
   #attach(name: string): Host {
     const host = this.#namespace();
     const number = ++this.#hosts;
+    this.#addresses.set(host, `198.18.0.${number}`);
     this.#ip(this.#hub, `link add port${number} type veth peer name ${name} netns ${host}`);
     this.#ip(this.#hub, `link set port${number} master hub up`);
     const addresses = [`198.18.0.${number}/24`, `2001:db8::${number}/64`];
@@ -112,6 +145,24 @@ table ip nat {
     ${nat}
   }
 }`;
+
+const publishing = (port: number, container: string): string => `
+table ip nat {
+  chain inward {
+    type nat hook prerouting priority -100
+    iifname "wan" tcp dport ${port} dnat to ${container}
+  }
+}
+`;
+
+const openingOnly = (port: number): string => `
+table inet filter {
+  chain here {
+    type filter hook input priority 0
+    iifname "wan" tcp dport != ${port} ct state != { established, related } drop
+  }
+}
+`;
 
 const droppingStrangers = `
 table ip filter {
