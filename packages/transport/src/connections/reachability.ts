@@ -96,6 +96,9 @@ export class Reachability implements ReachabilityWatch {
   readonly #ends: Disposable[];
   readonly #exhausted = new Map<PeerId | "self", Timer>();
   #own = "";
+  #hasHadReservation = false;
+  /** Runs after an offer, while it is too early to report that no reservation has followed. */
+  #reserving: Timer | undefined;
   readonly #problems: ProblemReporter;
 
   constructor(init: ReachabilityInit) {
@@ -132,6 +135,7 @@ export class Reachability implements ReachabilityWatch {
 
   close(): void {
     this.#problems[Symbol.dispose]();
+    this.#reserving?.cancel();
     for (const timer of this.#exhausted.values()) timer.cancel();
     for (const end of this.#ends.splice(0)) end[Symbol.dispose]();
   }
@@ -139,9 +143,22 @@ export class Reachability implements ReachabilityWatch {
   #describe(): Infer<typeof ReachabilitySection.value> {
     const answers = [...this.#answers].filter(([, answer]) => answer !== "asked");
     const failed = answers.filter(([, answer]) => answer !== "reached").map(([peer]) => peer);
-    const viaRelays = this.#init.transport.addresses.value.some((one) => pathOf(one) !== "direct");
+    const viaRelays = this.#hasReservation();
     const state = answers.length === 0 ? "unknown" : failed.length === 0 ? "direct" : "hidden";
     return { state, viaRelays, reachedBy: answers.length - failed.length, failedBy: failed };
+  }
+
+  #hasReservation(): boolean {
+    return this.#init.transport.addresses.value.some((one) => pathOf(one) !== "direct");
+  }
+
+  /**
+   * A node that has lost its last relay asks every peer. A restarted seed starts its relay only when it
+   * is asked, and peers in the node's own network may have taken its turn meanwhile.
+   */
+  #hasAskedEnough(): boolean {
+    const hasLostRelays = this.#hasHadReservation && !this.#hasReservation();
+    return this.#answers.size >= limits.asksMax && !hasLostRelays;
   }
 
   /** Asks peers, as long as too few have answered. */
@@ -149,6 +166,7 @@ export class Reachability implements ReachabilityWatch {
     const own = this.#directAddresses();
     if (own.join() !== this.#own) this.#answers.clear();
     this.#own = own.join();
+    this.#hasHadReservation ||= this.#hasReservation();
     for (const [peer, since] of this.#askedOn) {
       if (open.get(peer)?.since.getTime() === since) continue; // a new connection has another port
       for (const facts of [this.#askedOn, this.#answers, this.#seenAt]) facts.delete(peer);
@@ -156,7 +174,7 @@ export class Reachability implements ReachabilityWatch {
     this.#report();
     if (!this.#init.relays.isAutomatic || own.length === 0) return;
     for (const [peer, { direction, address: at, isFromHere, since }] of open) {
-      if (this.#answers.size >= limits.asksMax) return;
+      if (this.#hasAskedEnough()) return;
       const isDialled = direction === "outbound" && !this.#holePunching.hasOpened(at);
       const isOutside = isDialled && !isFromHere && pathOf(at) === "direct";
       if (!isOutside || this.#answers.has(peer)) continue;
@@ -190,7 +208,9 @@ export class Reachability implements ReachabilityWatch {
       this.#answers.set(peer, isReached ? "reached" : offers ? "relays" : "failed");
       if (isReached) return;
       log.info("a peer cannot dial this node", { peer, addresses, offersRelay: offers });
-      if (offers) relays.use(peer);
+      if (!offers) return;
+      relays.use(peer);
+      this.#awaitReservation();
     } catch (error) {
       this.#answers.delete(peer); // no answer: the next connection is asked
       log.debug("a peer did not say whether it can dial this node", { peer, error });
@@ -199,14 +219,22 @@ export class Reachability implements ReachabilityWatch {
     }
   }
 
+  #awaitReservation(): void {
+    this.#reserving ??= this.#init.clock.after(limits.answerMs, () => {
+      this.#reserving = undefined;
+      this.#report();
+    });
+  }
+
   /** Reports a node that others can reach neither directly nor through a relay. */
   #report(): void {
     const answers = [...this.#answers.values()];
     const isStillInDoubt = this.#problems.has(NodeUnreachable) && answers.includes("asked");
-    const isLost = (answers.includes("failed") || isStillInDoubt) && !answers.includes("relays");
-    if (!isLost) return this.#problems.clear(NodeUnreachable);
+    const isHidden = answers.includes("failed") || answers.includes("relays") || isStillInDoubt;
+    if (!isHidden || this.#hasReservation()) return this.#problems.clear(NodeUnreachable);
+    if (this.#reserving !== undefined) return;
     const message =
-      "other nodes cannot dial this one, and none that it knows relays: open its port, set `announce` to its " +
+      "other nodes cannot dial this one, and none that it knows relays for it: open its port, set `announce` to its " +
       "public address, or run a node with `relay: true` that all can reach";
     this.#problems.set(NodeUnreachable, {}, message, { addresses: this.#own });
   }

@@ -2,7 +2,6 @@ import { circuitRelayTransport } from "@libp2p/circuit-relay-v2";
 import {
   type Connection as LibConnection,
   type PeerId as LibPeerId,
-  type Listener,
   type Stream,
   start,
   stop,
@@ -14,12 +13,12 @@ import { sleep } from "@mosaik/primitives/internal";
 import { multiaddr } from "@multiformats/multiaddr";
 import type { DialTarget } from "../transport.ts";
 import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "./addresses.ts";
+import { directFirst, replacing } from "./components.ts";
 import type { LibNode } from "./node.ts";
 import type { WebRtcTransports } from "./options.ts";
 import {
   relayAddressesMax,
   relayedLingerMs,
-  relaysMax,
   webRtcHangsMs,
   webRtcLookMs,
   webRtcTimeoutMs,
@@ -35,43 +34,34 @@ export interface CircuitsInit {
   readonly connectTo: (relay: DialTarget, signal: AbortSignal) => Promise<void>;
   /** True for admitted peers with a direct connection. */
   readonly isAdmitted: (peer: LibPeerId) => boolean;
-  /** Called when reservations at relays were made or lost. */
-  readonly changed: () => void;
   /** Creates the WebRTC transport, if enabled. */
   readonly makeWebRtc: WebRtcTransports["signalled"] | undefined;
 }
 
 /**
- * The client side of relays. It connects to other peers through relays, and holds this node's
+ * The client side of relays. It connects to other peers through relays, and requests this node's
  * reservations.
  */
 export class Circuits {
   readonly #init: CircuitsInit;
   readonly #transport: Transport;
   readonly #webrtc: Transport | undefined;
-  readonly #asked = new WeakSet<LibConnection>();
   readonly #upgradable = new WeakSet<LibConnection>();
-  /** The reservations by relay. A listener without addresses currently has no reservation. */
-  readonly #reservations = new Map<string, Listener>();
 
   constructor(init: CircuitsInit) {
     const { components } = init.node;
     this.#init = init;
-    this.#transport = circuitRelayTransport()(components);
+    this.#transport = circuitRelayTransport()(
+      replacing(components, {
+        connectionManager: directFirst(components),
+        // This client does not know of our reservations, and would request its own when it is dialled.
+        transportManager: replacing(components.transportManager, { listen: async () => {} }),
+      }),
+    );
     components.transportManager.add(this.#transport);
     // Both sides of this cast belong to libp2p, whose types we keep out of ours.
     this.#webrtc = init.makeWebRtc?.(components as never) as Transport | undefined;
     if (this.#webrtc) components.transportManager.add(this.#webrtc);
-  }
-
-  /** The relayed addresses of this node. */
-  get addresses(): readonly string[] {
-    const { peerId } = this.#init.node.libp2p;
-    const ways = this.#webrtc === undefined ? [""] : ["/webrtc", ""];
-    return [...this.#reservations.values()].flatMap((listener) => {
-      const relayed = best(listener.getAddrs().map(String));
-      return ways.flatMap((way) => relayed.map((address) => `${address}${way}/p2p/${peerId}`));
-    });
   }
 
   async start(): Promise<void> {
@@ -82,33 +72,42 @@ export class Circuits {
     await stop(this.#webrtc, this.#transport);
   }
 
-  /** True if this node has a reservation at the relay at the other end of a connection. */
-  hasReservation(connection: LibConnection): boolean {
-    const listener = this.#reservations.get(connection.remotePeer.toString());
-    return listener !== undefined && listener.getAddrs().length > 0;
-  }
-
   /** True for relayed connections that WebRTC may replace later. */
   isUpgradable(connection: LibConnection): boolean {
     return this.#upgradable.has(connection);
   }
 
-  /** Requests a reservation from the peer at the other end, if more are needed and it is a relay. */
-  async ask(connection: LibConnection): Promise<void> {
-    const held = [...this.#reservations.values()].filter(
-      (listener) => listener.getAddrs().length > 0,
+  /**
+   * Requests a reservation from the peer at the other end, and returns this node's addresses there.
+   * Our relays keep a reservation until its peer disconnects, so it needs no renewal.
+   *
+   * @throws if the peer is not a relay, refuses, or does not answer within five seconds.
+   */
+  async reserve(connection: LibConnection): Promise<readonly string[]> {
+    const { components, libp2p } = this.#init.node;
+    // Each request gets a client of its own. A client of libp2p never asks a peer again that once was
+    // not a relay, and drops its waiting requests when another request succeeds.
+    const client = circuitRelayTransport()(
+      replacing(components, {
+        // It would take any connection to the peer, even one that is not admitted.
+        connectionManager: { openConnection: async () => connection },
+        // It must leave no listener, address or tag behind in the node.
+        events: { addEventListener: () => {}, removeEventListener: () => {} },
+        addressManager: { confirmObservedAddr: () => {} },
+        peerStore: { merge: (peer) => components.peerStore.merge(peer, {}) },
+      }),
     );
-    if (held.length >= relaysMax || this.#asked.has(connection)) return;
-    this.#asked.add(connection);
-    const relay = connection.remotePeer.toString();
-    const listener = this.#reservations.get(relay) ?? this.#listener();
-    const address = withoutPeer(connection.remoteAddr.toString());
+    const listener = client.createListener({ upgrader: components.upgrader });
+    const base = withoutPeer(connection.remoteAddr.toString());
     try {
-      await listener.listen(multiaddr(`${address}/p2p/${relay}/p2p-circuit`));
-      this.#reservations.set(relay, listener);
-      this.#init.changed();
-    } catch (error) {
-      this.#init.log.debug("no reservation at a peer: it may not be a relay", { relay, error });
+      await listener.listen(multiaddr(`${base}/p2p/${connection.remotePeer}/p2p-circuit`));
+      const relayed = best(listener.getAddrs().map(String));
+      const ways = this.#webrtc === undefined ? [""] : ["/webrtc", ""];
+      return ways.flatMap((way) =>
+        relayed.map((address) => `${address}${way}/p2p/${libp2p.peerId}`),
+      );
+    } finally {
+      await listener.close(); // this only ends the client's timer, and the relay is not told
     }
   }
 
@@ -195,13 +194,6 @@ export class Circuits {
     const close = (): void => void relayed.close().catch((error) => relayed.abort(error));
     const timer = this.#init.clock.after(relayedLingerMs, close);
     relayed.addEventListener("close", () => timer.cancel());
-  }
-
-  #listener(): Listener {
-    const { upgrader } = this.#init.node.components;
-    const listener = this.#transport.createListener({ upgrader });
-    listener.addEventListener("listening", () => this.#init.changed());
-    return listener;
   }
 }
 

@@ -364,6 +364,17 @@ export const lanAddressesMax = 8;
  */
 export const relaysMax = 2;
 
+/** The delays before a peer that has not granted a reservation is asked again on the same connection. */
+export const reservationBackoff = {
+  /** It has offered or granted a reservation before, so it is probably starting or full. */
+  knownRelay: { firstMs: 250, longestMs: 10_000 },
+  /** Most peers never relay, and every page asks each peer that it has dialled. */
+  otherPeer: { firstMs: 1_000, longestMs: 60_000 },
+} as const;
+
+/** How many peers a node remembers as relays. Beyond that, it forgets the oldest. */
+export const knownRelaysMax = 64;
+
 /**
  * How many addresses of one relay are announced. WebSocket addresses come first, because all peers
  * can dial them.

@@ -6,7 +6,7 @@ import {
 import type { PeerId as LibPeerId, Startable, Stream, StreamHandler } from "@libp2p/interface";
 import type { Clock, Meter, PeerId, Timer } from "@mosaik/primitives";
 import { transportMetrics } from "../metrics.ts";
-import type { LibComponents } from "./components.ts";
+import { directFirst, type LibComponents } from "./components.ts";
 import { type RelaySettings, relayPeriodMs } from "./options.ts";
 import { fromLibPeer } from "./peers.ts";
 import { privateFields } from "./private-fields.ts";
@@ -93,7 +93,7 @@ export class Relay {
     };
     const unhandle: typeof registrar.unhandle = (protocols) => registrar.unhandle(protocols);
     const counting = Object.assign(Object.create(registrar), { handle, unhandle });
-    const { peerStore, addressManager, peerId, privateKey, connectionManager } = components;
+    const { peerStore, addressManager, peerId, privateKey } = components;
     const { connectionGater: gater, logger } = components;
     const connectionGater: typeof gater = {
       ...gater,
@@ -105,7 +105,7 @@ export class Relay {
       addressManager,
       peerId,
       privateKey,
-      connectionManager,
+      connectionManager: directFirst(components),
       connectionGater,
       logger,
       registrar: counting,

@@ -1,24 +1,24 @@
 import type { Connection as LibConnection, PeerId as LibPeerId } from "@libp2p/interface";
-import { type Clock, type Logger, type Meter, MosaikError } from "@mosaik/primitives";
+import { type Clock, type Logger, type Meter, MosaikError, type Random } from "@mosaik/primitives";
 import type { Diagnostics } from "../diagnostics/diagnostics.ts";
 import { RelaySection } from "../diagnostics/sections.ts";
-import type { RelayControl, TransportListener } from "../transport.ts";
+import { pathOf, type RelayControl, type TransportListener } from "../transport.ts";
 import type { Circuit } from "./addresses.ts";
 import type { Circuits } from "./circuits.ts";
 import type { LibNode } from "./node.ts";
 import { type Libp2pSettings, type RelaySettings, relayOnDemand } from "./options.ts";
 import type { Relay, RelayInit } from "./relay.ts";
+import { Reservations } from "./reservations.ts";
 
 /** Options of {@link Relaying}. */
 export interface RelayingInit {
   readonly node: LibNode;
   readonly settings: Libp2pSettings;
   readonly clock: Clock;
+  readonly random: Random;
   readonly log: Logger;
   readonly diagnostics: Diagnostics | undefined;
   readonly meter: Meter | undefined;
-  /** Admitted outbound connections to peers that may be relays. */
-  readonly candidates: () => readonly LibConnection[];
   /** True for admitted peers with a direct connection. */
   readonly isAdmitted: (peer: LibPeerId) => boolean;
   /** Called when the relayed addresses have changed. */
@@ -37,16 +37,17 @@ export class Relaying {
   #loading: Promise<Circuits> | undefined;
   #stopped = false;
   #exhausted: Parameters<RelayControl["onExhausted"]>[0] = () => {};
-  /** Relays that this node uses because it cannot be dialled. */
-  readonly #offered = new Set<string>();
+  readonly #reservations: Reservations;
 
   constructor(init: RelayingInit) {
     this.#init = init;
+    const asks = init.settings.viaRelays === true ? "all" : "known-relays";
+    this.#reservations = new Reservations({ ...init, asks });
   }
 
   /** The relayed addresses of this node. */
   get addresses(): readonly string[] {
-    return this.#circuits?.addresses ?? [];
+    return this.#reservations.addresses;
   }
 
   /** Starts the relay server, if enabled. */
@@ -92,13 +93,13 @@ export class Relaying {
   }
 
   /** Uses a connected peer as a relay, because other nodes cannot dial this node. */
-  use(relay: LibPeerId): Promise<void> {
-    this.#offered.add(relay.toString());
-    return this.ask();
+  use(relay: LibPeerId): void {
+    this.#reservations.offered(relay.toString());
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
+    this.#reservations.close();
     await this.#relay?.stop();
     await this.#circuits?.stop();
   }
@@ -106,7 +107,7 @@ export class Relaying {
   /** True if one end of a connection has a reservation at the other end. */
   hasReservation(connection: LibConnection): boolean {
     if (this.#relay?.hasReservationFor(connection.remotePeer)) return true;
-    return this.#circuits?.hasReservation(connection) ?? false;
+    return this.#reservations.has(connection.remotePeer.toString());
   }
 
   /** True for relayed connections that WebRTC may replace later. */
@@ -124,27 +125,31 @@ export class Relaying {
     return circuits.dial(circuit, relayAddresses, signal);
   }
 
-  /** Requests reservations from further peers while there are too few. */
-  async ask(): Promise<void> {
-    const { settings, candidates } = this.#init;
-    const { viaRelays } = settings;
-    if (viaRelays === false || this.#stopped) return;
-    const isWanted = ({ remotePeer }: LibConnection): boolean =>
-      viaRelays === true || this.#offered.has(remotePeer.toString());
-    const wanted = candidates().filter(isWanted);
-    if (viaRelays === undefined && wanted.length === 0) return;
-    const circuits = await this.#load();
-    for (const candidate of wanted) await circuits.ask(candidate);
+  /** Considers the peer of a connection as a relay, from its admission until the connection closes. */
+  admitted(connection: LibConnection): void {
+    const { direction, remoteAddr, remotePeer, status } = connection;
+    // Others can probably dial a peer that this node has dialled.
+    const isDialled = direction === "outbound" && pathOf(remoteAddr.toString()) === "direct";
+    if (this.#init.settings.viaRelays === false || !isDialled || status !== "open") return;
+    const candidate = {
+      relay: remotePeer.toString(),
+      reserve: async () => (await this.#load()).reserve(connection),
+    };
+    connection.addEventListener("close", () => this.#reservations.remove(candidate));
+    this.#reservations.add(candidate);
   }
 
   #load(): Promise<Circuits> {
-    this.#loading ??= this.#create();
+    this.#loading ??= this.#create().catch((error) => {
+      if (!this.#stopped) this.#init.log.warn("this node cannot use relays", { error });
+      throw error;
+    });
     return this.#loading;
   }
 
   async #create(): Promise<Circuits> {
     const { Circuits } = await import("./circuits.ts");
-    const { node, settings, clock, log, changed, isAdmitted } = this.#init;
+    const { node, settings, clock, log, isAdmitted } = this.#init;
     const makeWebRtc = (await settings.webrtc?.load())?.signalled;
     const connectTo = this.#connectTo;
     if (connectTo === undefined || this.#stopped) {
@@ -157,7 +162,6 @@ export class Relaying {
       clock,
       log,
       connectTo,
-      changed,
       isAdmitted,
       makeWebRtc,
     });

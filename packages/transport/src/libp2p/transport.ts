@@ -95,7 +95,7 @@ class Libp2pTransport implements Transport {
     this.#node = node;
     this.peer = context.identity.peer;
     this.#webRtcDirect = new WebRtcDirect(node, settings);
-    const { log, diagnostics, meter, clock } = context;
+    const { log, diagnostics, meter, clock, random } = context;
     this.#relaying = new Relaying({
       node,
       settings,
@@ -103,7 +103,7 @@ class Libp2pTransport implements Transport {
       diagnostics,
       meter,
       clock,
-      candidates: () => this.#candidates(),
+      random,
       isAdmitted: (peer) => this.isAdmitted(fromLibPeer(peer)),
       changed: () => this.#reservationsChanged(),
       createRelay: platform.createRelay,
@@ -172,9 +172,7 @@ class Libp2pTransport implements Transport {
       isAutomatic: this.#settings.viaRelays === undefined && this.#settings.listen.length > 0,
       offer: () => this.#relaying.offer(),
       onExhausted: (exhausted) => this.#relaying.onExhausted(exhausted),
-      use: (relay) => {
-        this.#relaying.use(toLibPeer(relay)).catch((error) => this.#unexpected(error));
-      },
+      use: (relay) => this.#relaying.use(toLibPeer(relay)),
     };
     return this.#platform.watchReachability?.({
       ...ports,
@@ -358,7 +356,7 @@ class Libp2pTransport implements Transport {
       isUpgradable: () => this.#relaying.isUpgradable(connection),
       onAdmitted: () => {
         this.#limited.get(connection)?.();
-        this.#askForReservations();
+        this.#relaying.admitted(connection);
       },
     });
     this.#connections.set(connection, adopted);
@@ -372,22 +370,9 @@ class Libp2pTransport implements Transport {
     return connections.some((one) => one.peer === peer && one.isAdmitted && one.path !== "relay");
   }
 
-  #askForReservations(): void {
-    this.#relaying.ask().catch((error) => this.#unexpected(error));
-  }
-
-  /** The connections whose peers may be relays. */
-  #candidates(): readonly LibConnection[] {
-    return [...this.#connections].flatMap(([connection, ours]) => {
-      const isDirect = ours.isAdmitted && ours.path === "direct";
-      return isDirect && ours.direction === "outbound" ? [connection] : [];
-    });
-  }
-
   #reservationsChanged(): void {
     if (this.#closed.signal.aborted) return;
     this.#refreshAddresses();
-    this.#askForReservations();
   }
 
   #throwIfFull(): void {

@@ -26,7 +26,7 @@ afterEach(async () => {
 
 async function start(
   options: Libp2pTransportOptions,
-  more: Pick<ComposeNodeOptions, "tuning" | "log" | "secret"> = {},
+  more: Pick<ComposeNodeOptions, "tuning" | "log" | "secret" | "secretKey"> = {},
 ): Promise<RelayNode> {
   const node = await composeNode({
     network: "relayed",
@@ -99,10 +99,51 @@ describe("a relay", () => {
     await other.echo.context.connect(relay.addresses[0] ?? "");
     await holds("it was refused", () => heard.some((text) => text.startsWith("no reservation")));
     await hidden.close();
-    await holds("the place is free", () => !relay.connections.value.has(hidden.peer));
-    const third = await startHidden(relay);
-    expect(third.addresses).not.toEqual([]);
-    expect(other.addresses).toEqual([]);
+    await holds("it has asked again", () => other.addresses.length > 0);
+  });
+
+  it("is used although it did not relay before its restart", async () => {
+    const secretKey = new Uint8Array(32).fill(1);
+    const before = await start({ listen, relay: false }, { secretKey });
+    const heard: string[] = [];
+    const log: Logger = { ...silentLogger, debug: (text) => heard.push(text), child: () => log };
+    const hidden = await start({ listen: [], viaRelays: true }, { log });
+    await hidden.echo.context.connect(before.addresses[0] ?? "");
+    await holds("it was refused", () => heard.some((text) => text.startsWith("no reservation")));
+    await before.close();
+    const after = await start({ listen, relay: true }, { secretKey });
+    await hidden.echo.context.connect(after.addresses[0] ?? "");
+    await holds("it has a reservation", () => hidden.addresses.length > 0);
+  });
+
+  it("is used beside another relay that was dialled at the same time", async () => {
+    const relays = [await startRelay(), await startRelay()];
+    const hidden = await start({ listen: [], viaRelays: true });
+    await Promise.all(
+      relays.map(({ addresses }) => hidden.echo.context.connect(addresses[0] ?? "")),
+    );
+    await holds("it has two reservations", () => hidden.addresses.length === 2);
+  });
+
+  it("serves a node that it first reached through another relay", async () => {
+    const [first, second] = [await startRelay(), await startRelay()];
+    const [caller, hidden] = [await startHidden(first), await startHidden(second)];
+    await second.echo.context.connect(caller.addresses[0] ?? "");
+    await caller.echo.context.connect(second.addresses[0] ?? "");
+    caller.echo.context.setAddresses(hidden.peer, hidden.addresses);
+    expect(await say(caller, hidden, "hello")).toBe("hello");
+  });
+
+  it("does not send its circuits through another relay", async () => {
+    const [first, second] = [await startRelay(), await startRelay()];
+    const hidden = await startHidden(first);
+    await second.echo.context.connect(hidden.addresses[0] ?? "");
+    await hidden.echo.context.connect(second.addresses[0] ?? "");
+    await holds("it has two reservations", () => hidden.addresses.length === 2);
+    const caller = await start({ listen: [] });
+    caller.echo.context.setAddresses(hidden.peer, hidden.addresses.slice(1));
+    for (let n = 0; n < 50; n++) await say(caller, hidden, "x".repeat(1_000));
+    expect((await read(first, RelaySection)).bytes).toBeLessThan(50_000);
   });
 
   it("that is full keeps those who have a place there", async () => {
