@@ -11,16 +11,18 @@ const nodes = new Map<number, ChildProcess>();
  * Starts a Node program, given by its path from the root. Returns its process id and its first line
  * of output.
  */
-export const startNode = defineBrowserCommand<[path: string]>(async (_context, path) => {
-  const args = ["--conditions=mosaik-source", join(root, path)];
-  const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", "inherit"] });
-  const lines = createInterface(child.stdout);
-  const [line] = await Promise.race([once(lines, "line"), once(lines, "close")]);
-  if (line === undefined) throw new Error(`${path} ended before it wrote a line`);
-  const pid = child.pid ?? 0;
-  nodes.set(pid, child);
-  return { pid, line: String(line) };
-});
+export const startNode = defineBrowserCommand<[path: string, args?: readonly string[]]>(
+  async (_context, path, args = []) => {
+    const command = ["--conditions=mosaik-source", join(root, path), ...args];
+    const child = spawn(process.execPath, command, { stdio: ["pipe", "pipe", "inherit"] });
+    const lines = createInterface(child.stdout);
+    const [line] = await Promise.race([once(lines, "line"), once(lines, "close")]);
+    if (line === undefined) throw new Error(`${path} ended before it wrote a line`);
+    const pid = child.pid ?? 0;
+    nodes.set(pid, child);
+    return { pid, line: String(line) };
+  },
+);
 
 /** Sends a signal to a program that `startNode` started, and waits until it has exited. */
 export const stopNode = defineBrowserCommand<[pid: number, signal: "SIGKILL" | "SIGTERM"]>(
@@ -35,7 +37,10 @@ export const stopNode = defineBrowserCommand<[pid: number, signal: "SIGKILL" | "
 
 declare module "vitest/browser" {
   interface BrowserCommands {
-    startNode(path: string): Promise<{ readonly pid: number; readonly line: string }>;
+    startNode(
+      path: string,
+      args?: readonly string[],
+    ): Promise<{ readonly pid: number; readonly line: string }>;
     stopNode(pid: number, signal: "SIGKILL" | "SIGTERM"): Promise<void>;
   }
 }

@@ -1,5 +1,6 @@
 // Prints what works between two nodes without options: `pnpm reach`.
 import { missingNamespaces } from "./networks.ts";
+import { restartSeeds } from "./restart-seeds.ts";
 import { crowdSize, type Exchange, situations, tryCrowd, tryReach } from "./try-reach.ts";
 
 const print = (text: string): void => void process.stdout.write(`${text}\n`);
@@ -16,6 +17,9 @@ else {
     if (chosen.length > 0 && !chosen.includes(name)) continue;
     const { exchanges, directMs = "relay" } = await tryReach(name, 120_000, true);
     line([name, ...columns.map((column) => exchanges[column] ?? "no"), directMs]);
+  }
+  if (chosen.length === 0 || chosen.includes("restarts")) {
+    for await (const { event, ms } of restartSeeds()) line([event, `all works after ${ms} ms`]);
   }
   if (chosen.length === 0 || chosen.includes("crowd")) {
     const received = await tryCrowd(600_000);
