@@ -102,6 +102,7 @@ async function start(net: SimulatedHosts, catalog: "full" | "partial", fullCount
     revocations: new WatchSource([]),
     isRevoked: () => false,
     coordinates: { settled: undefined, isOutdated: () => false },
+    isLearnedAddress: () => false,
     setAddresses: () => {},
     onExit: () => nothing,
   };

@@ -262,9 +262,10 @@ export class Bootstrap {
     return [...this.#contacts.values()].filter((contact) => isSeed(contact) && !leadsHere(contact));
   }
 
-  /** True if this node itself listens at these addresses. */
+  /** True if this node itself listens at these addresses. A learned address may be a load balancer. */
   #isOwn(addresses: readonly string[]): boolean {
-    return areAmong(addresses, this.#context.addresses.value);
+    const own = this.#context.addresses.value.filter((one) => !this.#context.isLearnedAddress(one));
+    return areAmong(addresses, own);
   }
 
   #addSeed(address: string, isAdded = false): void {

@@ -24,6 +24,12 @@ export interface PeerEntry {
   /** Up to 16 addresses of the peer, as multiaddrs without the peer id. */
   readonly addresses: readonly string[];
   /**
+   * The addresses among them that the peer knows only from others. They belong to a NAT, a proxy or a load balancer.
+   *
+   * @internal
+   */
+  readonly learned?: readonly string[];
+  /**
    * Up to 64 tags of the peer. **Tags are claims, not permissions:** any peer can give itself any
    * tag.
    */

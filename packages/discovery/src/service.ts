@@ -208,7 +208,11 @@ class RunningDiscovery implements Discovery {
       isKnown: (peer) =>
         this.#watcher?.hasSource ?? (this.#joined.value && this.#store.catalog.peers.has(peer)),
       areKnown: (addresses) => this.#watcher?.hasSource === true || this.#store.areKnown(addresses),
-      addressesOf: (peer) => this.#store.catalog.peers.get(peer)?.addresses,
+      addressesOf: (peer) => {
+        const entry = this.#store.catalog.peers.get(peer);
+        // A learned address may be a load balancer, which leads to other nodes too.
+        return entry?.addresses.filter((address) => !entry.learned?.includes(address));
+      },
       alone: () => this.#joined.set(true),
     });
     this.#lost = new LostPeers(context, {
@@ -447,7 +451,10 @@ class RunningDiscovery implements Discovery {
     const { addresses, clock } = this.#context;
     const subscriptions = [
       this.#context.revocations.subscribe(() => this.#store.withdrawTickets()),
-      addresses.subscribe((now) => this.#store.change((own) => own.setAddresses(now))),
+      addresses.subscribe((now) => {
+        const learned = now.filter((address) => this.#context.isLearnedAddress(address));
+        this.#store.change((own) => own.setAddresses(now, learned));
+      }),
       this.#context.connections.subscribe(() => this.#followSeeds()),
       this.#context.onExit(() => this.#replication.leave()),
     ];

@@ -71,6 +71,8 @@ const entrySchema = v.object({
     v.array(v.pipe(v.string(), v.check(isAddress, "is not a multiaddr"))),
     v.maxLength(entryLimits.addressesMax),
   ),
+  /** The positions of the addresses that the peer has learned from others. */
+  learned: v.optional(v.pipe(v.array(whole), v.maxLength(entryLimits.addressesMax))),
   tags: v.pipe(
     v.array(label),
     v.maxLength(entryLimits.tagsMax),

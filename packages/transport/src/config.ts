@@ -172,6 +172,9 @@ export const linkCloseTimeoutMs = 5_000;
 /** The delays between attempts to replace a relayed connection with a direct connection. */
 export const upgradeBackoff = { firstMs: 2_400, longestMs: 300_000, jitter: 1 / 3 } as const;
 
+/** How many addresses of a node its peers learn. A catalog entry holds as many. */
+export const announcedAddressesMax = 16;
+
 /** Limits of the check whether other nodes can dial this node. */
 export const reachabilityLimits = {
   /**
@@ -187,6 +190,12 @@ export const reachabilityLimits = {
   askAgainMs: 30_000,
   /** How many peers this node dials at a time at their request. Further requests are refused. */
   dialsMax: 8,
+  /** How many listening ports are tried at the host of a node: TCP and WebSockets, over IPv4 and IPv6. */
+  listenersMax: 4,
+  /** How many addresses that have answered a test are kept, so that lying peers cannot fill a catalog entry. */
+  confirmedMax: 4,
+  /** After how many failed tests in a row a learned address is withdrawn. A busy node can fail a single test. */
+  failuresMax: 3,
 } as const;
 
 /**

@@ -620,6 +620,7 @@ async function startNode<const M extends ServiceFactories>(
     names,
     tags,
     addresses: transport.addresses,
+    isLearnedAddress: (address) => transport.isLearnedAddress?.(address) ?? false,
     readTickets:
       typeof tickets === "function" ? async () => checkTickets(await tickets()) : undefined,
     ...connections.context,
@@ -642,7 +643,7 @@ async function startNode<const M extends ServiceFactories>(
       dial: (target) => connections.dialOnly(target, reachabilityLimits.dialMs),
     });
     if (reachability !== undefined) {
-      connections.isTrial = (peer) => reachability.isTrial(peer);
+      connections.claimTrial = (connection) => reachability.claimTrial(connection);
       connections.punch = (peer) => reachability.punch(peer);
       cleanup.add(() => reachability.close());
     }

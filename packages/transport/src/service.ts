@@ -103,6 +103,12 @@ export interface ServiceContext {
   isRevoked(ticket: string): boolean;
   /** The addresses at which other nodes can reach this node. */
   readonly addresses: Watch<readonly string[]>;
+  /**
+   * True for an address in `addresses` that this node knows only from its peers, such as a published port.
+   *
+   * @internal
+   */
+  isLearnedAddress(address: string): boolean;
   /** The connected peers. */
   readonly connections: Watch<ReadonlyMap<PeerId, ConnectionInfo>>;
   /**

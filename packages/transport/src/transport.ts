@@ -24,6 +24,8 @@ export interface Transport {
   readonly peer: PeerId;
   /** The addresses of this node, as multiaddrs without its id. */
   readonly addresses: Watch<readonly string[]>;
+  /** True for an address in `addresses` that this node knows only from its peers, such as a published port. */
+  isLearnedAddress?(address: string): boolean;
   /**
    * Starts listening for connections, and reports them to `listener`.
    *
@@ -78,10 +80,10 @@ export interface ReachabilityPorts {
 /** A running watch of {@link Transport.watchReachability}. */
 export interface ReachabilityWatch {
   /**
-   * True while the peer has been asked to dial this node as a test. Such a connection is used for
-   * nothing else.
+   * Takes note of an inbound connection. Returns `true` if its peer has been asked to dial this node as a test. Such
+   * a connection is used for nothing else.
    */
-  isTrial(peer: PeerId): boolean;
+  claimTrial(connection: Connection): boolean;
   /**
    * Tries hole punching: replaces a relayed connection with a direct connection by letting both
    * peers dial at the same time. Resolves with `undefined` if their NATs do not allow it, and also
@@ -109,6 +111,14 @@ export interface SimultaneousDial {
    * receives it.
    */
   readonly isInitiator: boolean;
+}
+
+/** Lets the tests of a node's reachability decide which addresses it announces. */
+export interface AddressControl {
+  /** The listening addresses, with their ports and interfaces resolved. */
+  listening(): readonly string[];
+  /** Replaces the addresses that have answered a test. */
+  setConfirmed(addresses: readonly string[]): void;
 }
 
 /** Controls relays, which forward traffic to nodes that cannot be dialled. */

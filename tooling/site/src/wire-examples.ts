@@ -31,7 +31,7 @@ import {
   type HandshakeRole,
 } from "../../../packages/transport/src/connections/handshake.ts";
 import { PunchProtocol } from "../../../packages/transport/src/connections/hole-punching.ts";
-import { ReachProtocol } from "../../../packages/transport/src/connections/reachability.ts";
+import { ReachProtocol } from "../../../packages/transport/src/connections/reach-protocol.ts";
 import { TunnelProtocol } from "../../../packages/transport/src/connections/tunnels.ts";
 import { DiagnosticsProtocol } from "../../../packages/transport/src/diagnostics/wire.ts";
 import { frame, frameKinds } from "../../../packages/transport/src/framing.ts";
@@ -88,7 +88,12 @@ async function wireExamples(): Promise<Map<string, string>> {
     ]),
   );
   const addresses = ["/ip4/10.0.0.1/tcp/4180"];
-  await message("reach", ReachProtocol, { kind: "dial", addresses });
+  await message("reach", ReachProtocol, {
+    kind: "dial",
+    addresses,
+    listeners: [],
+    wantsRelay: true,
+  });
   await message("punch", PunchProtocol, { kind: "dial" });
   await message("tunnel", TunnelProtocol, { kind: "credit", count: 65_536 });
   examples.set(

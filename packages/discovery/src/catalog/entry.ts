@@ -131,6 +131,7 @@ export function entrySize(
 export function sameContent(left: PeerEntry, right: PeerEntry): boolean {
   return (
     sameTexts(left.addresses, right.addresses) &&
+    sameTexts(left.learned ?? [], right.learned ?? []) &&
     sameTexts(left.tickets, right.tickets) &&
     sameSets(left.tags, right.tags) &&
     sameMore(left.more, right.more) &&
@@ -175,6 +176,9 @@ function toWire(entry: PeerEntry, gone: boolean): Omit<WireEntry, "repeatMs"> {
   const kinds = fittingOffers(entry.offers).filter(([, ids]) => ids.length > 0);
   kinds.sort(([left], [right]) => (left < right ? -1 : 1));
   const more = [...(entry.more ?? [])].sort(([left], [right]) => (left < right ? -1 : 1));
+  const learned = entry.addresses.flatMap((address, at) =>
+    entry.learned?.includes(address) ? [at] : [],
+  );
   return {
     network: encodeId(entry.networkId),
     version: [entry.version.epoch, entry.version.sequence],
@@ -182,6 +186,7 @@ function toWire(entry: PeerEntry, gone: boolean): Omit<WireEntry, "repeatMs"> {
     gone,
     ...(entry.partial && { partial: true }),
     addresses: [...entry.addresses],
+    ...(learned.length > 0 && { learned }),
     tags: [...entry.tags].sort(),
     offers: kinds.map(([kind, ids]) => [kind, concatBytes(...ids.sort().map(encodeId))]),
     ...(more.length > 0 && {
@@ -199,6 +204,7 @@ function fromWire(peer: PeerId, wire: WireEntry): PeerEntry {
     version: { epoch, sequence },
     at: clampedDate(wire.at),
     addresses: wire.addresses,
+    ...(wire.learned && { learned: wire.addresses.filter((_, at) => wire.learned?.includes(at)) }),
     tags: new Set(wire.tags),
     offers: new Map(wire.offers.map(([kind, ids]) => [kind, splitIds(ids)])),
     ...(wire.more && {
@@ -231,7 +237,7 @@ function sameSets(left: ReadonlySet<string>, right: ReadonlySet<string>): boolea
   return left.size === right.size && [...left].every((item) => right.has(item));
 }
 
-type Content = Pick<PeerEntry, "addresses" | "tags" | "offers" | "more" | "tickets">;
+type Content = Pick<PeerEntry, "addresses" | "learned" | "tags" | "offers" | "more" | "tickets">;
 
 /**
  * The entry of the local peer, and its version.
@@ -264,6 +270,7 @@ export class OwnEntry {
     readonly nowMs: number;
     readonly tags: readonly string[];
     readonly addresses: readonly string[];
+    readonly learned?: readonly string[];
     readonly isPartial?: boolean;
   }) {
     this.#entry = {
@@ -272,6 +279,7 @@ export class OwnEntry {
       version: { epoch: Math.max(0, Math.floor(init.nowMs)), sequence: 0 },
       at: clampedDate(Math.max(0, init.nowMs)),
       addresses: fitting(init.addresses),
+      ...(init.learned?.length && { learned: init.learned }),
       tags: new Set(),
       offers: new Map(),
       tickets: [],
@@ -460,10 +468,18 @@ export class OwnEntry {
   }
 
   /** Replaces the addresses, leaving out what does not fit; returns whether that changed anything. */
-  setAddresses(addresses: readonly string[]): boolean {
+  setAddresses(addresses: readonly string[], learned: readonly string[] = []): boolean {
     const fit = fitting(addresses);
-    while (fit.length > 0 && misfit({ ...this.#entry, addresses: fit }) !== undefined) fit.pop();
-    return fit.join(" ") !== this.#entry.addresses.join(" ") && this.#change({ addresses: fit });
+    while (fit.length > 0 && misfit({ ...this.#entry, addresses: fit, learned }) !== undefined) {
+      // A node has relays only if its other addresses fail, so the relays are dropped last.
+      fit.splice(
+        fit.findLastIndex((address) => !address.includes("/p2p-circuit")),
+        1,
+      );
+    }
+    const isSame =
+      sameTexts(fit, this.#entry.addresses) && sameTexts(learned, this.#entry.learned ?? []);
+    return !isSame && this.#change({ addresses: fit, learned });
   }
 
   /**

@@ -167,6 +167,7 @@ export class CatalogStore implements ReplicatedCatalog {
       nowMs: context.clock.now(),
       tags: context.tags,
       addresses: context.addresses.value,
+      learned: context.addresses.value.filter((address) => context.isLearnedAddress(address)),
       isPartial: options.isPartial,
     });
     for (const ticket of context.tickets) this.#own.addTicket(ticket);

@@ -104,6 +104,7 @@ export class Process {
       isName: () => false,
       resolve: async (address) => [address],
       onExit: () => ({ [Symbol.dispose]: () => {} }),
+      isLearnedAddress: () => false,
       setAddresses: () => {},
       tickets: [],
       showTickets: () => {},

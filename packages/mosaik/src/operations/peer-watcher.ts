@@ -205,12 +205,13 @@ export class PeerWatcher {
     return first;
   }
 
-  /** A peer that was reached at an address that it does not announce, as through a port-forward or a load balancer. */
+  /** A peer that was reached at an address that is not its own, as through a port-forward or a load balancer. */
   #forwarder(): PeerId | undefined {
     const bare = (address: string): string => address.replace(/\/p2p\/\w+$/, "");
     const candidates: PeerId[] = [];
     for (const [peer, { direction, address, isResponsive }] of this.#node.connections.value) {
-      const announced = this.#node.discovery.catalog.value.peers.get(peer)?.addresses.map(bare);
+      const entry = this.#node.discovery.catalog.value.peers.get(peer);
+      const announced = entry?.addresses.filter((one) => !entry.learned?.includes(one)).map(bare);
       if (direction === "outbound" && isResponsive && announced?.includes(bare(address)) === false)
         candidates.push(peer);
     }

@@ -22,7 +22,10 @@ function failure(outcome: Dial, address: string): MosaikError {
  * A leader that watches a worker with a lease of ten minutes, which announces `address` and connects `from` another.
  * `network.answers` says whether the living worker answers there, and `network.dial` how later dials end.
  */
-function watchWorker(dial: Dial, { address = own, from = proxy, answers = true } = {}) {
+function watchWorker(
+  dial: Dial,
+  { address = own, from = proxy, answers = true, isLearned = false } = {},
+) {
   const space = new ScriptedKeyspace();
   const connections = new Map([[ann, { address: from }]]);
   const network = { dial, answers, probes: 0, connections, disconnect: (_reason: string) => {} };
@@ -57,7 +60,9 @@ function watchWorker(dial: Dial, { address = own, from = proxy, answers = true }
     () => space.expire(),
     async () => {},
   );
-  catalog.set({ peers: new Map([[ann, { addresses: [address] }]]) });
+  catalog.set({
+    peers: new Map([[ann, { addresses: [address], learned: isLearned ? [address] : [] }]]),
+  });
   leader.setLeading(true);
   const isHeldAfter = (ms: number) => space.world.run(ms).then(() => space.has(lease));
   return { space, network, leader, isHeldAfter };
@@ -92,6 +97,7 @@ describe("a worker without a connection to the leader", () => {
       "loopback, behind a local proxy",
       { address: loopback, from: "/ip4/127.0.0.1/tcp/50000", answers: false },
     ],
+    ["a learned address, at which it has answered", { from: own, isLearned: true }],
     ["the address of its relay", { address: `${own}/p2p/relay/p2p-circuit` }],
   ])("keeps its lease, also after a failover, if what refuses is %s", async (_, worker) => {
     const { space, leader, network, isHeldAfter } = watchWorker("refused", worker);

@@ -112,10 +112,9 @@ export class ConnectionManager {
   #tickets: readonly string[];
   #closing = false;
   /**
-   * True for peers that only connect to prove that this node can be dialled. Their connections are
-   * dropped.
+   * True for connections that only prove that this node can be dialled. They are dropped.
    */
-  isTrial: (peer: PeerId) => boolean = () => false;
+  claimTrial: ReachabilityWatch["claimTrial"] = () => false;
   /**
    * Connects directly to a peer that is connected through a relay, if the NATs of both nodes allow
    * it.
@@ -619,7 +618,7 @@ export class ConnectionManager {
   }
 
   #connected(connection: Connection): void {
-    if (this.isTrial(connection.peer)) return this.#leaveTrial(connection);
+    if (this.claimTrial(connection)) return this.#leaveTrial(connection);
     const { maxConnections, handshakeTimeoutMs } = this.#environment.options;
     const isStranger = !this.#addresses.has(connection.peer);
     const isFull = (): boolean => this.#connections.size >= maxConnections + halfOpenMax;

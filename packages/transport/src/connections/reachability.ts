@@ -1,10 +1,9 @@
-import { defineMessage, type Infer, type PeerId, type Timer } from "@mosaik/primitives";
-import { Deadline, every } from "@mosaik/primitives/internal";
-import * as v from "valibot";
+import type { Infer, PeerId, Timer } from "@mosaik/primitives";
+import { Deadline, every, waitAtMost } from "@mosaik/primitives/internal";
 import { reachabilityLimits as limits } from "../config.ts";
 import { defineProblem, type ProblemReporter } from "../diagnostics/problem.ts";
 import { ReachabilitySection } from "../diagnostics/sections.ts";
-import { defineProtocol, type Link } from "../protocol.ts";
+import type { Link } from "../protocol.ts";
 import type { ConnectionInfo } from "../service.ts";
 import {
   type Connection,
@@ -12,10 +11,11 @@ import {
   type ReachabilityPorts,
   type ReachabilityWatch,
   type RelayControl,
-  type Transport,
 } from "../transport.ts";
+import { AddressTests, type AddressTestsInit } from "./address-tests.ts";
 import { HolePunching, type HolePunchingInit } from "./hole-punching.ts";
-import { replyOf } from "./reply.ts";
+import { observedAddresses } from "./observed-addresses.ts";
+import { type DialBackRequest, type ReachMessage, ReachProtocol } from "./reach-protocol.ts";
 
 /** This is only a notice, because a client behind a load balancer works without being dialled. */
 const NodeUnreachable = defineProblem("node.unreachable", {
@@ -30,52 +30,11 @@ const RelayExhausted = defineProblem<{ relay: string }>("relay.exhausted", {
   remedy: "raise the relay's limit, or let the nodes connect directly",
 });
 
-const address = v.pipe(v.string(), v.maxLength(512));
-
-type ReachMessage =
-  /** A node asks a peer to dial it. */
-  | { readonly kind: "dial"; readonly addresses: readonly string[] }
-  /** `relays` is true if the peer could not reach the node, and so offers to relay for it. */
-  | {
-      readonly kind: "dialled";
-      readonly reached: boolean;
-      readonly relays: boolean;
-      /**
-       * The address from which the peer sees the node connect. Behind a NAT, this is the NAT's
-       * address.
-       */
-      readonly seenAt?: string | undefined;
-    }
-  /** The sender has relayed as many bytes as it may, and closes the connections that ran through it. */
-  | { readonly kind: "exhausted"; readonly resumesInMs: number };
-
-/** The protocol by which a node learns whether others can dial it. */
-export const ReachProtocol = defineProtocol<ReachMessage>("reach", {
-  version: 1,
-  message: defineMessage<ReachMessage>("mosaik/reach", {
-    maxBytes: 16 * 1024,
-    schema: v.variant("kind", [
-      v.object({ kind: v.literal("dial"), addresses: v.pipe(v.array(address), v.maxLength(16)) }),
-      v.object({
-        kind: v.literal("dialled"),
-        reached: v.boolean(),
-        relays: v.boolean(),
-        seenAt: v.optional(address),
-      }),
-      v.object({
-        kind: v.literal("exhausted"),
-        resumesInMs: v.pipe(v.number(), v.minValue(0), v.maxValue(86_400_000)),
-      }),
-    ]),
-  }),
-});
-
 const relayRemedy =
   "raise `relay: { maxBytesPerHour }` there, or open the port of one of the nodes behind it";
 
 /** Options of {@link Reachability}. */
-export interface ReachabilityInit extends ReachabilityPorts {
-  readonly transport: Pick<Transport, "addresses">;
+export interface ReachabilityInit extends ReachabilityPorts, AddressTestsInit {
   readonly relays: RelayControl;
   readonly dialSimultaneously: HolePunchingInit["dial"];
 }
@@ -92,6 +51,7 @@ export class Reachability implements ReachabilityWatch {
   /** For each peer, the start time of the connection on which it was asked. */
   readonly #askedOn = new Map<PeerId, number>();
   readonly #dialling = new Set<PeerId>();
+  readonly #tests: AddressTests;
   readonly #holePunching: HolePunching;
   readonly #ends: Disposable[];
   readonly #exhausted = new Map<PeerId | "self", Timer>();
@@ -103,6 +63,7 @@ export class Reachability implements ReachabilityWatch {
 
   constructor(init: ReachabilityInit) {
     this.#init = init;
+    this.#tests = new AddressTests(init);
     this.#problems = init.diagnostics.problems();
     const { connections, transport, diagnostics } = init;
     diagnostics.addSection(ReachabilitySection, () => this.#describe());
@@ -121,12 +82,8 @@ export class Reachability implements ReachabilityWatch {
     ];
   }
 
-  /**
-   * True while the peer has been asked to dial this node as a test. Such a connection is used for
-   * nothing else.
-   */
-  isTrial(peer: PeerId): boolean {
-    return this.#answers.get(peer) === "asked";
+  claimTrial(connection: Connection): boolean {
+    return this.#tests.claimTrial(connection);
   }
 
   punch(peer: PeerId): Promise<Connection | undefined> {
@@ -163,7 +120,7 @@ export class Reachability implements ReachabilityWatch {
 
   /** Asks peers, as long as too few have answered. */
   #look(open: ReadonlyMap<PeerId, ConnectionInfo>): void {
-    const own = this.#directAddresses();
+    const own = this.#ownAddresses();
     if (own.join() !== this.#own) this.#answers.clear();
     this.#own = own.join();
     this.#hasHadReservation ||= this.#hasReservation();
@@ -172,42 +129,49 @@ export class Reachability implements ReachabilityWatch {
       for (const facts of [this.#askedOn, this.#answers, this.#seenAt]) facts.delete(peer);
     }
     this.#report();
-    if (!this.#init.relays.isAutomatic || own.length === 0) return;
+    if (own.length === 0) return;
+    if (!this.#init.relays.isAutomatic) return this.#tests.explore();
     for (const [peer, { direction, address: at, isFromHere, since }] of open) {
       if (this.#hasAskedEnough()) return;
       const isDialled = direction === "outbound" && !this.#holePunching.hasOpened(at);
       const isOutside = isDialled && !isFromHere && pathOf(at) === "direct";
       if (!isOutside || this.#answers.has(peer)) continue;
       this.#askedOn.set(peer, since.getTime());
-      void this.#ask(peer, own.slice(0, 16));
+      void this.#ask(peer);
     }
+    if (this.#answers.size === 0) this.#tests.explore(); // it has dialled nobody, like a first seed
   }
 
   /** A dial also fails if this node is too busy to answer it, as it often is while its program starts. */
   #askAgain(): void {
-    for (const [peer, answer] of this.#answers)
-      if (answer === "failed") void this.#ask(peer, this.#directAddresses().slice(0, 16));
+    for (const [peer, answer] of this.#answers) if (answer === "failed") void this.#ask(peer);
+    void this.#tests.retest().then((hasWithdrawn) => {
+      if (this.#ends.length === 0) return; // closed meanwhile
+      if (hasWithdrawn) this.#answers.clear(); // the node may need a relay now
+      this.#look(this.#init.connections.connections.value);
+    });
   }
 
-  #directAddresses(): string[] {
-    return this.#init.transport.addresses.value.filter((one) => pathOf(one) === "direct");
+  /** The direct addresses, without what tests change: their order, and the learned addresses. */
+  #ownAddresses(): string[] {
+    const { transport } = this.#init;
+    return transport.addresses.value
+      .filter((one) => pathOf(one) === "direct" && !transport.isLearnedAddress?.(one))
+      .sort();
   }
 
-  async #ask(peer: PeerId, addresses: readonly string[]): Promise<void> {
+  async #ask(peer: PeerId): Promise<void> {
     this.#answers.set(peer, "asked");
-    const { connections, relays, clock, log } = this.#init;
-    using deadline = new Deadline(clock, limits.answerMs);
+    const { relays, log } = this.#init;
     try {
-      const link = await connections.open(ReachProtocol, peer, { signal: deadline.signal });
-      const answer = await replyOf(link, { kind: "dial", addresses }, deadline.signal);
-      link.close();
+      const answer = await this.#tests.test(peer, { wantsRelay: true });
       if (this.#answers.get(peer) !== "asked") return; // the addresses changed, or it has gone
-      if (answer.kind === "dialled" && answer.seenAt) this.#seenAt.set(peer, answer.seenAt);
-      const isReached = answer.kind === "dialled" && answer.reached;
-      const offers = answer.kind === "dialled" && answer.relays;
+      if (answer.seenAt) this.#seenAt.set(peer, answer.seenAt);
+      const isReached = answer.reachedAt !== undefined;
+      const offers = answer.relays;
       this.#answers.set(peer, isReached ? "reached" : offers ? "relays" : "failed");
       if (isReached) return;
-      log.info("a peer cannot dial this node", { peer, addresses, offersRelay: offers });
+      log.info("a peer cannot dial this node", { peer, addresses: this.#own, offersRelay: offers });
       if (!offers) return;
       relays.use(peer);
       this.#awaitReservation();
@@ -241,6 +205,7 @@ export class Reachability implements ReachabilityWatch {
 
   #serve(link: Link<ReachMessage>): void {
     const { peer } = link;
+    const closed = Promise.withResolvers<void>();
     link.listen({
       message: (message) => {
         const isBusy = this.#dialling.has(peer) || this.#dialling.size >= limits.dialsMax;
@@ -249,13 +214,9 @@ export class Reachability implements ReachabilityWatch {
           return this.#reportExhausted(peer, text, message.resumesInMs);
         }
         if (isBusy || message.kind !== "dial") return link.close("overloaded");
-        void this.#dialBack(peer, message.addresses).then((answer) => {
-          const seenAt = this.#init.connections.connections.value.get(peer)?.address;
-          link.send({ kind: "dialled", ...answer, seenAt });
-          link.close();
-        });
+        void this.#dialBack(link, message, closed.promise);
       },
-      closed: () => {},
+      closed: () => closed.resolve(),
     });
   }
 
@@ -295,18 +256,40 @@ export class Reachability implements ReachabilityWatch {
     this.#exhausted.set(relay, timer);
   }
 
-  async #dialBack(peer: PeerId, addresses: readonly string[]) {
+  async #dialBack(
+    link: Link<ReachMessage>,
+    request: DialBackRequest,
+    closed: Promise<void>,
+  ): Promise<void> {
+    const { peer } = link;
+    const { connections, dial, relays, clock } = this.#init;
+    const seen = connections.connections.value.get(peer);
+    const answer = { kind: "dialled", seenAt: seen?.address } as const;
     this.#dialling.add(peer);
     try {
-      const direct = addresses.filter((one) => pathOf(one) === "direct");
-      const connection = await this.#init.dial({ peer, addresses: direct });
+      const connection = await dial({ peer, addresses: addressesToTest(request, seen) });
+      link.send({ ...answer, reachedAt: connection.address, relays: false });
+      // The node believes the answer only after its end of the handshake has finished too.
+      await waitAtMost(clock, limits.dialMs, closed);
       connection.abort();
-      return { reached: true, relays: false };
     } catch {
       const isHidden = this.#describe().state === "hidden"; // others could not reach its relay
-      return { reached: false, relays: !isHidden && (await this.#init.relays.offer()) };
+      link.send({ ...answer, relays: request.wantsRelay && !isHidden && (await relays.offer()) });
     } finally {
       this.#dialling.delete(peer);
+      link.close();
     }
   }
+}
+
+/** The addresses that a tester dials, in order. `seen` is its connection to the node that asks. */
+function addressesToTest(
+  { addresses, listeners }: DialBackRequest,
+  seen: ConnectionInfo | undefined,
+): readonly string[] {
+  const named = addresses.filter((one) => pathOf(one) === "direct");
+  if (seen === undefined) return named;
+  const observed = observedAddresses(seen.address, listeners);
+  // The host from which a node connects is the likeliest to answer. A host that we have dialled may be a load balancer.
+  return seen.direction === "inbound" ? [...observed, ...named] : [...named, ...observed];
 }

@@ -8,7 +8,8 @@ import { createMemoryNetwork } from "../memory/index.ts";
 import type { ConnectionInfo } from "../service.ts";
 import type { Connection } from "../transport.ts";
 import { HolePunching, PunchProtocol } from "./hole-punching.ts";
-import { Reachability, ReachProtocol } from "./reachability.ts";
+import { ReachProtocol } from "./reach-protocol.ts";
+import { Reachability } from "./reachability.ts";
 
 /** A service that hands out its context. */
 class Holder implements Service {
@@ -65,7 +66,8 @@ it("a member cannot have a node dial more than a few others to see whether it ca
   for (let links = 0; links < 3; links++) {
     const link = await world.settle(context.open(ReachProtocol, node.peer));
     link.listen({ message: () => {}, closed: () => {} });
-    for (const address of others) link.send({ kind: "dial", addresses: [address] });
+    for (const address of others)
+      link.send({ kind: "dial", addresses: [address], listeners: [], wantsRelay: true });
   }
   await world.run(1_000);
   expect(dials).toBe(1);
@@ -126,7 +128,7 @@ it("a node that could not be dialled at first stops reporting that once it can b
   const { world, node, context, ports } = await pair();
   node.holder.context.setAddresses(context.peer, context.addresses.value); // an idle connection is closed
   let isBusy = true;
-  const start = (at: ServiceContext, connections: ServiceContext["connections"]) =>
+  const start = (at: ServiceContext, connections: ServiceContext["connections"]): Reachability =>
     new Reachability({
       ...ports,
       connections: { ...at, connections },
@@ -136,7 +138,10 @@ it("a node that could not be dialled at first stops reporting that once it can b
       dialSimultaneously: async () => undefined,
       dial: async () => {
         if (isBusy) throw new Error("no answer in time");
-        return { abort() {} } as Connection; // it is only aborted
+        // Only these members are used.
+        const trial = { peer: at.peer, address: node.addresses[0], abort() {} } as Connection;
+        for (const end of ends) end.claimTrial(trial);
+        return trial;
       },
     });
   // These fields decide whether a peer is asked.

@@ -123,6 +123,10 @@ const webRtcPortTaken =
 
 /** libp2p joins the errors of its listeners into one message, so their system codes exist only as text. */
 const listenReasons: readonly (readonly [string, string])[] = [
+  [
+    "uv_interface_addresses",
+    "the network interfaces cannot be listed: listen on one IP address, set `announce`, or pass `listen: []` if the node only dials",
+  ],
   ["EADDRINUSE", "the port is in use: stop the program that uses it, or use another port"],
   ["ICE UDP mux listener", webRtcPortTaken],
   ["already a listener for", webRtcPortTaken],

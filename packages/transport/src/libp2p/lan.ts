@@ -1,10 +1,10 @@
-import type { RemoteInfo } from "node:dgram";
-import { networkInterfaces } from "node:os";
+import { createSocket, type RemoteInfo } from "node:dgram";
 import type { Clock, Logger, NetworkId, Random, Timer } from "@mosaik/primitives";
-import { backoffMs } from "@mosaik/primitives/internal";
+import { backoffMs, every } from "@mosaik/primitives/internal";
 import multicastDns from "multicast-dns";
 import { isLocal, isLocalAddress } from "./addresses.ts";
-import { lanAddressesMax, lanQueryBackoff } from "./options.ts";
+import { lanAddressesMax, lanInterfacesMs, lanQueryBackoff } from "./options.ts";
+import { ownHosts } from "./own-hosts.ts";
 
 /** Options of {@link LanDiscovery}. */
 export interface LanDiscoveryInit {
@@ -26,6 +26,7 @@ export class LanDiscovery {
   readonly #service: string;
   readonly #socket: multicastDns.MulticastDNS;
   #timer: Timer | undefined;
+  #stopJoining: (() => void) | undefined;
   #queries = 0;
 
   constructor(init: LanDiscoveryInit) {
@@ -36,19 +37,39 @@ export class LanDiscovery {
     // Bind to no specific address, because a socket that is bound to the loopback address receives
     // no multicast.
     const place = init.isThisMachineOnly ? { interface: "127.0.0.1", bind: "0.0.0.0" } : {};
-    this.#socket = multicastDns({ port, ...place });
+    const socket = createSocket({ type: "udp4", reuseAddr: true });
+    // With `multicast`, the library would list the interfaces in a timer of its own, where we cannot catch an error.
+    this.#socket = multicastDns({ port, socket, multicast: false, ...place });
     this.#socket.on("query", ({ questions = [] }) => {
       if (questions.some(({ name }) => name === this.#service)) this.#answer();
     });
     this.#socket.on("response", (response, from) => this.#answered(response, from));
-    const failed = (error: Error): void =>
+    const failed = (error: unknown): void =>
       init.log.info("multicast DNS does not work: nodes of this network need seeds", { error });
     this.#socket.on("error", failed);
     this.#socket.on("warning", (error) => init.log.debug("multicast DNS", { error }));
-    this.#socket.on("ready", () => this.#query());
+    this.#socket.on("ready", () => {
+      socket.setMulticastTTL(255); // RFC 6762, section 11
+      this.#joinGroup(failed);
+      this.#stopJoining = every(init.clock, lanInterfacesMs, () =>
+        this.#joinGroup((error) => init.log.debug("multicast DNS", { error })),
+      );
+      this.#query();
+    });
+  }
+
+  /** Joins the multicast group on the interfaces that are new. */
+  #joinGroup(failed: (error: unknown) => void): void {
+    try {
+      // The library's types lack this method.
+      (this.#socket as multicastDns.MulticastDNS & { update(): void }).update();
+    } catch (error) {
+      failed(error);
+    }
   }
 
   async close(): Promise<void> {
+    this.#stopJoining?.();
     this.#timer?.cancel();
     await new Promise<void>((resolve) => this.#socket.destroy(resolve));
   }
@@ -89,8 +110,7 @@ export class LanDiscovery {
     });
     // Accept only the sender's own addresses. Otherwise anyone on the LAN could make all nodes dial
     // arbitrary addresses.
-    const own = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
-    const isFromHere = own.some((one) => one.address === address);
+    const isFromHere = ownHosts().includes(address);
     const usable = addresses.filter(
       (one) => one.startsWith(`/ip4/${address}/`) || (isFromHere && isLocalAddress(one)),
     );

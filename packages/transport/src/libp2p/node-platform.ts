@@ -1,9 +1,9 @@
-import { networkInterfaces } from "node:os";
 import { tcp } from "@libp2p/tcp";
 import { isWebSocket } from "./addresses.ts";
 import { loadedOnUse } from "./coalesce.ts";
 import { dnsNames } from "./names.ts";
 import type { Platform } from "./node.ts";
+import { ownHosts } from "./own-hosts.ts";
 import { withOwnPorts } from "./own-ports.ts";
 import { sharedPortOf, withSharedPorts } from "./shared-ports.ts";
 import { withoutSilentSockets } from "./silent-sockets.ts";
@@ -64,6 +64,5 @@ export const nodePlatform: Platform = {
   localPort: sharedPortOf,
   names: dnsNames,
   reach: () => () => undefined,
-  hosts: () =>
-    Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address)),
+  hosts: ownHosts,
 };

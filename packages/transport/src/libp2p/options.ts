@@ -21,7 +21,8 @@ export interface Libp2pTransportOptions {
   readonly listen?: readonly string[];
   /**
    * The addresses that peers should dial, if they differ from the listening addresses, for example
-   * behind a NAT or a proxy, or in a container. Default: the listening addresses.
+   * behind a proxy, or a port that is published under another number. Default: the listening
+   * addresses, and those at which peers have reached the listening port.
    */
   readonly announce?: readonly string[];
   /**
@@ -355,6 +356,9 @@ export const lanQueryBackoff = {
   longestMs: 60_000,
   jitter: 0.2,
 } as const;
+
+/** How often mDNS looks for new interfaces, in milliseconds. */
+export const lanInterfacesMs = 5_000;
 
 /** How many addresses of a node are listed in an mDNS answer, which must fit into a packet. */
 export const lanAddressesMax = 8;

@@ -1,6 +1,7 @@
 import type { Connection as LibConnection, Stream } from "@libp2p/interface";
 import { MosaikError, type PeerId, type Timer, type Watch, WatchSource } from "@mosaik/primitives";
 import {
+  type AddressControl,
   type AddressNames,
   type Connection,
   type DialTarget,
@@ -21,9 +22,9 @@ import {
   isWebRtcDirect,
   loopbackLast,
   parseAddress,
-  withoutDoubles,
   withoutPeer,
 } from "./addresses.ts";
+import { orderAddresses } from "./announced-addresses.ts";
 import { limitBeforeAdmission } from "./before-admission.ts";
 import { Libp2pConnection } from "./connection.ts";
 import { dialFirst, listenFailure, routesTo } from "./dial.ts";
@@ -75,6 +76,10 @@ class Libp2pTransport implements Transport {
   readonly #relaying: Relaying;
   readonly #webRtcDirect: WebRtcDirect;
   readonly #platform: Platform;
+  /** The listening addresses, as of the last time that the interfaces could be listed. */
+  #listening: readonly string[] = [];
+  #confirmed: readonly string[] = [];
+  #learned: readonly string[] = [];
   #tunnelling: Tunnelling | undefined;
   #lan: { close(): Promise<void> } | undefined;
   #listener: TransportListener | undefined;
@@ -115,6 +120,10 @@ class Libp2pTransport implements Transport {
     return this.#addresses;
   }
 
+  isLearnedAddress(address: string): boolean {
+    return this.#learned.includes(address);
+  }
+
   get dialsOnly(): boolean {
     return this.#settings.listen.length === 0;
   }
@@ -129,6 +138,7 @@ class Libp2pTransport implements Transport {
     try {
       if (this.#settings.listen.some(isWebRtcDirect)) await this.#webRtcDirect.add();
       await this.#node.libp2p.start();
+      this.#readListening();
     } catch (error) {
       throw listenFailure(error, this.#settings.listen);
     }
@@ -174,9 +184,17 @@ class Libp2pTransport implements Transport {
       onExhausted: (exhausted) => this.#relaying.onExhausted(exhausted),
       use: (relay) => this.#relaying.use(toLibPeer(relay)),
     };
+    const addressControl: AddressControl = {
+      listening: () => this.#listening,
+      setConfirmed: (addresses) => {
+        this.#confirmed = addresses;
+        if (!this.#closed.signal.aborted) this.#refreshAddresses();
+      },
+    };
     return this.#platform.watchReachability?.({
       ...ports,
       relays,
+      addressControl: this.#settings.announce.length === 0 ? addressControl : undefined,
       transport: this,
       dialSimultaneously: (dial, signal) => this.#dialSimultaneously(dial, signal),
     });
@@ -384,12 +402,32 @@ class Libp2pTransport implements Transport {
     );
   }
 
+  /** @throws if the interfaces cannot be listed, for example because the process has no free file descriptor. */
+  #readListening(): void {
+    if (this.#settings.announce.length === 0) this.#listening = this.#node.listening();
+  }
+
   #refreshAddresses(): void {
-    const { announce } = this.#settings;
-    const own = announce.length > 0 ? announce : withoutDoubles(this.#node.listening());
-    const now = [...own, ...this.#relaying.addresses];
+    try {
+      this.#readListening();
+    } catch (error) {
+      this.#context.log.warn(
+        "the network interfaces cannot be listed, so this node keeps its last addresses",
+        { error },
+      );
+    }
+    const now = orderAddresses({
+      ...this.#settings,
+      listening: this.#listening,
+      confirmed: this.#confirmed,
+      relayed: this.#relaying.addresses,
+    });
+    const learned = this.#confirmed.filter((address) => !this.#listening.includes(address));
+    const isSame =
+      now.join() === this.#addresses.value.join() && learned.join() === this.#learned.join();
+    this.#learned = learned;
     this.#refresh?.cancel();
-    if (now.join() !== this.#addresses.value.join()) this.#addresses.set(now);
+    if (!isSame) this.#addresses.set(now);
     this.#refresh = this.#context.clock.after(addressRefreshMs, () => this.#refreshAddresses());
   }
 

@@ -73,3 +73,15 @@ it("a worker of node:cluster has ports of its own", () => {
   const ports: string[][] = JSON.parse(printed.toString());
   expect(new Set(ports.flat()).size).toBe(6);
 });
+
+it("a failure to list the interfaces stops only a node that starts to listen on all of them", () => {
+  const args = ["--conditions=mosaik-source", join(import.meta.dirname, "without-interfaces.ts")];
+  const env = { ...process.env, MOSAIK_MDNS: "45357" };
+  const printed = execFileSync(process.execPath, args, { encoding: "utf8", env, timeout: 60_000 });
+  expect(JSON.parse(printed)).toEqual({
+    warning: expect.stringContaining("keeps its last addresses"),
+    refusal: expect.stringMatching(/^LISTEN_FAILED: .*interfaces cannot be listed: listen on one/),
+    isKept: true,
+    isReached: true,
+  });
+});

@@ -1,6 +1,7 @@
 import { defineProtocol, type TransportFactory } from "@mosaik/transport";
 import { PunchProtocol } from "../../../../transport/src/connections/hole-punching.ts";
-import { Reachability, ReachProtocol } from "../../../../transport/src/connections/reachability.ts";
+import { ReachProtocol } from "../../../../transport/src/connections/reach-protocol.ts";
+import { Reachability } from "../../../../transport/src/connections/reachability.ts";
 import { TunnelProtocol, TunnelServer } from "../../../../transport/src/connections/tunnels.ts";
 import { isAnswered, openRaw } from "../links.ts";
 import type { Scene, SceneNode } from "../scene.ts";
@@ -56,7 +57,7 @@ export const rows: readonly Row[] = [
     needs: "admission",
     async setUp(scene) {
       const host = await startHost(scene);
-      const request = { kind: "dial", addresses: [] } as const;
+      const request = { kind: "dial", addresses: [], listeners: [], wantsRelay: true } as const;
       return (visitor) => () => isAnswered(scene, openRaw(visitor, ReachProtocol, host), request);
     },
   },

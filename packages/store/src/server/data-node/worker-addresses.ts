@@ -85,6 +85,8 @@ export class WorkerAddresses implements Disposable {
     const probes = new Map<string, AddressProbe>();
     for (const address of entry.addresses) {
       if (tcpHostOf(address) === undefined) continue;
+      // A NAT or a proxy answers there, and may refuse while the worker lives.
+      if (entry.learned?.includes(address)) continue;
       const name = formatAddress(address);
       const probe = worker.probes.get(name) ?? { state: "unknown", failures: 0, nextMs: nowMs };
       probes.set(name, probe);
