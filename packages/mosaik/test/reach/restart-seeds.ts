@@ -10,10 +10,10 @@ const port = 4180;
 const listen = [`0.0.0.0:${port}`];
 
 /** How soon after an event everything has to work again, in milliseconds. */
-const healsWithinMs = 30_000;
+export const healsWithinMs = 30_000;
 
 /** The limit for starting programs, which depends on the machine more than on the nodes. */
-const startsWithinMs = 120_000;
+export const startsWithinMs = 120_000;
 
 /**
  * Restarts three seeds in turn, and then kills one. They keep the data, and relay for programs behind a
@@ -66,7 +66,7 @@ export async function* restartSeeds(): AsyncGenerator<{
 }
 
 /** The running processes, by name. */
-class Programs {
+export class Programs {
   readonly #running = new Map<string, ChildProcess>();
 
   async start(

@@ -100,8 +100,10 @@ export class Circuits {
     const listener = client.createListener({ upgrader: components.upgrader });
     const base = withoutPeer(connection.remoteAddr.toString());
     try {
-      await listener.listen(multiaddr(`${base}/p2p/${connection.remotePeer}/p2p-circuit`));
-      const relayed = best(listener.getAddrs().map(String));
+      const reached = `${base}/p2p/${connection.remotePeer}/p2p-circuit`;
+      await listener.listen(multiaddr(reached));
+      // A relay names its interfaces, which may all be bridges, or lie behind a published port.
+      const relayed = best([reached, ...listener.getAddrs().map(String)]);
       const ways = this.#webrtc === undefined ? [""] : ["/webrtc", ""];
       return ways.flatMap((way) =>
         relayed.map((address) => `${address}${way}/p2p/${libp2p.peerId}`),
