@@ -172,7 +172,7 @@ table ip filter {
   }
   chain inward {
     type filter hook forward priority 0
-    iifname "wan" ct state != { established, related } ct status != dnat drop
+    iifname "wan" ct state != { established, related } ct status & dnat == 0 drop
   }
 }
 `;
