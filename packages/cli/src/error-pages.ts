@@ -184,7 +184,8 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   unencodable: "use another codec, or send plain data",
   "too-deep": "use a flatter structure",
   "forbidden-key": "use another key",
-  "not-admitted": "use a ticket for this node's key: --ticket-file and --key-file",
+  "not-admitted":
+    "pass your own key and its ticket with --key-file and --ticket-file, or use --authority-key; never use the key of a running node (only node, relay and gateway read MOSAIK_KEY_FILE)",
   "diagnostics-key": "add --read-key-file or --authority-key",
   "diagnostics-grant":
     "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",

@@ -49,8 +49,10 @@ const ownFirst: Help["groupItems"] = (unsorted, visible, groupOf) => {
 };
 
 const footer = `
-Options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json or a context,
-in that order of precedence. 'mosaik config show --sources' shows where each value comes from.
+Connection and output options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json
+or a context, in that order of precedence. So can all options of node, relay and gateway. Other
+commands take --listen, --announce, --tag, --key-file and --ticket-file only as flags or from a
+context. 'mosaik config show --sources' shows where each value comes from.
 Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused,
 7 unhealthy, 124 timed out, 130 interrupted, 143 terminated.`;
 

@@ -129,7 +129,7 @@ test("events of all nodes are printed as they happen, and commands make none", a
     listen: ["127.0.0.1:0"],
     seeds: join.slice(-1),
   });
-  // A tag of the application, such as MOSAIK_TAGS gives it in a pod, does not turn a command into a node.
+  // A tag of the application does not turn a command into a node.
   expect((await invoke(["peers", "ls", "--tag", "web", ...join])).exitCode).toBe(0);
   const stop = new AbortController();
   let heard = "";

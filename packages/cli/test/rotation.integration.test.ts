@@ -50,8 +50,11 @@ test("a command reads a data node's data at each step of a rotation, and not wit
   let db = await createNode(optionsFromEnv(defaults, await envOf("db", old)));
   onTestFinished(() => db.close());
   await (await db.open(Prices)).set("nail", 42);
+  const own = ["--key-file", join(folder, "admin"), "--ticket-file", join(folder, "admin.ticket")];
   const read = (env: Record<string, string>) =>
-    invoke(["collections", "get", "prices", "nail", "--seed", db.addresses[0] ?? ""], { env });
+    invoke(["collections", "get", "prices", "nail", "--seed", db.addresses[0] ?? "", ...own], {
+      env,
+    });
   const found = { exitCode: 0, out: expect.stringContaining("42") };
 
   let admin = await envOf("admin", old);

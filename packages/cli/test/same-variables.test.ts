@@ -128,7 +128,4 @@ test("both ignore the variables of Kubernetes and of the application", async () 
   expect(optionsFromEnv({ network: "shop" }, env).secret).toBe(env.MOSAIK_NETWORK_SECRET);
   const { err } = await invoke(["status", "--network", "shop"], { env });
   expect(err).toContain("no seed was given");
-  const inspect = createCommands(environmentWith({})).find((each) => each.name() === "inspect");
-  const port = inspect?.options.find(({ long }) => long === "--port");
-  expect(port && [openSources(environmentWith(env), undefined).find(port)]).toEqual([undefined]);
 });

@@ -65,8 +65,8 @@ describe("sources of settings", () => {
 
   test("a required option can come from the environment", async () => {
     writeFileSync(join(cwd, "key"), "1".repeat(64));
-    const env = { MOSAIK_ISSUER_KEY: "key", MOSAIK_CLASS: "inspect:read" };
-    const issued = await invoke(["tickets", "issue", "-n", "shop", "--any"], { cwd, env });
+    const env = { MOSAIK_ISSUER_KEY: "key", MOSAIK_NETWORK: "shop" };
+    const issued = await invoke(["tickets", "issue", "--class", "a", "--any"], { cwd, env });
     expect(issued).toMatchObject({ exitCode: 0, err: "" });
     const missing = await invoke(["tickets", "issue", "--any", "--class", "a"], { cwd });
     expect(missing.err).toContain("error[USAGE]: missing required option --issuer-key");

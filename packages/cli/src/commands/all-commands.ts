@@ -13,7 +13,6 @@ import {
 } from "@commander-js/extra-typings";
 import {
   acting,
-  CommandLineOption,
   calling,
   collect,
   inspecting,
@@ -468,7 +467,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./data/can-stop.ts")).canStop)),
       command("drain", acting, "move all data off a data node, and wait until it is empty")
         .argument("<node>", "name of the data node, or the start of its id")
-        .addOption(new CommandLineOption("--undo", "let the data node hold data again"))
+        .option("--undo", "let the data node hold data again")
         .addHelpText("after", examples("mosaik data drain db-4", "mosaik data drain db-4 --undo"))
         .action(run(async () => (await import("./data/drain.ts")).drain)),
       command("locks", listing, "list the locks and elections with their holders and waiters")
@@ -487,19 +486,14 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
         .option("--force", "pass the lease on before its holder has been told")
         .addHelpText("after", examples("mosaik data end-lease deploy"))
-        .addOption(
-          new CommandLineOption(
-            "--space <name>",
-            "the key space of the lock, if several have one with this name",
-          ),
-        )
+        .option("--space <name>", "the key space of the lock, if several have one with this name")
         .action(run(async () => (await import("./data/end-lease.ts")).endChosenLeases)),
       command("schedules", listing, "list the schedules with their last and next runs")
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/coordination.ts")).printSchedules)),
       command("move", acting, "move collections, queues, event logs and locks to another key space")
         .argument("[name...]", "collections, queues and event logs to move together")
-        .addOption(new CommandLineOption("--to <space>", "the space to move them to"))
+        .option("--to <space>", "the space to move them to")
         .addOption(
           memberOption(
             "lock",
@@ -508,25 +502,15 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .addOption(memberOption("election", "the election with this name"))
         .addOption(memberOption("schedule", "the schedule of node.schedule with this name"))
-        .addOption(
-          new CommandLineOption(
-            "--from <space>",
-            "where the locks are, if no name is given (default: default)",
-          ),
-        )
+        .option("--from <space>", "where the locks are, if no name is given (default: default)")
         .option(
           "--drain <duration>",
           "how long running jobs and held locks get to finish (default: 5s)",
           parseDuration,
         )
-        .addOption(
-          new CommandLineOption(
-            "--force",
-            "part things that have been used together, and interrupt jobs and locks",
-          ),
-        )
+        .option("--force", "part things that have been used together, and interrupt jobs and locks")
         .option("--dry-run", "print the plan and the estimated pause, and change nothing")
-        .addOption(new CommandLineOption("--cancel", "call off a move that is under way"))
+        .option("--cancel", "call off a move that is under way")
         .addHelpText(
           "after",
           examples(
@@ -553,9 +537,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<file>", "file created by mosaik data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
         .addOption(spacesOption())
-        .addOption(
-          new CommandLineOption("--force", "restore even if that undoes a move, or one half of it"),
-        )
+        .option("--force", "restore even if that undoes a move, or one half of it")
         .addHelpText("after", examples("mosaik data restore shop-2026-01-31.backup"))
         .action(run(async () => (await import("./data/restore.ts")).restore)),
       command(
@@ -563,9 +545,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         acting,
         "continue after a majority was permanently lost, or has halted before an entry of the log",
       )
-        .addOption(
-          new CommandLineOption("--space <name>", "the key space to recover, if several need it"),
-        )
+        .option("--space <name>", "the key space to recover, if several need it")
         .action(run(async () => (await import("./data/restore.ts")).recover)),
       command(
         "recreate",
@@ -577,9 +557,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./data/recreate.ts")).recreate)),
       command("retire", acting, "end a key space that is no longer needed")
         .argument("<space>", "name of the key space")
-        .addOption(
-          new CommandLineOption("--force", "retire it even if it has data, or does not answer"),
-        )
+        .option("--force", "retire it even if it has data, or does not answer")
         .addHelpText("after", examples("mosaik data retire events"))
         .action(run(async () => (await import("./data/retire.ts")).retire)),
     ]),
@@ -661,12 +639,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./collections/configure.ts")).configureCollection)),
       command("drop", acting, "delete a collection, a queue or an event log and everything in it")
         .argument("<name>", collectionText)
-        .addOption(
-          new CommandLineOption(
-            "--space <name>",
-            "the key space to drop it from, if several have it",
-          ),
-        )
+        .option("--space <name>", "the key space to drop it from, if several have it")
         .action(run(async () => (await import("./collections/edit.ts")).dropWholeCollection)),
     ]),
 
@@ -784,15 +757,12 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", logText)
         .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)
         .addOption(
-          new CommandLineOption("--last <number>", "begin with this many of the newest events")
+          new Option("--last <number>", "begin with this many of the newest events")
             .argParser(parseCountOrZero)
             .conflicts(["from", "since"]),
         )
         .addOption(
-          new CommandLineOption(
-            "--since <time>",
-            "begin at a time in ISO 8601, or this long ago, such as 10m",
-          )
+          new Option("--since <time>", "begin at a time in ISO 8601, or this long ago, such as 10m")
             .argParser(parseSince)
             .conflicts("from"),
         )
@@ -821,15 +791,13 @@ export function createCommands(environment: Environment): AnyCommand[] {
 
     area("outbox", "manage the outbox tables in PostgreSQL", [
       command("bind", acting, "give an outbox table and its waiting rows to this network's data")
-        .addOption(
-          new CommandLineOption(
-            "--database-url <url>",
-            "URL of the PostgreSQL database (default: the variable DATABASE_URL)",
-          ),
+        .option(
+          "--database-url <url>",
+          "URL of the PostgreSQL database (default: the variable DATABASE_URL)",
         )
-        .addOption(new CommandLineOption("--table <name>", "the table (default: mosaik.outbox)"))
+        .option("--table <name>", "the table (default: mosaik.outbox)")
         .addOption(
-          new CommandLineOption(
+          new Option(
             "--waiting-rows <action>",
             "what to do with the rows in the table; required for a logical copy of a database",
           ).choices(["run", "discard"] as const),
@@ -858,9 +826,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
           "mosaik lock migration --wait 0 -- ./migrate.sh",
         ),
       )
-      .addOption(
-        new CommandLineOption("--space <name>", "the key space of the lock (default: default)"),
-      )
+      .option("--space <name>", "the key space of the lock (default: default)")
       .action(run(async () => (await import("./data/lock.ts")).runLocked)),
 
     command(
@@ -868,12 +834,9 @@ export function createCommands(environment: Environment): AnyCommand[] {
       inspecting,
       "show the health of the network in one line; exits with 7 if it has a problem",
     )
-      // In the container of a node, MOSAIK_METRICS is the address of that node's own metrics.
-      .addOption(
-        new CommandLineOption(
-          "--metrics <address>",
-          "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
-        ),
+      .option(
+        "--metrics <address>",
+        "serve the network's problems as Prometheus metrics on this address, such as 127.0.0.1:9465",
       )
       .addHelpText("after", examples("mosaik status -n weather -s 10.0.0.1:4180 || ./alarm.sh"))
       .action(run(async () => (await import("./status.ts")).showStatus)),
@@ -1006,19 +969,17 @@ function codecOption(byDefault = "the codec that the stream's nodes use") {
   return new Option("--codec <codec>", text).choices(["superjson", "json", "cbor", "raw"] as const);
 }
 
-/** `collections watch` sets `MOSAIK_KEY` for the scripts that it runs, and that must not select their jobs. */
 function jobKeyOption(description: string) {
-  return new CommandLineOption("--key <key>", description);
+  return new Option("--key <key>", description);
 }
 
 function spacesOption() {
   const text = "only this key space, or these with commas between them (default: all)";
-  return new CommandLineOption("--space <names>", text).argParser(parseSpaces);
+  return new Option("--space <names>", text).argParser(parseSpaces);
 }
 
 function memberOption<Sort extends string>(sort: Sort, what: string) {
-  return new CommandLineOption(
-    `--${sort} <name>` as const,
-    `also move ${what}; repeatable`,
-  ).argParser(collect);
+  return new Option(`--${sort} <name>` as const, `also move ${what}; repeatable`).argParser(
+    collect,
+  );
 }

@@ -141,9 +141,7 @@ export async function validateContext(
   const context = namedOrSelected(environment, name);
   const fields = readContext(environment, context);
   const known = withSubcommands(programOf(parsed)).flatMap((command) => command.options);
-  const { XDG_CONFIG_HOME, HOME } = environment.env;
-  const elsewhere = { XDG_CONFIG_HOME, HOME }; // finds the contexts, without options that would override them
-  const sources = openSources({ ...environment, env: elsewhere }, context);
+  const sources = openSources(environment, context);
   const settings: Record<string, unknown> = {};
   for (const field of Object.keys(fields)) {
     const option = known.find((each) => each.attributeName() === field);
@@ -153,7 +151,7 @@ export async function validateContext(
         `unknown field '${field}': no command has such an option`,
       );
     }
-    settings[field] = sources.find(option)?.value;
+    settings[field] = sources.find(option, ["context"])?.value;
   }
   let peers: number | undefined;
   if (options.connect) {

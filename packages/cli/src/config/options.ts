@@ -13,7 +13,10 @@ export const formats = ["table", "json", "ndjson", "value"] as const;
 /** The things whose names completion offers. */
 export const namedThings = ["peers", "groups", "streams", "topics", "collections"] as const;
 
-/** The headings in the help of a command. Its own options come first. */
+/**
+ * The headings in the help of a command. Its own options come first. The heading also decides
+ * whether an option is inherited: see `inheritance.ts`.
+ */
 export const optionGroups = {
   own: "Options:",
   connection: "Connection options:",
@@ -292,12 +295,6 @@ export function parseFounders(text: string): number | string[] {
 export function parseSpaces(text: string, before: readonly string[] | undefined): string[] {
   return [...(before ?? []), ...text.split(",").map((name) => name.trim())];
 }
-
-/**
- * An option that chooses what a command works on, and so is never taken from a variable, the config file or a context.
- * The `MOSAIK_SPACE` of a data node must not narrow the backup that is made on its machine.
- */
-export class CommandLineOption<Usage extends string> extends Option<Usage> {}
 
 /** Collects the values of a repeatable option. */
 export function collect(text: string, before: readonly string[] | undefined): string[] {

@@ -9,14 +9,15 @@ import {
 import { checkOptions, checkVariables } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, messageOf, systemCodeOf } from "../errors.ts";
-import { CommandLineOption, collect, programOf, secretOf, withSubcommands } from "./options.ts";
+import { allSources, type SourceKind, sourcesFor } from "./inheritance.ts";
+import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
 /** Values of options that are not on the command line. */
 export interface Sources {
   /** The context in use. */
   readonly context: string | undefined;
-  /** The value from the source with the highest precedence. */
-  find(option: Option): SettingValue | undefined;
+  /** The value from the first of these sources that has one. Default: all sources. */
+  find(option: Option, from?: readonly SourceKind[]): SettingValue | undefined;
   /**
    * Refuses fields of the config file and the context that are not among these names.
    *
@@ -50,18 +51,19 @@ export function openSources(environment: Environment, context: string | undefine
   const fields = used === undefined ? {} : readContext(environment, used);
   return {
     context: used,
-    find(option) {
+    find(option, from = allSources) {
       const key = option.attributeName();
       const variable = variableOf(option);
-      const candidates: (readonly [source: string, raw: unknown])[] = [
-        [
+      const candidates: Record<SourceKind, readonly [source: string, raw: unknown]> = {
+        environment: [
           variable,
           isForOthers(variable, environment) ? undefined : environment.env[variable] || undefined,
         ],
-        [configFileName, config[key]],
-        [`context ${used}`, fields[key]],
-      ];
-      for (const [rank, [source, raw]] of candidates.entries()) {
+        "config-file": [configFileName, config[key]],
+        context: [`context ${used}`, fields[key]],
+      };
+      for (const [rank, kind] of from.entries()) {
+        const [source, raw] = candidates[kind];
         if (raw !== undefined) return { value: parsed(option, raw, source), source, rank };
       }
       return undefined;
@@ -82,8 +84,6 @@ export function openSources(environment: Environment, context: string | undefine
 /** True if the variable of an option has a value that is not meant for the option. */
 function isForOthers(variable: string, { env }: Environment): boolean {
   const value = env[variable] ?? "";
-  // Kubernetes sets this variable in every pod if a Service is called "mosaik".
-  if (variable === "MOSAIK_PORT") return /^(tcp|udp|sctp):\/\//.test(value);
   // The transport itself reads "off", and the number of a port.
   return variable === "MOSAIK_MDNS" && /^(off|\d{2,})$/.test(value);
 }
@@ -250,7 +250,8 @@ function selectionFile(environment: Environment): string {
 }
 
 /**
- * Fills options that are missing on the command line from the environment, config file or context.
+ * Fills options that are missing on the command line from the environment, config file or context,
+ * as far as {@link sourcesFor} allows.
  */
 export async function fillFromSources(environment: Environment, command: Command): Promise<void> {
   const isGiven = (option: Option): boolean =>
@@ -273,13 +274,13 @@ export async function fillFromSources(environment: Environment, command: Command
   // MOSAIK_NETWORK_SECRET is meant as the secret, and not as the switch of `keygen`.
   const others = known.filter(({ long }) => long !== "--network-secret");
   const correct = [...others.map(variableOf), ...named.map(String)];
-  checkVariables(environment.env, command.options.map(variableOf), correct);
+  const inherited = command.options.filter((option) => sourcesFor(command, option).length > 0);
+  checkVariables(environment.env, inherited.map(variableOf), correct);
   const best = new Map<string, readonly [Option, SettingValue]>();
-  for (const option of command.options) {
-    if (option instanceof CommandLineOption) continue;
+  for (const option of inherited) {
     const secret = secretOf(option);
     const isOpen = secret === undefined ? !isGiven(option) : !givenSecrets.has(secret);
-    const found = isOpen ? sources.find(option) : undefined;
+    const found = isOpen ? sources.find(option, sourcesFor(command, option)) : undefined;
     if (found === undefined) continue;
     // A secret can be given in several ways. Only the source with the highest precedence is used.
     const key = secret ?? option.attributeName();

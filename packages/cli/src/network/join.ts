@@ -89,7 +89,7 @@ export async function baseInit(
     ...admission,
     network: name,
     seeds,
-    // A command that only visits stays a tool, even in a pod whose MOSAIK_TAG describes its application.
+    // A command that only visits stays a tool, whatever tags it is given.
     tags: isListening && tag !== undefined ? tag : [...new Set([...(tag ?? ["cli"]), toolTag])],
     ...(secret === undefined ? {} : { secret }),
     ...(options.openNetwork && { openNetwork: true }),
@@ -130,7 +130,7 @@ function transportFor(listening: Listening, options: Libp2pTransportOptions): Tr
 }
 
 function levelOf(verbose: unknown): "warn" | "info" | "debug" {
-  if (verbose === undefined) return "warn";
+  if (!verbose) return "warn"; // a variable can also say 0 or false
   return Number(verbose) > 1 ? "debug" : "info";
 }
 

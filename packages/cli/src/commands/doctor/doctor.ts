@@ -1,7 +1,9 @@
 import { resolve } from "node:path";
+import type { CommandUnknownOpts as Command } from "@commander-js/extra-typings";
 import { isMosaikError } from "@mosaik/primitives";
 import { driftMs, formatRemedy } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
+import { openSources } from "../../config/sources.ts";
 import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
 import { Exit, exitCodes } from "../../errors.ts";
@@ -10,25 +12,40 @@ import { type Column, Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 import { copiesCheck, filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
+import { checkNodeSettings, portChecks } from "./node-checks.ts";
 import { foundersCheck, spaceChecks } from "./space-checks.ts";
 
 /** Options of `doctor`. */
 export type DoctorOptions = InspectFlags & { readonly dir?: string | undefined };
 
 /** Checks this machine and the network for problems; exits with 7 if there are any. */
-export async function doctor(environment: Environment, options: DoctorOptions): Promise<void> {
+export async function doctor(
+  environment: Environment,
+  options: DoctorOptions,
+  command: Command,
+): Promise<void> {
   const printer = new Printer(environment, options);
+  const sources = openSources(environment, options.context);
+  const settings = checkNodeSettings(command, sources, environment.cwd);
+  // As for a node, --listen overrides the variable.
+  const nodeAddresses = options.listen === undefined ? settings.listen : [];
   const findings = [
     passed("runtime", `Node.js ${process.versions.node}`), // The command refuses to start on an older one.
     copiesCheck(environment.cwd),
     await webrtcCheck(),
     filesCheck(),
-    ...(await Promise.all((options.listen ?? []).map(listenCheck))),
+    ...settings.findings,
+    ...(await Promise.all((options.listen ?? []).map((address) => listenCheck(address)))),
     ...(options.dir === undefined ? [] : [folderCheck(resolve(environment.cwd, options.dir))]),
   ];
   const canListen = findings.every(({ check, level }) => check !== "listen" || level === "ok");
   const { listen: _, ...dialling } = options;
-  findings.push(...(await checkNetwork(environment, canListen ? options : dialling)));
+  findings.push(
+    ...(await checkNetwork(environment, canListen ? options : dialling, nodeAddresses)),
+  );
+  // Without a connection to the network, the node's ports have not been checked yet.
+  if (!findings.some(({ check }) => check === "listen"))
+    findings.push(...(await portChecks(nodeAddresses)));
   environment.signal.throwIfAborted();
   printer.list("findings", findings, columns);
   if (findings.some(({ level }) => level === "fail")) throw new Exit(exitCodes.unhealthy);
@@ -46,7 +63,11 @@ const columns: readonly Column<Finding>[] = [
  * Returns the health verdict on the network, which is the same as in `status`, `top` and the
  * inspector.
  */
-async function checkNetwork(environment: Environment, options: DoctorOptions): Promise<Finding[]> {
+async function checkNetwork(
+  environment: Environment,
+  options: DoctorOptions,
+  nodeAddresses: readonly string[],
+): Promise<Finding[]> {
   if (options.network === undefined) {
     return [
       warning("network", "no network given: only this machine was checked", "add --network NAME"),
@@ -81,6 +102,7 @@ async function checkNetwork(environment: Environment, options: DoctorOptions): P
       }
       findings.push(...foundersCheck(reports));
       findings.push(...(await spaceChecks(session.node, session.deadline)));
+      findings.push(...(await portChecks(nodeAddresses, session)));
     });
   } catch (error) {
     return [...findings, failure(error)];

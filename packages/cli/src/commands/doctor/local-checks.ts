@@ -83,8 +83,15 @@ export function copiesCheck(folder: string): Finding {
   return passed("packages", "no library is installed in more than one version");
 }
 
-/** Checks that an address is free to listen on: `host:port`, or `/ip4/host/tcp/port`. */
-export async function listenCheck(address: string): Promise<Finding> {
+/**
+ * Checks that an address is free to listen on: `host:port`, or `/ip4/host/tcp/port`.
+ *
+ * @param excuse - may return a finding that replaces the failure if the port is in use.
+ */
+export async function listenCheck(
+  address: string,
+  excuse?: () => Promise<Finding | undefined>,
+): Promise<Finding> {
   const [, host, port] =
     /^(?:wss?:\/\/)?([^/\s]+):(\d+)/.exec(address) ??
     /^\/(?:ip4|ip6)\/([^/]+)\/tcp\/(\d+)/.exec(address) ??
@@ -99,7 +106,7 @@ export async function listenCheck(address: string): Promise<Finding> {
   if (error === undefined) return passed("listen", `${address} is free`);
   if (error === "EADDRINUSE") {
     const remedy = "stop the process that uses it, or choose another port";
-    return failed("listen", `the port of ${address} is in use`, remedy);
+    return (await excuse?.()) ?? failed("listen", `the port of ${address} is in use`, remedy);
   }
   const text =
     error === "EACCES" ? `this user may not use the port of ${address}` : `${address}: ${error}`;

@@ -169,7 +169,7 @@ async function startNode(
     quotaBytes: options.quota,
     tuning: { data: { replaceAfterMs: options.replaceAfter } },
     diagnostics: {
-      loopback: options.behindProxy === undefined,
+      loopback: !options.behindProxy,
       ...(readKey !== undefined && { readKey }),
     },
   });
