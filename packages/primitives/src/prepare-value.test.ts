@@ -251,3 +251,17 @@ it("a copy is the same value, and a value with one more item is not", () => {
     }),
   );
 });
+
+it("a subclass of Array whose slices are frozen travels as a plain array", () => {
+  class Decoded extends Array<unknown> {
+    override slice(): unknown[] {
+      const copy = super.slice();
+      Object.freeze(copy);
+      return copy;
+    }
+  }
+  const fills = Object.freeze(Decoded.of(Decoded.of<unknown>("a", 5n)));
+  const schema = z.array(z.tuple([z.string(), z.bigint()]));
+  expect(transmit(schema, fills).read).toStrictEqual([["a", 5n]]);
+  expect(() => transmit(z.unknown(), new Decoded(2))).toThrow("an array with holes");
+});

@@ -54,7 +54,7 @@ function copyObject(
   sharedBytes?: Uint8Array[] | "none",
 ): object | undefined {
   if (depthLeft === 0) return undefined;
-  if (Array.isArray(value)) return copyItems(value.slice(), depthLeft, sharedBytes);
+  if (Array.isArray(value)) return copyItems(plainCopyOf(value), depthLeft, sharedBytes);
   if (isRecord(value)) {
     const copy = { ...value };
     if (Array.isArray(sharedBytes) && carrierKey in value) Reflect.deleteProperty(copy, carrierKey);
@@ -87,6 +87,14 @@ function copyObject(
       sharedBytes?.push(viewBytes(value));
       return value;
   }
+}
+
+/**
+ * The `slice` of a subclass may be frozen, as it is for the lists that ethers decodes. Unlike a spread, `concat` keeps
+ * holes, which the codecs refuse.
+ */
+function plainCopyOf(items: readonly unknown[]): unknown[] {
+  return items.constructor === Array ? items.slice() : Array.of<unknown>().concat(items);
 }
 
 /** The type of a date, map or set of any realm. Returns `undefined` for other objects, including subclasses. */
