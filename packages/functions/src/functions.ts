@@ -225,7 +225,7 @@ export class Functions {
    * `OVERLOADED`, `INVALID_VALUE`, `TOO_LARGE` or `CLOSED`.
    * @throws If the call ran: `HANDLER_FAILED` or `UNREADABLE_VALUE`.
    * @throws **If the call may have run**: `UNKNOWN_OUTCOME` (with `data.peer` and `data.reason`),
-   * or the reason of `signal` if it aborts.
+   * the reason of `signal` if it aborts, or the error of a streamed input.
    * @example
    * ```ts
    * const { cents } = await node.functions.call(Quote, { sku: "A1" }, { timeoutMs: 2_000 });

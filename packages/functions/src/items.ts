@@ -1,5 +1,10 @@
 import type { Schema, SchemaOption } from "@mosaik/primitives";
-import { BoundedQueue } from "@mosaik/primitives/internal";
+import {
+  BoundedQueue,
+  isAsyncIterable,
+  onStreamError,
+  readSource,
+} from "@mosaik/primitives/internal";
 import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/internal";
 import { itemsWindowBytes, valueBytesMax } from "./config.ts";
 
@@ -54,14 +59,10 @@ export function itemSchemaOf(
     : undefined;
 }
 
-function isAsyncIterable<Item>(value: unknown): value is AsyncIterable<Item> {
-  return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
-}
-
 /** Closes a source of items that nobody will read, so that it releases what it holds. Never rejects. */
 export async function discardItems(source: unknown): Promise<void> {
   try {
-    if (isAsyncIterable(source)) await source[Symbol.asyncIterator]().return?.();
+    if (isAsyncIterable(source)) await readSource(source).return?.();
   } catch {
     // The items are no longer needed, and neither is the error.
   }
@@ -84,8 +85,8 @@ export class ItemSender {
 
   /**
    * `send` sends an item and returns its encoded size. `end` is called once when the source has
-   * ended, and gets the error if the source or `send` has thrown. The source is not touched until
-   * there is credit.
+   * ended, and gets the error if the source or `send` has thrown. The source is not read until there
+   * is credit, and an unread source is left open.
    */
   constructor(
     source: AsyncIterable<unknown>,
@@ -134,16 +135,22 @@ export class ItemSender {
     }
   }
 
+  /** Rejects if the source fails meanwhile, because a call may wait for a handler without a deadline. */
+  async #awaitCredit(): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    this.#onCredit = resolve;
+    using _ = onStreamError(this.#source, reject);
+    await promise;
+  }
+
   async #sendAll(): Promise<void> {
     while (!this.#isStopped) {
       // The size of an item is unknown until it has been read, so any credit is enough for one.
       if (!this.#credit.allows(1)) {
-        await new Promise<void>((resolve) => {
-          this.#onCredit = resolve;
-        });
+        await this.#awaitCredit();
         continue;
       }
-      this.#iterator ??= this.#source[Symbol.asyncIterator]();
+      this.#iterator ??= readSource(this.#source);
       const next = await this.#iterator.next();
       if (next.done || this.#isStopped) return;
       this.#credit.spend(itemCost(this.#send(next.value)));

@@ -1,5 +1,11 @@
 import { type GroupId, MosaikError } from "@mosaik/primitives";
-import { abortable, checkOptions, waitOptions } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  checkOptions,
+  isAsyncIterable,
+  readSource,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import { systemSha256 } from "@mosaik/primitives/system";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { OpenTransfer } from "@mosaik/transport/internal";
@@ -107,8 +113,10 @@ export async function uploadSnapshot(
     upload ??= inspection.transfer(SnapshotUpload, { ...head, group }, options.signal);
     return upload;
   };
+  const source = isAsyncIterable<Uint8Array>(file) ? readSource(file) : undefined;
+  const parts = source === undefined ? file : { [Symbol.asyncIterator]: () => source };
   try {
-    const sending = readChunks(file, (head, bytes) => open(head).stream.write(bytes));
+    const sending = readChunks(parts, (head, bytes) => open(head).stream.write(bytes));
     const { head, hash } = await abortable(sending, options.signal); // the file's source may stall
     const { stream, result } = open(head);
     await stream.write();
@@ -118,6 +126,7 @@ export async function uploadSnapshot(
     if (instance !== undefined) return instance;
   } finally {
     upload?.[Symbol.dispose]();
+    source?.return?.().catch(() => {}); // A generator that has stalled may never return.
   }
   const message = "the member stopped while it restored the state: check the group once it is back";
   throw new MosaikError("UNKNOWN_OUTCOME", message);

@@ -405,6 +405,25 @@ test("members that were away during two restores follow when they return, althou
   });
 });
 
+test("an aborted upload closes a file that has stalled", async () => {
+  const network = new InspectedNetwork(1);
+  await network.run(async () => {
+    const { nodes, members } = await network.group();
+    await using client = await inspect(at(nodes, 0), at(nodes, 0).peer);
+    let isCancelled = false;
+    const file = new ReadableStream<Uint8Array>({
+      cancel: () => {
+        isCancelled = true;
+      },
+    });
+    const stop = new AbortController();
+    const upload = uploadSnapshot(client, at(members, 0).id, file, { signal: stop.signal });
+    stop.abort(new Error("too slow"));
+    await expect(upload).rejects.toThrow("too slow");
+    expect(isCancelled).toBe(true);
+  });
+});
+
 test("a file that cannot be restored is refused, and changes nothing", async () => {
   const network = new InspectedNetwork(1);
   await network.run(async () => {

@@ -13,6 +13,7 @@ import {
 } from "@mosaik/primitives";
 import {
   abortable,
+  catchStreamErrors,
   checkDefinition,
   checkOptions,
   Deadline,
@@ -150,6 +151,7 @@ export class Caller implements CallerContext {
   /** Makes a call. See `Functions.call`. */
   call(definition: AnyFunction, input: unknown, options: CallOptions = {}): Promise<unknown> {
     try {
+      catchStreamErrors(input);
       checkDefinition(definition, "defineFunction");
       checkOptions("call()", options, callOptions);
       return this.#start(this.#request(definition, input, options));
@@ -164,6 +166,7 @@ export class Caller implements CallerContext {
     input: unknown,
     options: CallOptions = {},
   ): Promise<PeerResult<unknown>[]> {
+    catchStreamErrors(input);
     checkDefinition(definition, "defineFunction");
     checkOptions("callAll()", options, callOptions);
     let request: CallRequest = { ...this.#request(definition, input, options), key: undefined };

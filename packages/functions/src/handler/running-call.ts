@@ -7,7 +7,7 @@ import {
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
-import { detached } from "@mosaik/primitives/internal";
+import { catchStreamErrors, detached } from "@mosaik/primitives/internal";
 import {
   type Caller,
   type CallFunction,
@@ -144,6 +144,7 @@ export class RunningCall implements CallContext {
     const call = (definition: AnyFunction, input?: unknown, options: CallOptions = {}) => {
       const { signal, remainingMs } = this;
       if (remainingMs === 0) {
+        catchStreamErrors(input);
         const message = `the deadline of the outer call has passed, so the call of "${definition.name}" did not run`;
         return Promise.reject(new MosaikError("UNAVAILABLE", message, { data: { refusals: {} } }));
       }

@@ -423,7 +423,7 @@ export class FunctionServer implements ServedFunction {
     const code = "UNREADABLE_VALUE";
     const items = itemSchemaOf(definition.output);
     if (call.isAborted) {
-      if (items !== undefined) void discardItems(output);
+      void discardItems(output);
       return this.#end(call, send, lastFrameOfAborted(call));
     }
     try {
@@ -457,6 +457,7 @@ export class FunctionServer implements ServedFunction {
       call.output = sender;
       call.onAbort = () => this.#abandon(call, send, sender);
     } catch (error) {
+      void discardItems(output); // It may be a stream, although the definition lacks `itemsOf`.
       this.#end(call, send, this.#failToSend(call, error));
     }
   }

@@ -1,0 +1,146 @@
+import { IncomingMessage } from "node:http";
+import { Socket } from "node:net";
+import { Readable } from "node:stream";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineFunction, itemsOf } from "../src/index.ts";
+import { inCluster } from "./cluster.ts";
+
+const Upload = defineFunction("upload", { input: itemsOf(), output: z.number() });
+const Download = defineFunction("download", { output: itemsOf(z.string()) });
+const missing = new Error("no such file");
+
+const countAll = async (items: AsyncIterable<unknown>) => (await Array.fromAsync(items)).length;
+
+async function takeOne(items: AsyncIterable<unknown>): Promise<number> {
+  for await (const _ of items) return 1;
+  return 0;
+}
+
+/** A stream that has one item, and is then idle. */
+function nodeStream() {
+  const stream = new Readable({ objectMode: true, read: () => {} });
+  stream.push("first");
+  return { stream, isClosed: () => stream.destroyed, end: () => stream.push(null) };
+}
+
+/** Like {@link nodeStream}. */
+function webStream() {
+  let isCancelled = false;
+  let end = () => {};
+  const stream = new ReadableStream<string>({
+    start: (controller) => {
+      controller.enqueue("first");
+      end = () => controller.close();
+    },
+    cancel: () => {
+      isCancelled = true;
+    },
+  });
+  return { stream, isClosed: () => isCancelled && !stream.locked, end };
+}
+
+describe.each([
+  ["a Node.js stream", nodeStream],
+  ["a web stream", webStream],
+])("%s", (_, create) => {
+  it("is closed while it is idle if the caller stops reading", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, isClosed } = create();
+      const served = functions.serve(Download, () => stream);
+      await takeOne(await functions.call(Download));
+      await cluster.sleep(1_000);
+      expect([isClosed(), served.abandoned]).toEqual([true, 0]);
+    }));
+
+  it("is closed if its handler returns it too late", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, isClosed } = create();
+      functions.serve(Download, () => cluster.sleep(2_000).then(() => stream));
+      const call = functions.call(Download, undefined, { timeoutMs: 1_000 });
+      await expect(call).rejects.toThrow("no answer");
+      await cluster.sleep(2_000);
+      expect(isClosed()).toBe(true);
+    }));
+
+  it("is closed if its handler returns it for an output that is not streamed", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, isClosed } = create();
+      const Read = defineFunction("read", { output: z.unknown() });
+      functions.serve(Read, () => stream);
+      await expect(functions.call(Read)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+      expect(isClosed()).toBe(true);
+    }));
+
+  it("is closed while it is idle if the call that reads it has ended", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, isClosed } = create();
+      functions.serve(Upload, takeOne);
+      await functions.call(Upload, stream);
+      await cluster.sleep(1_000);
+      expect(isClosed()).toBe(true);
+    }));
+
+  it("can be passed again after a call that has not read it", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, end } = create();
+      const unserved = functions.call(Upload, stream, { timeoutMs: 100 });
+      await expect(unserved).rejects.toMatchObject({ code: "UNAVAILABLE" });
+      functions.serve(Upload, countAll);
+      end();
+      expect(await functions.call(Upload, stream)).toBe(1);
+    }));
+});
+
+describe("the error of a Node.js stream", () => {
+  it("rejects a call that still waits for a handler, and any later call", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream } = nodeStream();
+      const upload = () => functions.call(Upload, stream, { timeoutMs: 1_000 });
+      const call = upload();
+      stream.destroy(missing);
+      await expect(call).rejects.toBe(missing);
+      await expect(upload()).rejects.toBe(missing);
+    }));
+
+  it("is not thrown after its call has failed for another reason", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const calls: ((stream: Readable) => Promise<unknown>)[] = [
+        (stream) => functions.call(Upload, stream, { timeoutMs: 100 }),
+        (stream) => functions.call(Upload, stream, { signal: AbortSignal.abort() }),
+        (stream) => functions.callAll(Upload, stream),
+      ];
+      functions.serve(Download, async (_, { call }) => {
+        calls.push((stream) => call(Upload, stream)); // It is made after the deadline.
+        return webStream().stream;
+      });
+      await takeOne(await functions.call(Download, undefined, { timeoutMs: 100 }));
+      for (const call of calls) {
+        const { stream } = nodeStream();
+        for (let attempt = 0; attempt < 3; attempt++) await expect(call(stream)).rejects.toThrow();
+        expect(() => stream.emit("error", missing)).not.toThrow();
+        expect(stream.listenerCount("error")).toBe(1);
+      }
+    }));
+});
+
+it("an HTTP server can still answer a request whose body a call has stopped reading", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const socket = new Socket();
+    const request = Object.assign(new IncomingMessage(socket), { method: "PUT" });
+    request.push("first");
+    functions.serve(Upload, takeOne);
+    await functions.call(Upload, request);
+    await cluster.sleep(1_000);
+    request.push("second");
+    await cluster.until(() => request.destroyed);
+    expect(socket.destroyed).toBe(false);
+  }));

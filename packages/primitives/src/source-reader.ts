@@ -1,0 +1,87 @@
+// The async iterator of a stream is not enough to read it safely. It cannot be ended while it waits for an item. Until
+// its first read, the iterator of a Node.js stream also neither closes the stream nor listens for its errors.
+
+/** What we use of a Node.js `Readable`, which browsers cannot import. */
+interface NodeStream {
+  readonly errored?: unknown;
+  on(event: "error", listener: (error: unknown) => void): unknown;
+  off(event: "error", listener: (error: unknown) => void): unknown;
+  destroy(): unknown;
+}
+
+/** True if `for await` can read a value asynchronously. */
+export function isAsyncIterable<Item>(value: unknown): value is AsyncIterable<Item> {
+  return typeof value === "object" && value !== null && Symbol.asyncIterator in value;
+}
+
+function isNodeStream(value: unknown): value is NodeStream {
+  return isAsyncIterable(value) && "pipe" in value && "destroy" in value && "off" in value;
+}
+
+function isWebStream<Item>(value: AsyncIterable<Item>): value is ReadableStream<Item> {
+  return "getReader" in value;
+}
+
+/** True for a request that an HTTP server has received. The response that a client receives has no method. */
+function isServerRequest(stream: NodeStream): boolean {
+  return "httpVersion" in stream && "method" in stream && typeof stream.method === "string";
+}
+
+function ignore(): void {}
+
+/**
+ * If a value is a Node.js stream, keeps its errors from ending the process. The listener stays, as with `pipeline()`,
+ * because a file may fail to open after we have given it up. Whoever iterates over the stream still gets the error.
+ */
+export function catchStreamErrors(value: unknown): void {
+  if (!isNodeStream(value)) return;
+  value.off("error", ignore); // A retry passes the same stream again.
+  value.on("error", ignore);
+}
+
+/** If a value is a Node.js stream, calls `listener` when it fails, or at once if it has failed. */
+export function onStreamError(
+  value: unknown,
+  listener: (error: unknown) => void,
+): Disposable | undefined {
+  if (!isNodeStream(value)) return undefined;
+  if (value.errored) listener(value.errored);
+  value.on("error", listener);
+  return { [Symbol.dispose]: () => void value.off("error", listener) };
+}
+
+/**
+ * Takes over an async iterable of the application. If it is a Node.js stream or a web stream, `return()` closes it even
+ * before the first read or during a read.
+ */
+export function readSource<Item>(source: AsyncIterable<Item>): AsyncIterator<Item> {
+  if (isWebStream(source)) return readWebStream(source);
+  catchStreamErrors(source);
+  const iterator = source[Symbol.asyncIterator]();
+  // Destroying a request would close the socket that its response needs, which the iterator leaves open.
+  if (!isNodeStream(source) || isServerRequest(source)) return iterator;
+  return {
+    next: () => iterator.next(),
+    return: async () => {
+      source.destroy();
+      await iterator.return?.();
+      return { done: true, value: undefined };
+    },
+  };
+}
+
+function readWebStream<Item>(stream: ReadableStream<Item>): AsyncIterator<Item> {
+  const reader = stream.getReader();
+  return {
+    next: async () => {
+      const result = await reader.read();
+      return result.done ? { done: true, value: undefined } : result;
+    },
+    return: async () => {
+      const cancelled = reader.cancel();
+      reader.releaseLock();
+      await cancelled;
+      return { done: true, value: undefined };
+    },
+  };
+}
