@@ -202,8 +202,8 @@ export class NetworkWatch implements Disposable {
 
   /**
    * Waits until a data node can be stopped, as `mosaik data can-stop` does. In each of its spaces, the other voters
-   * must be a majority that is ready and finishes a write to its disks during the call. A data node that holds
-   * nothing can always be stopped. Nothing is reserved, so stop one node at a time.
+   * must be a majority that is ready and finishes a write to its disks during the call. It must also not be the only
+   * relay that connects the majority of any space. Nothing is reserved, so stop one node at a time.
    *
    * @param name - The name of the data node, or at least eight digits of its peer id.
    * @returns `undefined` as soon as it can be stopped, or else the reason after `timeoutMs` (default: 10,000).

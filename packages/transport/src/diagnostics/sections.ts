@@ -126,5 +126,7 @@ export const RelaySection = defineSection("relay", {
     circuitsSoFar: count,
     /** Bytes relayed so far, in both directions. */
     bytes: count,
+    /** True if it limits the bytes or the duration of each connection, so that groups cannot use it. */
+    isLimited: v.boolean(),
   }),
 });

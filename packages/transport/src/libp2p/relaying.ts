@@ -87,7 +87,8 @@ export class Relaying {
     });
     if (relay === undefined) return false;
     this.#relay = relay;
-    diagnostics?.addSection(RelaySection, () => relay.counts);
+    const isLimited = settings.perCircuit !== undefined;
+    diagnostics?.addSection(RelaySection, () => ({ ...relay.counts, isLimited }));
     await relay.start();
     return true;
   }

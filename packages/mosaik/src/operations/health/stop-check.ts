@@ -2,16 +2,19 @@ import { spaceOfMachine } from "@mosaik/store/internal";
 import { FilesRemoved } from "@mosaik/transport/internal";
 import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../snapshot/observed-node.ts";
+import { type RelayedVoters, relayedVotersOf } from "../snapshot/relayed-voters.ts";
 import { isDataNode, spacesOffered } from "../snapshot/spaces.ts";
 import { countOf } from "./format.ts";
 import { isKeyspace, plainName } from "./problems/groups.ts";
+import { formatEnds, relayedVotersRemedy } from "./problems/relays.ts";
 
 /** A shorter text is not taken for the start of a peer id, because a name such as `db` could match by chance. */
 const idDigitsMin = 8;
 
 /**
  * Decides whether writes would go on without a data node. Only the other voters count, so a sick data node may be
- * stopped while its healthy peers may not.
+ * stopped while its healthy peers may not. Their connections count only if they do not depend on it as their relay.
  */
 export class StopCheck {
   readonly #name: string;
@@ -32,18 +35,16 @@ export class StopCheck {
       .flatMap(spacesOffered)
       .find((space) => !all.some(({ name }) => spaceOfMachine(name) === space));
     if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
-    const its = all.filter(({ members }) => members.some(isIt));
-    if (its.length === 0) {
+    if (!all.some(({ members }) => members.some(isIt))) {
       if (!known.some(isDataNode)) return "no data node of that name is known";
       // It seems to hold nothing. If it can answer, it has to confirm that, because it may just have been given a copy.
-      const isAwaited = running.some(
-        ({ access, groups }) => (access === "opening" || access === "open") && !groups,
-      );
-      return isAwaited ? "it has not said yet what it holds" : undefined;
+      if (running.some(isAwaited)) return "it has not said yet what it holds";
     }
     // A member whose disk hangs confirms no write anyway. If two disks hang, one has to be replaced first.
-    const groups = its.filter(({ members }) =>
-      members.filter(isIt).some(({ own }) => own === undefined || !hasHungDisk(own)),
+    const groups = all.filter(
+      (group) =>
+        group.members.filter(isIt).some(({ own }) => own === undefined || !hasHungDisk(own)) ||
+        this.#separated(snapshot, group).length > 0,
     );
 
     const [unready] = groups.flatMap((group) => this.#shortage(snapshot, group, whyNotReady) ?? []);
@@ -52,11 +53,28 @@ export class StopCheck {
       return unready;
     }
     // A node stays ready for the first seconds in which its disk hangs, so each has to show that it still writes.
-    return groups.flatMap((group) => {
+    const [unproven] = groups.flatMap((group) => {
       const whyNot = (voter: ObservedMember) =>
         whyNotReady(voter) ?? this.#whyUnproven(group, voter);
       return this.#shortage(snapshot, group, whyNot) ?? [];
-    })[0];
+    });
+    if (unproven !== undefined) return unproven;
+
+    // It may relay for the voters of a space that it does not hold, and that nobody has reported yet.
+    const mayRelay = running.some((node) => isAwaited(node) || (node.relay?.circuits ?? 0) > 0);
+    const awaited = snapshot.nodes.find(
+      (node) =>
+        (isDataNode(node) || spacesOffered(node).length > 0) && !isIt(node) && isAwaited(node),
+    );
+    if (!mayRelay || awaited === undefined) return undefined;
+    return `${snapshot.nameOf(awaited.peer)} has not said yet whether it needs it as a relay`;
+  }
+
+  /** The voters that would lose each other, because the node is their only relay. */
+  #separated(snapshot: NetworkSnapshot, group: ObservedGroup): RelayedVoters[] {
+    return relayedVotersOf(snapshot, group).filter(
+      ({ relay, hasSpareRelay }) => this.#is(snapshot, relay) && !hasSpareRelay,
+    );
   }
 
   #is({ nameOf }: NetworkSnapshot, peer: string): boolean {
@@ -83,10 +101,19 @@ export class StopCheck {
       if (reason === undefined) fit.push(member);
       else reasons.push(`${snapshot.nameOf(member.peer)} ${reason}`);
     }
-    const canLead = ({ own }: ObservedMember): boolean =>
-      fit.filter(({ id }) => own?.members[id]?.bonded).length >= needed;
+    const separated = this.#separated(snapshot, group);
+    const staysConnected = (one: ObservedMember, other: ObservedMember): boolean =>
+      one.own?.members[other.id]?.bonded === true &&
+      !separated.some(({ ends }) =>
+        ends.every(({ peer }) => peer === one.peer || peer === other.peer),
+      );
+    const canLead = (one: ObservedMember): boolean =>
+      fit.filter((other) => staysConnected(one, other)).length >= needed;
     if (fit.some(canLead)) return undefined;
-    if (fit.length >= needed) reasons.push("the others are not connected to each other");
+    if (separated.length > 0) {
+      const pairs = separated.map((pair) => `between ${formatEnds(snapshot, pair)}`);
+      reasons.push(`${this.#name} is the only relay ${pairs.join(", ")}: ${relayedVotersRemedy}`);
+    } else if (fit.length >= needed) reasons.push("the others are not connected to each other");
     return reasons.join("; ");
   }
 
@@ -97,6 +124,11 @@ export class StopCheck {
     this.#writes.set(key, before);
     return own.diskWrites === before ? "has not finished a write to its disk" : undefined;
   }
+}
+
+/** True if a node can be expected to report its groups, and has not done so yet. */
+function isAwaited({ access, groups }: ObservedNode): boolean {
+  return (access === "opening" || access === "open") && groups === undefined;
 }
 
 /** Such a node goes on writing to the files that it has open, but they end with its process. */

@@ -10,6 +10,7 @@ import { failureDomainProblems } from "./failure-domains.ts";
 import { groupProblems } from "./groups.ts";
 import { moveProblems } from "./moves.ts";
 import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
+import { relayProblems } from "./relays.ts";
 import { withReportedProblems } from "./reported.ts";
 import { streamProblems } from "./streams.ts";
 
@@ -22,6 +23,7 @@ const checks: readonly Check[] = [
   groupProblems,
   dataProblems,
   failureDomainProblems,
+  relayProblems,
   moveProblems,
   diskProblems,
   streamProblems,
