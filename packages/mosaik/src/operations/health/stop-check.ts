@@ -3,11 +3,11 @@ import { FilesRemoved } from "@mosaik/transport/internal";
 import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../snapshot/observed-node.ts";
-import { type RelayedVoters, relayedVotersOf } from "../snapshot/relayed-voters.ts";
 import { isDataNode, spacesOffered } from "../snapshot/spaces.ts";
 import { countOf } from "./format.ts";
 import { isKeyspace, plainName } from "./problems/groups.ts";
 import { formatEnds, relayedVotersRemedy } from "./problems/relays.ts";
+import { type RelayedVoters, relayedVotersOf } from "./relayed-voters.ts";
 
 /** A shorter text is not taken for the start of a peer id, because a name such as `db` could match by chance. */
 const idDigitsMin = 8;

@@ -1,6 +1,6 @@
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
-import { type RelayedVoters, relayedVotersOf } from "../../snapshot/relayed-voters.ts";
 import { type FoundProblem, found } from "../problem.ts";
+import { type RelayedVoters, relayedVotersOf } from "../relayed-voters.ts";
 import { plainName } from "./groups.ts";
 
 /** How long two nodes may take to find a direct connection, in milliseconds. It covers three attempts. */

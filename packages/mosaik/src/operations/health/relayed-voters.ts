@@ -1,7 +1,7 @@
 import { relayOf } from "@mosaik/transport/internal";
-import type { ObservedGroup } from "./groups.ts";
-import type { NetworkSnapshot } from "./network-snapshot.ts";
-import type { ObservedNode } from "./observed-node.ts";
+import type { ObservedGroup } from "../snapshot/groups.ts";
+import type { NetworkSnapshot } from "../snapshot/network-snapshot.ts";
+import type { ObservedNode } from "../snapshot/observed-node.ts";
 
 /** Two voters of a group whose connection runs through a relay. */
 export interface RelayedVoters {
