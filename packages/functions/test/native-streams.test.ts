@@ -10,7 +10,11 @@ const Upload = defineFunction("upload", { input: itemsOf(), output: z.number() }
 const Download = defineFunction("download", { output: itemsOf(z.string()) });
 const missing = new Error("no such file");
 
-const countAll = async (items: AsyncIterable<unknown>) => (await Array.fromAsync(items)).length;
+async function countAll(items: AsyncIterable<unknown>): Promise<number> {
+  let count = 0;
+  for await (const _ of items) count++;
+  return count;
+}
 
 async function takeOne(items: AsyncIterable<unknown>): Promise<number> {
   for await (const _ of items) return 1;

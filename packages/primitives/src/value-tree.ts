@@ -93,7 +93,7 @@ function copyObject(
  * The `slice` of a subclass may be frozen, as it is for the lists that ethers decodes. Unlike a spread, `concat` keeps
  * holes, which the codecs refuse.
  */
-function plainCopyOf(items: readonly unknown[]): unknown[] {
+function plainCopyOf(items: unknown[]): unknown[] {
   return items.constructor === Array ? items.slice() : Array.of<unknown>().concat(items);
 }
 

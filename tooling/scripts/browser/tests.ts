@@ -59,4 +59,5 @@ export const nodeTests: string[] = [
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/watch.test.ts", // uncaught errors of the process
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it
+  "packages/functions/test/native-streams.test.ts", // node:stream
 ];
