@@ -10,6 +10,8 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { decodeJwt } from "jose";
 import { createNode, silentLogger } from "mosaik";
 import { expect, onTestFinished, test } from "vitest";
+import { processEnvironment } from "../src/environment.ts";
+import { baseInit } from "../src/network/join.ts";
 import { invoke } from "./invoke.ts";
 
 const network = "beside";
@@ -143,4 +145,12 @@ test.each([
     (error) => error.code,
   );
   expect(outcome).toBe(expected);
+});
+
+test("the verbosity that MOSAIK_VERBOSE=0 gives turns no logs on", async () => {
+  const environment = processEnvironment(new AbortController().signal);
+  const namespacesOf = async (flags: { verbose?: number }) =>
+    (await baseInit(environment, { network, color: false, ...flags })).log?.namespaces;
+  const usual = await namespacesOf({});
+  expect(await namespacesOf({ verbose: 0 })).toBe(usual);
 });
