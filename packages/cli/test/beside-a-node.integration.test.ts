@@ -149,8 +149,8 @@ test.each([
 
 test("the verbosity that MOSAIK_VERBOSE=0 gives turns no logs on", async () => {
   const environment = processEnvironment(new AbortController().signal);
-  const namespacesOf = async (flags: { verbose?: number }) =>
-    (await baseInit(environment, { network, color: false, ...flags })).log?.namespaces;
+  const namespacesOf = async (flags: object): Promise<unknown> =>
+    Object((await baseInit(environment, { network, color: false, ...flags })).log).namespaces;
   const usual = await namespacesOf({});
   expect(await namespacesOf({ verbose: 0 })).toBe(usual);
 });
