@@ -164,6 +164,16 @@ it("a learned address outlives its tester, and a relay replaces it after three f
   expect(state).toMatchObject({ learned: [], usesRelay: true });
 });
 
+it("a node that has taken a relay still learns its port once that answers", async () => {
+  const { state, meet, rounds } = await container();
+  state.isPublished = false;
+  await meet();
+  expect(state).toMatchObject({ learned: [], usesRelay: true });
+  state.isPublished = true;
+  await rounds(1);
+  expect(state.learned).toEqual([published]);
+});
+
 it("a seed does not count as unreachable if those who have dialled it cannot dial it back", async () => {
   const { state, meet, rounds } = await container();
   state.isPublished = false;

@@ -57,6 +57,8 @@ export class Reachability implements ReachabilityWatch {
   readonly #exhausted = new Map<PeerId | "self", Timer>();
   #own = "";
   #hasHadReservation = false;
+  /** How many periodic checks in a row have found that peers offer to relay, and none reaches this node. */
+  #relayedChecks = 0;
   /** Runs after an offer, while it is too early to report that no reservation has followed. */
   #reserving: Timer | undefined;
   readonly #problems: ProblemReporter;
@@ -149,7 +151,19 @@ export class Reachability implements ReachabilityWatch {
       if (this.#ends.length === 0) return; // closed meanwhile
       if (hasWithdrawn) this.#answers.clear(); // the node may need a relay now
       this.#look(this.#init.connections.connections.value);
+      this.#exploreIfRelayed();
     });
+  }
+
+  /**
+   * One failed test must not leave a published port behind a relay for good. But most such nodes are behind a NAT and
+   * would keep their seeds dialling in vain, so the time between the tests doubles.
+   */
+  #exploreIfRelayed(): void {
+    const answers = [...this.#answers.values()];
+    const isRelayed = answers.includes("relays") && !answers.includes("reached");
+    this.#relayedChecks = isRelayed ? this.#relayedChecks + 1 : 0;
+    if (Number.isInteger(Math.log2(this.#relayedChecks))) this.#tests.explore();
   }
 
   /** The direct addresses, without what tests change: their order, and the learned addresses. */
