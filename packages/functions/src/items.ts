@@ -1,10 +1,5 @@
 import type { Schema, SchemaOption } from "@mosaik/primitives";
-import {
-  BoundedQueue,
-  isAsyncIterable,
-  onStreamError,
-  readSource,
-} from "@mosaik/primitives/internal";
+import { BoundedQueue, holdStream, isAsyncIterable, readSource } from "@mosaik/primitives/internal";
 import { itemCost, ReceiveCredit, SendCredit } from "@mosaik/transport/internal";
 import { itemsWindowBytes, valueBytesMax } from "./config.ts";
 
@@ -139,7 +134,7 @@ export class ItemSender {
   async #awaitCredit(): Promise<void> {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#onCredit = resolve;
-    using _ = onStreamError(this.#source, reject);
+    using _ = holdStream(this.#source, reject);
     await promise;
   }
 

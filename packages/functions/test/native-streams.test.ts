@@ -89,6 +89,16 @@ describe.each([
       expect(isClosed()).toBe(true);
     }));
 
+  it("is refused after a call that has read it, instead of looking empty", () =>
+    inCluster(async (cluster) => {
+      const { functions } = await cluster.node();
+      const { stream, end } = create();
+      functions.serve(Upload, countAll);
+      end();
+      await functions.call(Upload, stream);
+      await expect(functions.call(Upload, stream)).rejects.toThrow("already been read");
+    }));
+
   it("can be passed again after a call that has not read it", () =>
     inCluster(async (cluster) => {
       const { functions } = await cluster.node();
@@ -100,6 +110,31 @@ describe.each([
       expect(await functions.call(Upload, stream)).toBe(1);
     }));
 });
+
+it("a generator that a call has ended is refused, but an iterable may begin again", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    functions.serve(Upload, takeOne);
+    async function* lines() {
+      yield "first";
+    }
+    const [generator, iterable] = [lines(), { [Symbol.asyncIterator]: lines }];
+    for (const input of [generator, iterable, iterable])
+      expect(await functions.call(Upload, input)).toBe(1);
+    await expect(functions.call(Upload, generator)).rejects.toThrow("already been read");
+  }));
+
+it("a Node.js stream loses nothing if it is resumed while its call waits for a handler", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const { stream, end } = nodeStream();
+    const call = functions.call(Upload, stream);
+    end();
+    stream.resume(); // Node.js does this to the output of a child process that has exited.
+    await cluster.sleep(1_000);
+    functions.serve(Upload, countAll);
+    expect(await call).toBe(1);
+  }));
 
 describe("the error of a Node.js stream", () => {
   it("rejects a call that still waits for a handler, and any later call", () =>

@@ -4,8 +4,8 @@
 /** What we use of a Node.js `Readable`, which browsers cannot import. */
 interface NodeStream {
   readonly errored?: unknown;
-  on(event: "error", listener: (error: unknown) => void): unknown;
-  off(event: "error", listener: (error: unknown) => void): unknown;
+  on(event: "error" | "readable", listener: (error: unknown) => void): unknown;
+  off(event: "error" | "readable", listener: (error: unknown) => void): unknown;
   destroy(): unknown;
 }
 
@@ -20,6 +20,10 @@ function isNodeStream(value: unknown): value is NodeStream {
 
 function isWebStream<Item>(value: AsyncIterable<Item>): value is ReadableStream<Item> {
   return "getReader" in value;
+}
+
+function isGenerator(value: object): boolean {
+  return Object.prototype.toString.call(value) === "[object AsyncGenerator]";
 }
 
 /** True for a request that an HTTP server has received. The response that a client receives has no method. */
@@ -39,22 +43,44 @@ export function catchStreamErrors(value: unknown): void {
   value.on("error", ignore);
 }
 
-/** If a value is a Node.js stream, calls `listener` when it fails, or at once if it has failed. */
-export function onStreamError(
+/**
+ * If a value is a Node.js stream, keeps its data for a later reader, and calls `onError` when it fails, or at once if it
+ * has failed. Without this, Node.js discards the output of a child process that exits before anybody reads it.
+ */
+export function holdStream(
   value: unknown,
-  listener: (error: unknown) => void,
+  onError: (error: unknown) => void,
 ): Disposable | undefined {
   if (!isNodeStream(value)) return undefined;
-  if (value.errored) listener(value.errored);
-  value.on("error", listener);
-  return { [Symbol.dispose]: () => void value.off("error", listener) };
+  if (value.errored) onError(value.errored);
+  value.on("error", onError);
+  // A stream with such a listener does not flow. But a server skips the body of a request only if nobody has listened.
+  const isHeld = !isServerRequest(value);
+  if (isHeld) value.on("readable", ignore);
+  return {
+    [Symbol.dispose]: () => {
+      value.off("error", onError);
+      if (isHeld) value.off("readable", ignore);
+    },
+  };
 }
+
+/** The streams and generators that were taken over. To a second reader, they would look empty. */
+const usedUp = new WeakSet<object>();
 
 /**
  * Takes over an async iterable of the application. If it is a Node.js stream or a web stream, `return()` closes it even
  * before the first read or during a read.
+ *
+ * @throws `TypeError` if it is a stream or a generator that was taken over before.
  */
 export function readSource<Item>(source: AsyncIterable<Item>): AsyncIterator<Item> {
+  if (usedUp.has(source)) {
+    throw new TypeError(
+      "this stream or generator has already been read, so its items are gone: create a new one for each attempt",
+    );
+  }
+  if (isWebStream(source) || isNodeStream(source) || isGenerator(source)) usedUp.add(source);
   if (isWebStream(source)) return readWebStream(source);
   catchStreamErrors(source);
   const iterator = source[Symbol.asyncIterator]();
