@@ -1,5 +1,6 @@
 import { IncomingMessage } from "node:http";
 import { Socket } from "node:net";
+import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
@@ -134,6 +135,18 @@ it("a Node.js stream loses nothing if it is resumed while its call waits for a h
     await cluster.sleep(1_000);
     functions.serve(Upload, countAll);
     expect(await call).toBe(1);
+  }));
+
+it("the lines and the error of a readline interface wait for the call's handler", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const [good, bad] = [nodeStream(), nodeStream()];
+    const calls = [good, bad].map(({ stream }) => functions.call(Upload, createInterface(stream)));
+    good.end();
+    bad.stream.destroy(missing);
+    await cluster.sleep(1_000);
+    functions.serve(Upload, countAll);
+    expect(await Promise.allSettled(calls)).toMatchObject([{ value: 1 }, { reason: missing }]);
   }));
 
 describe("the error of a Node.js stream", () => {

@@ -22,6 +22,11 @@ function isWebStream<Item>(value: AsyncIterable<Item>): value is ReadableStream<
   return "getReader" in value;
 }
 
+/** True for an `Interface` of `node:readline`, such as the result of `fileHandle.readLines()`. */
+function isReadline(value: unknown): value is AsyncIterable<string> {
+  return isAsyncIterable(value) && "input" in value && "getPrompt" in value;
+}
+
 function isGenerator(value: object): boolean {
   return Object.prototype.toString.call(value) === "[object AsyncGenerator]";
 }
@@ -51,6 +56,8 @@ export function holdStream(
   value: unknown,
   onError: (error: unknown) => void,
 ): Disposable | undefined {
+  // It drops its lines and throws its errors until it has an iterator. A later reader gets the same iterator.
+  if (isReadline(value)) value[Symbol.asyncIterator]();
   if (!isNodeStream(value)) return undefined;
   if (value.errored) onError(value.errored);
   value.on("error", onError);
@@ -80,7 +87,8 @@ export function readSource<Item>(source: AsyncIterable<Item>): AsyncIterator<Ite
       "this stream or generator has already been read, so its items are gone: create a new one for each attempt",
     );
   }
-  if (isWebStream(source) || isNodeStream(source) || isGenerator(source)) usedUp.add(source);
+  if (isWebStream(source) || isNodeStream(source) || isReadline(source) || isGenerator(source))
+    usedUp.add(source);
   if (isWebStream(source)) return readWebStream(source);
   catchStreamErrors(source);
   const iterator = source[Symbol.asyncIterator]();
