@@ -89,8 +89,13 @@ export class AddressTests {
       if (this.#explored.size >= limits.asksMax) return;
       if (this.#explored.has(peer)) continue;
       this.#explored.add(peer);
-      this.test(peer, { wantsRelay: false }).catch((error) => this.#gotNoAnswer(peer, error));
+      this.learnFrom(peer);
     }
+  }
+
+  /** Asks one peer, only to learn an address. */
+  learnFrom(peer: PeerId): void {
+    this.test(peer, { wantsRelay: false }).catch((error) => this.#gotNoAnswer(peer, error));
   }
 
   /** Tests each learned address once more. Resolves with `true` if an address was withdrawn. */

@@ -163,7 +163,9 @@ export class Reachability implements ReachabilityWatch {
     const answers = [...this.#answers.values()];
     const isRelayed = answers.includes("relays") && !answers.includes("reached");
     this.#relayedChecks = isRelayed ? this.#relayedChecks + 1 : 0;
-    if (Number.isInteger(Math.log2(this.#relayedChecks))) this.#tests.explore();
+    if (!Number.isInteger(Math.log2(this.#relayedChecks))) return;
+    for (const [peer, answer] of this.#answers)
+      if (answer === "relays") this.#tests.learnFrom(peer);
   }
 
   /** The direct addresses, without what tests change: their order, and the learned addresses. */
