@@ -112,7 +112,7 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
     await source.streams.produce(Keyed, { requiredGroups: ["ledger"] }).send(1);
     await cluster.advance(hourMs);
     const attempts = stopwatch(source);
-    cluster.dataNodes[0].streams.work(Keyed, "ledger", attempts.failing(0));
+    cluster.dataNodes[0]?.streams.work(Keyed, "ledger", attempts.failing(0));
     cluster.crash(lost);
     await cluster.advance(hourMs);
     attempts.expect(1, 30);
