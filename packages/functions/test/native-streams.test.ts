@@ -137,16 +137,34 @@ it("a Node.js stream loses nothing if it is resumed while its call waits for a h
     expect(await call).toBe(1);
   }));
 
-it("the lines and the error of a readline interface wait for the call's handler", () =>
+it("a paused stream stays paused after a failed call, and is refused once it has drained", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const { stream, end } = nodeStream();
+    stream.pause().on("data", () => {});
+    await expect(functions.call(Upload, stream, { timeoutMs: 100 })).rejects.toThrow();
+    await cluster.sleep(1_000);
+    expect(stream.readableLength).toBe(1);
+    end();
+    stream.resume();
+    await cluster.until(() => stream.readableEnded);
+    functions.serve(Upload, countAll);
+    await expect(functions.call(Upload, stream)).rejects.toThrow("already been read");
+  }));
+
+it("the lines of a readline interface wait for the call's handler, but its error does not", () =>
   inCluster(async (cluster) => {
     const { functions } = await cluster.node();
     const [good, bad] = [nodeStream(), nodeStream()];
-    const calls = [good, bad].map(({ stream }) => functions.call(Upload, createInterface(stream)));
+    const [first, second] = [good, bad].map(({ stream }) =>
+      functions.call(Upload, createInterface(stream), { timeoutMs: 5_000 }),
+    );
     good.end();
     bad.stream.destroy(missing);
+    await expect(second).rejects.toBe(missing);
     await cluster.sleep(1_000);
     functions.serve(Upload, countAll);
-    expect(await Promise.allSettled(calls)).toMatchObject([{ value: 1 }, { reason: missing }]);
+    expect(await first).toBe(1);
   }));
 
 describe("the error of a Node.js stream", () => {

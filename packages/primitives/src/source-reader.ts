@@ -1,11 +1,19 @@
 // The async iterator of a stream is not enough to read it safely. It cannot be ended while it waits for an item. Until
 // its first read, the iterator of a Node.js stream also neither closes the stream nor listens for its errors.
 
-/** What we use of a Node.js `Readable`, which browsers cannot import. */
-interface NodeStream {
-  readonly errored?: unknown;
+/** What we use of a Node.js `EventEmitter`, which browsers cannot import. */
+interface NodeEmitter {
   on(event: "error" | "readable", listener: (error: unknown) => void): unknown;
   off(event: "error" | "readable", listener: (error: unknown) => void): unknown;
+  listenerCount(event: "data"): number;
+}
+
+/** What we use of a Node.js `Readable`. */
+interface NodeStream extends NodeEmitter {
+  readonly errored?: unknown;
+  readonly readableFlowing?: boolean | null;
+  readonly readableDidRead?: boolean;
+  readonly readableEnded?: boolean;
   destroy(): unknown;
 }
 
@@ -23,7 +31,7 @@ function isWebStream<Item>(value: AsyncIterable<Item>): value is ReadableStream<
 }
 
 /** True for an `Interface` of `node:readline`, such as the result of `fileHandle.readLines()`. */
-function isReadline(value: unknown): value is AsyncIterable<string> {
+function isReadline(value: unknown): value is NodeEmitter & AsyncIterable<string> {
   return isAsyncIterable(value) && "input" in value && "getPrompt" in value;
 }
 
@@ -43,7 +51,7 @@ function ignore(): void {}
  * because a file may fail to open after we have given it up. Whoever iterates over the stream still gets the error.
  */
 export function catchStreamErrors(value: unknown): void {
-  if (!isNodeStream(value)) return;
+  if (!isNodeStream(value) && !isReadline(value)) return;
   value.off("error", ignore); // A retry passes the same stream again.
   value.on("error", ignore);
 }
@@ -58,18 +66,24 @@ export function holdStream(
 ): Disposable | undefined {
   // It drops its lines and throws its errors until it has an iterator. A later reader gets the same iterator.
   if (isReadline(value)) value[Symbol.asyncIterator]();
-  if (!isNodeStream(value)) return undefined;
-  if (value.errored) onError(value.errored);
+  else if (!isNodeStream(value)) return undefined;
+  else if (value.errored) onError(value.errored);
   value.on("error", onError);
-  // A stream with such a listener does not flow. But a server skips the body of a request only if nobody has listened.
-  const isHeld = !isServerRequest(value);
-  if (isHeld) value.on("readable", ignore);
+  const isHeld = isNodeStream(value) && mayBeHeld(value);
+  if (isHeld) value.on("readable", ignore); // A stream with such a listener does not flow.
   return {
     [Symbol.dispose]: () => {
       value.off("error", onError);
       if (isHeld) value.off("readable", ignore);
     },
   };
+}
+
+function mayBeHeld(stream: NodeStream): boolean {
+  // A server skips the body of a request only if nobody has listened to it.
+  if (isServerRequest(stream)) return false;
+  // The end of the hold would resume a stream that its owner listens to and has paused.
+  return stream.readableFlowing !== false || stream.listenerCount("data") === 0;
 }
 
 /** The streams and generators that were taken over. To a second reader, they would look empty. */
@@ -79,10 +93,11 @@ const usedUp = new WeakSet<object>();
  * Takes over an async iterable of the application. If it is a Node.js stream or a web stream, `return()` closes it even
  * before the first read or during a read.
  *
- * @throws `TypeError` if it is a stream or a generator that was taken over before.
+ * @throws `TypeError` if it is a stream or a generator that has already been read.
  */
 export function readSource<Item>(source: AsyncIterable<Item>): AsyncIterator<Item> {
-  if (usedUp.has(source)) {
+  const hasDrained = isNodeStream(source) && source.readableEnded && source.readableDidRead;
+  if (usedUp.has(source) || hasDrained) {
     throw new TypeError(
       "this stream or generator has already been read, so its items are gone: create a new one for each attempt",
     );
