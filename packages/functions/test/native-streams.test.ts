@@ -152,6 +152,20 @@ it("a paused stream stays paused after a failed call, and is refused once it has
     await expect(functions.call(Upload, stream)).rejects.toThrow("already been read");
   }));
 
+it("a stream that has lost its beginning between two attempts is refused", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const { stream, end } = nodeStream();
+    stream.on("data", () => {}); // A progress counter makes it flow once the call has failed.
+    await expect(functions.call(Upload, stream, { timeoutMs: 100 })).rejects.toThrow();
+    await cluster.until(() => stream.readableDidRead);
+    functions.serve(Upload, countAll);
+    const retry = functions.call(Upload, stream);
+    stream.push("second");
+    end();
+    await expect(retry).rejects.toThrow("already been read");
+  }));
+
 it("the lines of a readline interface wait for the call's handler, but its error does not", () =>
   inCluster(async (cluster) => {
     const { functions } = await cluster.node();

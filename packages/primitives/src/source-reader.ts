@@ -69,6 +69,7 @@ export function holdStream(
   else if (!isNodeStream(value)) return undefined;
   else if (value.errored) onError(value.errored);
   value.on("error", onError);
+  if (isNodeStream(value) && !value.readableDidRead) passedUnread.add(value);
   const isHeld = isNodeStream(value) && mayBeHeld(value);
   if (isHeld) value.on("readable", ignore); // A stream with such a listener does not flow.
   return {
@@ -89,6 +90,15 @@ function mayBeHeld(stream: NodeStream): boolean {
 /** The streams and generators that were taken over. To a second reader, they would look empty. */
 const usedUp = new WeakSet<object>();
 
+/** The Node.js streams that were unread when they were passed to us, so that their owners mean all of their data. */
+const passedUnread = new WeakSet<object>();
+
+/** True if data that we were meant to read has gone elsewhere, for example between two attempts. */
+function hasDrained(stream: NodeStream): boolean {
+  if (!stream.readableDidRead) return false;
+  return stream.readableEnded === true || passedUnread.has(stream);
+}
+
 /**
  * Takes over an async iterable of the application. If it is a Node.js stream or a web stream, `return()` closes it even
  * before the first read or during a read.
@@ -96,8 +106,7 @@ const usedUp = new WeakSet<object>();
  * @throws `TypeError` if it is a stream or a generator that has already been read.
  */
 export function readSource<Item>(source: AsyncIterable<Item>): AsyncIterator<Item> {
-  const hasDrained = isNodeStream(source) && source.readableEnded && source.readableDidRead;
-  if (usedUp.has(source) || hasDrained) {
+  if (usedUp.has(source) || (isNodeStream(source) && hasDrained(source))) {
     throw new TypeError(
       "this stream or generator has already been read, so its items are gone: create a new one for each attempt",
     );
