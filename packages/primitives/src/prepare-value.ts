@@ -3,6 +3,7 @@
 
 import { BufferPool } from "./buffer-pool.ts";
 import { compareBytes } from "./bytes.ts";
+import { validateUnguarded } from "./checking-schema.ts";
 import { isBinary } from "./codec/binary.ts";
 import { type Codec, isPlainObject, throwIfUnsafeJson } from "./codec/codec.ts";
 import { superjsonCodec } from "./codec/superjson.ts";
@@ -40,6 +41,8 @@ export function prepareValue<Output>(
   input: unknown,
 ): Output {
   if (schema === undefined) return input as Output;
+  const checked = validateUnguarded(schema, input);
+  if (checked !== undefined) return checked.value;
   const result = validateCopy(schema, input);
   if (!result.ok) throw result.error;
   const output = result.value;

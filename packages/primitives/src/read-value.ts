@@ -1,4 +1,5 @@
-import { type MosaikError, type Schema, validate } from "./error.ts";
+import { onlyChecks } from "./checking-schema.ts";
+import { type MosaikError, type Result, type Schema, validate } from "./error.ts";
 import { copyValue, copyWithBytes, isSameValue } from "./value-tree.ts";
 
 /** A `Result` that also says whether the schema's output has the same content as its input. */
@@ -12,9 +13,20 @@ type ReadResult<Output> =
  * are not copied. It fails as {@link validate} does.
  *
  * @param schema - Without a schema, every value is accepted.
- * @param decodedIs - With `kept`, neither the schema nor the reader can change the fields of `decoded`.
  */
 export function readValue<Output>(
+  schema: Schema<Output> | undefined,
+  decoded: unknown,
+): Result<Output, MosaikError<"INVALID_VALUE">> {
+  return schema && onlyChecks(schema) ? validate(schema, decoded) : readAndCompare(schema, decoded);
+}
+
+/**
+ * Like {@link readValue}, for a reader that must know whether the schema has stripped or replaced any fields.
+ *
+ * @param decodedIs - With `kept`, neither the schema nor the reader can change the fields of `decoded`.
+ */
+export function readAndCompare<Output>(
   schema: Schema<Output> | undefined,
   decoded: unknown,
   decodedIs: "given" | "kept" = "given",

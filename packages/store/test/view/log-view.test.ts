@@ -1,5 +1,5 @@
 import { type Codec, jsonCodec } from "@mosaik/primitives";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { defineView, removeEntry, type View } from "../../src/work/view/index.ts";
@@ -234,6 +234,25 @@ test("a release that reads an event with a fallback saves no checkpoint for the 
     await view.catchUp();
     expect([old.get(), view.get()]).toEqual([0, 50]);
     expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
+  }));
+
+test("a view with a version decodes each event once if its schema only checks", () =>
+  withLog({}, async (_, cluster) => {
+    const decode = vi.fn(jsonCodec.decode);
+    const schema = z.object({ cents: z.number() });
+    const from = defineEventLog("sales", { schema, codec: { ...jsonCodec, decode } });
+    const node = await viewer(cluster);
+    await (await node.open(from)).appendMany([{ value: { cents: 1 } }, { value: { cents: 2 } }]);
+    const view = node.views.fold(
+      defineView("sum", {
+        from,
+        version: 1,
+        initial: () => 0,
+        reduce: (sum, { cents }) => sum + cents,
+      }),
+    );
+    await view.catchUp();
+    expect([view.get(), decode.mock.calls.length]).toEqual([3, 2]);
   }));
 
 test("a field that the log converts on purpose does not prevent a checkpoint", () =>

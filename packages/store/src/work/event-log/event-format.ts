@@ -15,6 +15,7 @@ import {
   isSameValue,
   messagingSpan,
   type OptionNames,
+  onlyChecks,
 } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { readConvertedFields, readingOf } from "../../engine/encoding/unknown-fields.ts";
@@ -50,6 +51,7 @@ export class EventFormat<Value> {
   readonly transactionSpan: SpanDescription;
   readonly #log: string;
   readonly #converted: readonly string[];
+  readonly #schema: Schema<Value>;
   readonly #codec: Codec;
 
   constructor(
@@ -63,6 +65,7 @@ export class EventFormat<Value> {
     this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
     this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
     this.#log = log;
+    this.#schema = schema;
     this.#converted = readConvertedFields(log, convertedFields);
     this.#codec = codec ?? superjsonCodec;
   }
@@ -72,6 +75,7 @@ export class EventFormat<Value> {
    * schema has used a fallback.
    */
   fallbacksIn(bytes: Uint8Array, output: Value): string[] {
+    if (onlyChecks(this.#schema)) return [];
     const stored = decodeValue(this.#codec, bytes);
     if (!stored.ok || isSameValue(stored.value, output)) return [];
     const fields = findUnknownFields(readingOf(this.#codec, stored.value, output, this.#converted));
