@@ -16,6 +16,7 @@ interface Row {
 
 const etcd = ["etcd", "etcd"] as const;
 const nats = ["nats", "NATS"] as const;
+const natsMsgpackr = ["nats", "NATS with msgpackr"] as const;
 const redis = ["redis", "Redis"] as const;
 const jetStream = ["jetstream", "NATS JetStream"] as const;
 const bullmq = ["bullmq", "BullMQ"] as const;
@@ -118,6 +119,24 @@ const rows: readonly Row[] = [
     ...streams,
     case: "typed-rows-1024-1to1",
     peer: nats,
+  },
+  {
+    task: "Stream, items of 20 rows with dates",
+    ...streams,
+    case: "dated-rows-20-1to1",
+    peer: natsMsgpackr,
+  },
+  {
+    task: "Stream, blocks of 150 transactions, default codec",
+    ...streams,
+    case: "blocks-default-150-1to1",
+    peer: natsMsgpackr,
+  },
+  {
+    task: "Stream, blocks of 150 transactions, msgpackr codec",
+    ...streams,
+    case: "blocks-msgpackr-150-1to1",
+    peer: natsMsgpackr,
   },
   {
     task: "Appending events of 1 kB, 256 at a time",

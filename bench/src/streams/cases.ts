@@ -6,12 +6,28 @@
 type CodecName = "raw" | "superjson" | "typed-rows" | "typed-text";
 
 /** One thing to measure. */
-export interface BenchCase {
+export type BenchCase = SizedCase | SampleCase;
+
+/** Items that are filled up to a size. */
+interface SizedCase {
   readonly name: string;
   readonly codec: CodecName;
   /** The size of an encoded item. */
   readonly bytes: number;
   readonly consumers: number;
+}
+
+/** Items with dates or bigints, which NATS sends with msgpackr. mosaik does so only in `blocks-msgpackr`. */
+interface SampleCase {
+  readonly name: string;
+  readonly codec: "dated-rows" | "blocks-default" | "blocks-msgpackr";
+  /** The number of rows or transactions in an item. */
+  readonly length: number;
+  readonly consumers: number;
+}
+
+function sampleCaseOf(codec: SampleCase["codec"], length: number): BenchCase {
+  return { name: `${codec}-${length}-1to1`, codec, length, consumers: 1 };
 }
 
 function caseOf(codec: CodecName, bytes: number, consumers: number): BenchCase {
@@ -24,6 +40,9 @@ export const benchCases: readonly BenchCase[] = [
   caseOf("typed-text", 1_024, 1),
   caseOf("typed-rows", 1_024, 1),
   caseOf("typed-rows", 1_024, 4),
+  sampleCaseOf("dated-rows", 20),
+  sampleCaseOf("blocks-default", 150),
+  sampleCaseOf("blocks-msgpackr", 150),
   ...[1, 16].flatMap((consumers) =>
     [64, 1_024, 65_536].map((bytes) => caseOf("raw", bytes, consumers)),
   ),

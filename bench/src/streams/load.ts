@@ -1,13 +1,19 @@
+import { isDeepStrictEqual } from "node:util";
 import { type Codec, ok, rawCodec, type Schema, superjsonCodec } from "@mosaik/primitives";
+import { Packr } from "msgpackr";
 import { z } from "zod";
-import { type Arrivals, firstNumber } from "./arrivals.ts";
+import { msgpackCodec } from "../../../examples/msgpack-codec.ts";
+import { type Arrivals, firstNumber, marks } from "./arrivals.ts";
 import type { BenchCase } from "./cases.ts";
+import { blockSamples, rowSamples, type Samples } from "./samples.ts";
 
 /** The items of a case: how they are made, and how they are read again. */
 export interface Load {
   readonly codec: Codec;
-  /** If there is a schema, our side uses it with the default codec, and `codec` is only for the other sides. */
+  /** If there is a schema, our side uses it with `ourCodec`, and `codec` is only for the other sides. */
   readonly schema?: Schema | undefined;
+  /** Default: the default codec. */
+  readonly ourCodec?: Codec;
   /** How many bytes an item has, encoded. */
   readonly itemBytes: number;
   /** An item with a number and marks. The bytes of a raw one are used again, later. */
@@ -20,12 +26,22 @@ export interface Load {
 
 /** The items of a case. */
 export function loadOf(bench: BenchCase): Load {
-  if (bench.codec === "raw") return new RawLoad(bench.bytes);
-  if (bench.codec === "superjson") return new ValueLoad(superjsonCodec, bench.bytes);
-  return new ValueLoad(checkedJson, bench.bytes, {
-    schema: TypedTrade,
-    hasRows: bench.codec === "typed-rows",
-  });
+  switch (bench.codec) {
+    case "raw":
+      return new RawLoad(bench.bytes);
+    case "superjson":
+      return new ValueLoad(superjsonCodec, bench.bytes);
+    case "typed-text":
+      return new ValueLoad(checkedJson, bench.bytes, { schema: TypedTrade, hasRows: false });
+    case "typed-rows":
+      return new ValueLoad(checkedJson, bench.bytes, { schema: TypedTrade, hasRows: true });
+    case "dated-rows":
+      return sampleLoad(rowSamples(bench.length), superjsonCodec);
+    case "blocks-default":
+      return sampleLoad(blockSamples(bench.length), superjsonCodec);
+    case "blocks-msgpackr":
+      return sampleLoad(blockSamples(bench.length), msgpackCodec);
+  }
 }
 
 /** Raw items are made in turn in buffers of so many bytes: senders may copy at the end of a turn. */
@@ -194,4 +210,34 @@ function rowsFor(bytes: number, sizeOf: (rows: readonly Row[]) => number): reado
 
 function isTrade(value: unknown): value is Trade {
   return typeof value === "object" && value !== null && "n" in value && "mark" in value;
+}
+
+/** Sends the samples in turn. The other sides use bare msgpackr, and only their receiver validates. */
+function sampleLoad({ schema: fields, values }: Samples, ourCodec: Codec): Load {
+  const schema = fields.extend({ n: z.number(), mark: z.number() });
+  const packr = new Packr({ moreTypes: true });
+  const read = (bytes: Uint8Array) => schema.parse(packr.unpack(bytes));
+  const item = (n: number, mark: number) => ({ n, mark, ...values[n % values.length] });
+  const received = (value: unknown, arrivals: Arrivals): void => {
+    const { n, mark } = value as ReturnType<typeof item>; // the schema has accepted it
+    arrivals.take(n, mark);
+    // Comparing costs as much as decoding, so it happens once in a run, after the time was taken.
+    if ((mark & marks.last) !== 0 && !isDeepStrictEqual(value, item(n, mark))) {
+      arrivals.fail(`item ${n} is not as it was sent`);
+    }
+  };
+  return {
+    schema,
+    ourCodec,
+    codec: {
+      id: "checked-msgpackr",
+      encode: (value) => packr.pack(value),
+      decode: (bytes) => ok(read(bytes)),
+    },
+    itemBytes: packr.pack(item(firstNumber, marks.none)).byteLength,
+    item,
+    received,
+    receivedBytes: (buffer, start, end, arrivals) =>
+      received(read(buffer.subarray(start, end)), arrivals),
+  };
 }

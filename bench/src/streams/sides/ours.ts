@@ -1,4 +1,4 @@
-import { createNode, defineStream, type Node } from "mosaik";
+import { createNode, defineStream, type Node, superjsonCodec } from "mosaik";
 import type { Load } from "../load.ts";
 import type { Side } from "../side.ts";
 
@@ -57,8 +57,11 @@ export const oursSide: Side = {
   },
 };
 
-function streamOf({ codec, schema }: Load) {
-  return defineStream<unknown>("bench", schema === undefined ? { codec } : { schema });
+function streamOf({ codec, schema, ourCodec = superjsonCodec }: Load) {
+  return defineStream<unknown>(
+    "bench",
+    schema === undefined ? { codec } : { schema, codec: ourCodec },
+  );
 }
 
 function start(seeds: readonly string[], consumers: number): Promise<Node> {
