@@ -47,7 +47,7 @@ const blocks = [1, 2, 3].map((number) =>
 );
 
 const schema = z.custom<Block>();
-const Blocks = defineStream<Block>("blocks", { schema, codec: msgpackCodec });
+const Blocks = defineStream("blocks", { schema, codec: msgpackCodec });
 const invalidValue = expect.objectContaining({ code: "INVALID_VALUE" });
 
 function decode(bytes: Uint8Array): unknown {

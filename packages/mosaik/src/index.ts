@@ -110,6 +110,7 @@ export {
 } from "@mosaik/groups";
 export {
   type Codec,
+  type CodecOption,
   type Condition,
   createLogger,
   type ErrorCode,

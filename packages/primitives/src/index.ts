@@ -9,7 +9,7 @@
 export type { ChangeStream } from "./change-stream.ts";
 export type { Clock, Timer } from "./clock.ts";
 export { cborCodec } from "./codec/cbor.ts";
-export { type Codec, jsonCodec, rawCodec } from "./codec/codec.ts";
+export { type Codec, type CodecOption, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec } from "./codec/superjson.ts";
 export {
   fail,

@@ -2,6 +2,7 @@ import type { PeerRule } from "@mosaik/discovery";
 import { checkPolicy } from "@mosaik/discovery/internal";
 import {
   type Codec,
+  type CodecOption,
   isMosaikError,
   type Logger,
   MosaikError,
@@ -116,7 +117,7 @@ export interface StreamOptions<Item, Input = Item> {
    * The encoding of the items. Default: `superjsonCodec`, which supports dates, maps, sets and
    * bigints.
    */
-  readonly codec?: Codec<Item> | Codec<NoInfer<Input>>;
+  readonly codec?: CodecOption<Item, Input>;
   /**
    * The version of the schema, from 0 to 65,535. Increase it whenever you make a change that older
    * peers cannot read. Default: 1.

@@ -26,6 +26,14 @@ export interface Codec<Value = unknown> {
   decode(bytes: Uint8Array): Result<Value, MosaikError<"INVALID_VALUE">>;
 }
 
+/**
+ * The `codec` option of a definition, which must be able to encode the values of its schema. It gives the values their
+ * type only if there is no schema, so a codec for any value, such as `jsonCodec`, does not make them `unknown`.
+ */
+export type CodecOption<Output, Input> =
+  | (Omit<Codec, "encode"> & { readonly encode: (value: Output) => Uint8Array })
+  | NoInfer<Codec<Input>>;
+
 /** The maximum depth of nested values. */
 export const codecDepthMax = 64;
 

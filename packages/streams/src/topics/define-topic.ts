@@ -1,6 +1,7 @@
 import { checkPolicy } from "@mosaik/discovery/internal";
 import {
   type Codec,
+  type CodecOption,
   digest,
   isMosaikError,
   MosaikError,
@@ -45,7 +46,7 @@ export interface TopicOptions<Value, Input = Value> {
    */
   readonly schema?: SchemaOption<Value, Input>;
   /** The encoding of the values. Default: superjson. */
-  readonly codec?: Codec<Value> | Codec<NoInfer<Input>>;
+  readonly codec?: CodecOption<Value, Input>;
   /** Rules for the peers that may publish and subscribe. Default: all nodes of the network. */
   readonly allow?: TopicPolicy;
 }
