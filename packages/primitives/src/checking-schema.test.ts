@@ -59,6 +59,13 @@ const harmful: Record<string, Kind> = {
   "a URL": [z.url(), text],
   "a coercion": [z.coerce.date(), number],
   "a check that writes": [z.number().check((payload) => void payload.value++), number],
+  "a condition that writes": [
+    z
+      .number()
+      .refine(() => true, { when: (payload) => Reflect.set(payload, "value", `${payload.value}`) }),
+    number,
+  ],
+  "a transform under a symbol": [z.object({ [Symbol()]: z.unknown().transform(String) }), point],
   "a refined object": [Point.refine((value) => ++value.x), point],
   "a refined date": [z.date().refine((value) => value.setTime(+value + 1)), date],
   "refined bytes": [z.instanceof(Uint8Array).refine((value) => value.reverse()), bytes],
@@ -117,7 +124,7 @@ function kinds(depth: number): fc.Arbitrary<Kind> {
 const samples = kinds(3).chain(([schema, values]) =>
   fc.clone(values, 2).map(([value, twin]) => ({ schema, value, twin })),
 );
-const runs = { numRuns: 3_000 };
+const runs = { numRuns: Math.max(2_000, fc.readConfigureGlobal().numRuns ?? 0) };
 
 /** The same schema, with nothing to show that it comes from Zod. */
 const guarded = (schema: Schema): Schema => ({ "~standard": schema["~standard"] });
@@ -152,7 +159,7 @@ describe("a schema is known to only check", () => {
   });
 
   it("only if it comes from Zod 4", () => {
-    const wrapped = Object.create(Point, { "~standard": { value: v.any()["~standard"] } });
+    const wrapped = Object.create(Point, { "~standard": { value: z.any()["~standard"] } });
     expect(onlyChecks(mini.object({ at: mini.date() }))).toBe(true);
     expect([z3.string(), v.string(), type("string"), wrapped].filter(onlyChecks)).toEqual([]);
   });

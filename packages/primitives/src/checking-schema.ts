@@ -22,10 +22,12 @@ export function validateUnguarded<Output>(
   schema: Schema<Output>,
   input: unknown,
 ): { readonly value: Output } | undefined {
-  const { onlyChecks, copyDates } = summaryOf(schema);
-  if (!onlyChecks) return undefined;
+  const summary = summaryOf(schema);
+  if (!summary.onlyChecks) return undefined;
   const result = validate(schema, input);
-  return result.ok && (copyDates?.(result, "value") ?? true) ? result : undefined;
+  if (!result.ok) return undefined;
+  const ownsDates = summary.copyDates?.(result, "value") ?? true;
+  return ownsDates ? result : undefined;
 }
 
 interface Summary {
@@ -55,7 +57,8 @@ interface Definition {
   readonly check?: string;
   readonly format?: string;
   readonly fn?: unknown;
-  readonly shape: Readonly<Record<string, ZodNode>>;
+  readonly when?: unknown;
+  readonly shape: Readonly<Record<string | symbol, ZodNode>>;
   readonly catchall?: ZodNode;
   readonly element: ZodNode;
   readonly items: readonly ZodNode[];
@@ -86,8 +89,9 @@ function summaryOf(schema: Schema): Summary {
   let summary = summaries.get(schema);
   if (summary !== undefined) return summary;
   try {
-    const isZod = schema["~standard"].vendor === "zod" && "_zod" in schema;
-    summary = isZod ? summarize(schema as ZodNode, depthMax, new Map()) : needsGuards;
+    // An object that only inherits from a schema may validate in its own way.
+    const isZod = schema["~standard"].vendor === "zod" && Object.hasOwn(schema, "_zod");
+    summary = isZod ? summarize(schema as Schema & ZodNode, depthMax, new Map()) : needsGuards;
   } catch {
     // A shape may have a getter that throws. Validation reports that, if a value ever reaches it.
     summary = needsGuards;
@@ -115,18 +119,13 @@ function hasHarmlessChecks(node: ZodNode): boolean {
   if (version?.major !== 4 || def.coerce) return false;
   // A schema such as `z.email()` is its own first check.
   const checks = [...(isScalar(node) && def.check ? [node] : []), ...(def.checks ?? [])];
-  return checks.every(
-    ({
-      _zod: {
-        def: { check = "", format = "", fn },
-      },
-    }) => {
-      // A predicate, as in `refine` or `z.hex()`, gets only the value, and cannot change a scalar.
-      if (fn !== undefined)
-        return isScalar(node) && (check === "custom" || check === "string_format");
+  return checks.every((checkNode) => {
+    const { check = "", format = "", fn, when } = checkNode._zod.def;
+    if (fn === undefined)
       return check === "string_format" ? harmlessFormats.test(format) : boundChecks.test(check);
-    },
-  );
+    // A predicate, as in `refine` or `z.hex()`, gets only the value, and cannot change a scalar. Its `when` could.
+    return (check === "custom" || check === "string_format") && isScalar(node) && !when;
+  });
 }
 
 /** The schemas directly inside a schema, or `undefined` if its type is not known to be harmless. */
@@ -134,7 +133,9 @@ function partsOf(node: ZodNode): readonly ZodNode[] | undefined {
   const { def, bag } = node._zod;
   switch (def.type) {
     case "object":
-      return Object.values(def.shape).concat(def.catchall ?? []);
+      return Reflect.ownKeys(def.shape)
+        .flatMap((key) => def.shape[key] ?? [])
+        .concat(def.catchall ?? []);
     case "array":
       return [def.element];
     case "tuple":
@@ -173,11 +174,11 @@ function isScalar({ _zod: { def } }: ZodNode): boolean {
 
 /** Goes straight to the dates of objects and arrays, which Zod has just created. Any other part is copied as a whole. */
 function dateCopierOf({ _zod: { def } }: ZodNode, known: Map<ZodNode, Summary>): DateCopier {
-  if (def.type === "array") {
-    const copy = known.get(def.element)?.copyDates ?? copyWhole;
+  const copyItem = def.type === "array" && known.get(def.element)?.copyDates;
+  if (copyItem) {
     return (parent, key) => {
       const items = parent[key] as unknown[] & Container; // the schema has checked it
-      return items.every((_, index) => copy(items, index));
+      return items.every((_, index) => copyItem(items, index));
     };
   }
   if (def.type !== "object" || (def.catchall && known.get(def.catchall)?.copyDates))
