@@ -21,6 +21,11 @@ export const plainValue = treeOf(
   fc.oneof(text, number, fc.boolean(), fc.constant(null), fc.uint8Array()),
 );
 
+const awkwardKey = fc.oneof(
+  key,
+  fc.constantFrom("a.b", "\\", "a\\.b", '"', "\n", "\ud800", "", "0", "12", "01", "4294967295"),
+);
+
 /** Values of JSON with dates, bigints, bytes and `undefined` anywhere in them, and with keys that need escapes. */
 export const richValue = treeOf(
   fc.oneof(
@@ -31,8 +36,38 @@ export const richValue = treeOf(
     fc.uint8Array(),
     fc.constantFrom(null, undefined),
   ),
-  fc.oneof(key, fc.constantFrom("a.b", "\\", "a\\.b", '"', "\n", "\ud800", "", "0", "12")),
+  awkwardKey,
 );
+
+class OwnDate extends Date {}
+class OwnMap extends Map<unknown, unknown> {}
+class OwnSet extends Set<unknown> {}
+
+/** Nested maps and sets without bytes. Subclasses and special numbers are rare, so that most values have none. */
+export const collectionValue = fc.letrec<{ value: unknown }>((tie) => {
+  const date = fc.oneof(
+    fc.date({ noInvalidDate: true }),
+    fc.date({ noInvalidDate: true, min: new Date("1900"), max: new Date("2200") }),
+  );
+  const items = fc.array(tie("value"), { maxLength: 3 });
+  const entries = fc.array(fc.tuple(tie("value"), tie("value")), { maxLength: 3 });
+  return {
+    value: fc.oneof(
+      { maxDepth: 3 },
+      fc.oneof(text, number, date, fc.bigInt(), fc.constantFrom(null, undefined)),
+      items,
+      fc.dictionary(awkwardKey, tie("value"), { maxKeys: 4 }),
+      items.map((list) => new Set(list)),
+      entries.map((list) => new Map(list)),
+      fc.oneof(
+        fc.constantFrom(-0, Number.NaN, Number.NEGATIVE_INFINITY),
+        date.map((at) => new OwnDate(at)),
+        items.map((list) => new OwnSet(list)),
+        entries.map((list) => new OwnMap(list)),
+      ),
+    ),
+  };
+}).value;
 
 const url = fc.webUrl().map((address) => new URL(address));
 const error = fc

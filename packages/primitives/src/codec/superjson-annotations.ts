@@ -15,7 +15,9 @@ import {
   throwIfOpaque,
   tooDeep,
 } from "./codec.ts";
+import { parseDateText } from "./superjson-dates.ts";
 import { type BytesSink, bigintDigitsMax, envelope, writeDirectly } from "./superjson-direct.ts";
+import type { Annotation, PathKey } from "./superjson-meta.ts";
 
 /** Returns a copy of the bytes at a place that a {@link BytesSink} has named. */
 export interface BytesSource {
@@ -160,21 +162,19 @@ function unencodable(what: string): MosaikError<"INVALID_VALUE"> {
  *    is linear in the bytes.
  * 3. Only the kinds of {@link isWrittenAs} and binary values are made: no class, symbol or other custom type.
  *
- * @param annotation `[kind, children?]` for a value to revive, else its children by escaped path.
  * @throws `INVALID_VALUE`, or what a constructor throws.
  */
-export function revive(json: unknown, annotation: unknown, attachments: BytesSource): unknown {
-  if (!Array.isArray(annotation)) {
-    reviveChildren(json, annotation, attachments);
-    return json;
-  }
-  const [kind, children] = annotation as unknown[]; // an array: checked above
-  if (children !== undefined) reviveChildren(json, children, attachments);
+export function revive(json: unknown, annotation: Annotation, attachments: BytesSource): unknown {
+  if (annotation.hasChildren) reviveChildren(json, annotation, attachments);
+  if (!annotation.hasKind) return json;
+  const { kind } = annotation;
   if (!isWrittenAs(kind, json)) throw malformed("a value does not fit its annotation");
   // A call of the library takes longer than reviving one of the common kinds. `isWrittenAs` has checked their types.
   if (kind === "undefined") return undefined;
   if (kind === "bigint") return BigInt(json as string);
   if (kind === "Date") return reviveDate(json as string);
+  if (kind === "map") return new Map(json as [unknown, unknown][]);
+  if (kind === "set") return new Set(json as unknown[]);
   if (Array.isArray(kind) && kind[0] === "custom")
     return reviveBinary(json as unknown[], attachments);
   const checked = { json, meta: { values: [kind], v: 1 } } as SuperJSONResult; // by `isWrittenAs`
@@ -184,45 +184,37 @@ export function revive(json: unknown, annotation: unknown, attachments: BytesSou
   return value;
 }
 
-function reviveChildren(json: unknown, children: unknown, attachments: BytesSource): void {
-  if (!isPlainObject(children)) throw malformed("the annotations are not an object");
-  for (const path of Object.keys(children)) {
-    const keys = parsePath(path);
-    let parent = json;
-    for (let index = 0; index < keys.length - 1; index++) parent = slot(parent, keys[index])[0];
-    const key = keys.at(-1);
-    const [value, owner] = slot(parent, key);
-    owner[key ?? ""] = revive(value, children[path], attachments);
+function reviveChildren(json: unknown, parent: Annotation, attachments: BytesSource): void {
+  const children = parent.children();
+  if (children === undefined) throw malformed("the annotations are not an object");
+  let owner = json;
+  let followedPath: readonly PathKey[] | undefined;
+  for (const { ownerPath, key, annotation } of children) {
+    if (key === undefined) throw malformed("an annotation has an invalid path");
+    // Reviving a field changes nothing on the way to its owner, so the next field need not go that way again.
+    if (ownerPath !== followedPath) {
+      owner = json;
+      for (const step of ownerPath) owner = valueAt(owner, step);
+      followedPath = ownerPath;
+    }
+    const value = revive(valueAt(owner, key), annotation, attachments);
+    (owner as Record<PathKey, unknown>)[key] = value; // `valueAt` has found the key
   }
 }
 
-/** The value at an own key, and the object or array it sits in. */
-function slot(parent: unknown, key: string | undefined): [unknown, Record<string, unknown>] {
-  const container = isPlainObject(parent) || (Array.isArray(parent) && key !== "length");
-  if (!container || key === undefined || !Object.hasOwn(parent, key)) {
-    throw malformed("an annotation refers to a missing value");
+/** The value at an index of an array or at an own key of a plain object. */
+function valueAt(owner: unknown, key: PathKey): unknown {
+  if (Array.isArray(owner)) {
+    if (typeof key === "number" && key < owner.length) return owner[key];
+  } else if (isParsedObject(owner) && Object.hasOwn(owner, key)) {
+    return owner[key];
   }
-  const owner = parent as Record<string, unknown>; // has the key, checked above
-  return [owner[key], owner];
+  throw malformed("an annotation refers to a missing value");
 }
 
-/** The keys of a path: dots between them, dots and backslashes within them escaped. */
-function parsePath(path: string): string[] {
-  if (!path.includes("\\")) return path.includes(".") ? path.split(".") : [path];
-  const keys: string[] = [""];
-  for (let index = 0; index < path.length; index++) {
-    let char = path.charAt(index);
-    if (char === ".") {
-      keys.push("");
-      continue;
-    }
-    if (char === "\\") {
-      char = path.charAt(++index);
-      if (char !== "." && char !== "\\") throw malformed("an annotation has an invalid path");
-    }
-    keys[keys.length - 1] += char;
-  }
-  return keys;
+/** {@link isPlainObject} with a shortcut, which is safe here because JSON cannot put a function into a field. */
+function isParsedObject(json: unknown): json is Record<PathKey, unknown> {
+  return json?.constructor === Object || isPlainObject(json);
 }
 
 /** True if the kind is allowed, and the JSON has the form in which the library writes that kind. */
@@ -260,9 +252,9 @@ function isWrittenAs(kind: unknown, json: unknown): boolean {
 const numberListType = /^((Int|Uint)(8|16|32)|Uint8Clamped|Float(32|64))Array$/;
 
 function reviveDate(text: string): Date {
-  const date = new Date(text);
-  if (Number.isNaN(date.getTime())) throw malformed("not a date");
-  return date;
+  const timeMs = parseDateText(text);
+  if (Number.isNaN(timeMs)) throw malformed("not a date");
+  return new Date(timeMs);
 }
 
 function reviveBinary(json: readonly unknown[], attachments: BytesSource): Binary {

@@ -16,6 +16,7 @@ import {
 import { parseJson } from "./parse-json.ts";
 import { annotate, type BytesSource, malformed, revive } from "./superjson-annotations.ts";
 import type { BytesSink } from "./superjson-direct.ts";
+import { type Meta, RecentMeta, readMeta } from "./superjson-meta.ts";
 
 /**
  * The default codec. It writes JSON with the superjson library, which also preserves dates, maps,
@@ -186,32 +187,37 @@ function parseWithoutEnvelope(text: string): unknown {
   }
 }
 
+interface Envelope {
+  readonly json: unknown;
+  readonly meta: Meta | undefined;
+}
+
 const metaStart = ',"meta":';
-/** The parsed `meta` of recent values, by its text. Reviving a value neither changes nor keeps any part of it. */
-const recentMeta = /* @__PURE__ */ new Map<string, unknown>();
-/** The length is that of the whole text, which a slice keeps in memory. */
-const recentMetaLimits = { entries: 64, textLength: 2_048 };
+const recentMeta = /* @__PURE__ */ new RecentMeta();
+/** A longer text is parsed as a whole: its `meta` is either too large to keep, or a small part of the work. */
+const partedTextLengthMax = 65_536;
 
 /**
- * Parses the two parts of an envelope separately. Values of one schema mostly have the same annotations, and those of a
- * small value take longer to parse than the value itself. If both parts are JSON, the whole text can mean nothing else.
+ * Parses the two parts of an envelope separately, so that a recent `meta` need not be parsed again. If both parts are
+ * JSON, the whole text can mean nothing else.
  */
-function parseInParts(text: string): object | undefined {
-  if (text.length > recentMetaLimits.textLength) return undefined;
-  const at = text.indexOf(',"meta":{"values":');
+function parseInParts(text: string): Envelope | undefined {
+  if (text.length > partedTextLengthMax) return undefined;
+  const at = text.lastIndexOf(',"meta":{"values":');
   if (at < 0 || !text.startsWith(envelopeStart) || !text.endsWith("}")) return undefined;
-  const metaText = text.slice(at + metaStart.length, -1);
   try {
-    let meta = recentMeta.get(metaText);
-    if (meta === undefined) {
-      meta = parseJson(metaText);
-      if (recentMeta.size === recentMetaLimits.entries) recentMeta.clear();
-      recentMeta.set(metaText, meta);
-    }
+    const meta = recentMeta.parse(text.slice(at + metaStart.length, -1), text.length);
     return { json: parseJson(text.slice(envelopeStart.length, at)), meta };
   } catch {
     return undefined; // The value may have such a field itself. The caller reports real errors.
   }
+}
+
+function parseWhole(text: string): Envelope {
+  const envelope = parseJson(text);
+  if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json")) throw missingPart("envelope");
+  const { json, meta } = envelope;
+  return { json, meta: meta === undefined ? undefined : readMeta(meta) };
 }
 
 function parse(text: string, attachments: AttachmentReader): unknown {
@@ -220,14 +226,11 @@ function parse(text: string, attachments: AttachmentReader): unknown {
     throwIfBadShape(plain);
     return plain;
   }
-  const envelope: unknown = parseInParts(text) ?? parseJson(text);
-  if (!isPlainObject(envelope) || !Object.hasOwn(envelope, "json")) throw missingPart("envelope");
-  const { json, meta } = envelope;
+  const { json, meta } = parseInParts(text) ?? parseWhole(text);
   throwIfBadShape(json);
   if (meta === undefined) return json;
-  const { v, values } = isPlainObject(meta) ? meta : {};
-  if (v !== 1) throw missingPart("annotations");
-  return values === undefined ? json : revive(json, values, attachments);
+  if (meta.version !== 1) throw missingPart("annotations");
+  return meta.annotation === undefined ? json : revive(json, meta.annotation, attachments);
 }
 
 function missingPart(part: string): MosaikError<"INVALID_VALUE"> {
