@@ -144,7 +144,9 @@ export function throwIfBadShape(value: unknown, depthLeft: number = codecDepthMa
   if (typeof value !== "object" || value === null) return;
   if (depthLeft === 0) throw tooDeep();
   if (Array.isArray(value)) {
-    for (let index = 0; index < value.length; index++) throwIfBadShape(value[index], depthLeft - 1);
+    // With `value[index]`, V8 would convert each array of fractions into an array of objects, which is slow.
+    for (let index = 0; index < value.length; index++)
+      throwIfBadShape(value.at(index), depthLeft - 1);
     return;
   }
   for (const key in value) {

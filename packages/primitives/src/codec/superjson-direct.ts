@@ -68,7 +68,7 @@ class Converter {
       return hasToJson(value) ? undefined : this.#fields(value, prefix, depthLeft - 1);
     // A subclass may have a type name of its own, or list an entry twice.
     if (value instanceof Map && value.constructor === Map)
-      return this.#collection("map", [...value], depthLeft - 1);
+      return this.#collection("map", entriesOf(value), depthLeft - 1);
     if (value instanceof Set && value.constructor === Set)
       return this.#collection("set", [...value], depthLeft - 1);
     return undefined;
@@ -134,6 +134,13 @@ class Converter {
     this.members = join(ofIndices, others);
     return json;
   }
+}
+
+/** Faster than `[...map]`. */
+function entriesOf(map: ReadonlyMap<unknown, unknown>): unknown[] {
+  const entries: unknown[] = [];
+  for (const entry of map) entries.push(entry);
+  return entries;
 }
 
 /** True for a scalar of JSON and for an array of such scalars, which need neither a copy nor an annotation. */
