@@ -21,9 +21,12 @@ function parseAllPaths(annotation: Annotation | undefined): void {
   for (const child of annotation?.children() ?? []) parseAllPaths(child.annotation);
 }
 
+setFlagsFromString("--expose-gc");
+const collectGarbage: () => void = runInNewContext("gc");
+
 function liveBytes(): number {
-  setFlagsFromString("--expose-gc");
-  runInNewContext("gc()");
+  // Some garbage, such as unused code, goes only after several collections.
+  for (let round = 0; round < 3; round++) collectGarbage();
   return getHeapStatistics().used_heap_size;
 }
 

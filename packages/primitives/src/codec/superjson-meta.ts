@@ -117,6 +117,9 @@ const entryBytesMax = recentMetaBytesMax / 4;
  */
 export const missesPerEntry = 31;
 
+/** What a character of a kept text counts as: two bytes at most, and a margin for the overhead of the heap. */
+const textCharacterBytes = 3;
+
 /** What a character of a parsed `meta` counts as. The most wasteful annotations that we know take 75 bytes in V8. */
 const parsedCharacterBytes = 96;
 
@@ -131,7 +134,7 @@ export class RecentMeta {
    * @throws What {@link parseJson} throws.
    */
   parse(text: string, envelopeLength: number): Meta {
-    const bytes = 2 * envelopeLength + parsedCharacterBytes * text.length;
+    const bytes = textCharacterBytes * envelopeLength + parsedCharacterBytes * text.length;
     if (bytes > entryBytesMax) return readMeta(parseJson(text));
     const known = this.#byText.get(text);
     if (known !== undefined) return known;
