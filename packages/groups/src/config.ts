@@ -307,6 +307,11 @@ export const hungWriteMs = 10_000;
 /** The disk is probed after this time without a write, ms, or an idle member would never notice that it hangs. */
 export const probeAfterMs = 3_000;
 /**
+ * How long a member waits for a neighbour's probe of their disk before it makes its own, ms. The looks that raise the
+ * alarms come 500 ms after `slowWriteMs` and `hungWriteMs` have passed, so a shorter wait delays no alarm.
+ */
+export const sharedProbeWaitMs = 400;
+/**
  * A process is starved if its event loop has stalled for `stalledMs` within `withinMs`. The longest stall is left out,
  * because a single pause says nothing about the present.
  */

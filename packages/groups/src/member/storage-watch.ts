@@ -3,6 +3,7 @@ import type { EventLoopWatch, Host } from "@mosaik/primitives/internal";
 import {
   hungWriteMs,
   probeAfterMs,
+  sharedProbeWaitMs,
   slowWriteAlarmMs,
   slowWriteEveryMs,
   slowWriteMs,
@@ -23,7 +24,7 @@ const delays = {
 } as const;
 
 export interface StorageWatchInit {
-  readonly storage: Pick<GroupLog, "verify" | "lowSpace" | "probe">;
+  readonly storage: Pick<GroupLog, "verify" | "lowSpace" | "probe" | "sharedProbe">;
   /** The files of a persistent machine, which are verified after the log. */
   readonly checkpoints?: Pick<Checkpoints, "verify"> | undefined;
   readonly clock: Clock;
@@ -58,6 +59,14 @@ export class StorageWatch {
   /** When the first probe since the last successful write began. A disk that refuses every probe counts as hanging. */
   #probingSinceMs: number | undefined;
   #isProbing = false;
+  /**
+   * True if the probes of neighbours on the same disk count for this member. Its own latest probe must have succeeded,
+   * with no slow write since, because a fault may concern only its files. The first probe also creates its file, which
+   * could fail later on a full disk.
+   */
+  #sharesProbes = false;
+  #subscription: Disposable | undefined;
+  #waitForNeighbour: Timer | undefined;
   #writes = 0;
   #isClosed = false;
 
@@ -67,8 +76,9 @@ export class StorageWatch {
   }
 
   start(): void {
-    const { host, storage, checkpoints, failed } = this.#init;
+    const { host, storage, checkpoints } = this.#init;
     this.#eventLoop = host.watchEventLoop();
+    this.#subscription = storage.sharedProbe?.onSuccess(() => this.#neighbourProbed());
     const verify = async (): Promise<void> => {
       await storage.verify();
       await checkpoints?.verify();
@@ -78,11 +88,11 @@ export class StorageWatch {
     this.#repeat(spaceEveryMs, () => this.#checkSpace());
     this.#repeat(slowWriteEveryMs, async () => {
       this.#review();
-      this.#probeIfIdle().catch(failed);
+      this.#probeOrWait();
     });
   }
 
-  /** The number of finished writes and probes, if the storage can be probed. */
+  /** The number of finished writes and probes, including shared probes, if the storage can be probed. */
   get writes(): number | undefined {
     return this.#init.storage.probe && this.#writes;
   }
@@ -90,6 +100,8 @@ export class StorageWatch {
   close(): void {
     this.#isClosed = true;
     this.#eventLoop?.close();
+    this.#subscription?.[Symbol.dispose]();
+    this.#waitForNeighbour?.cancel();
     this.#announcement?.[Symbol.dispose]();
     for (const timer of this.#timers.values()) timer.cancel();
   }
@@ -99,9 +111,14 @@ export class StorageWatch {
     this.#writes++;
     this.#probingSinceMs = undefined;
     this.#writtenAtMs = this.#init.clock.monotonic();
-    if (tookMs < slowWriteMs || this.#diskShareMs(tookMs) < slowWriteMs) return;
+    if (!this.#isSlow(tookMs)) return;
+    this.#sharesProbes = false;
     this.#slowAtMs = this.#writtenAtMs;
     this.#review();
+  }
+
+  #isSlow(tookMs: number): boolean {
+    return tookMs >= slowWriteMs && this.#diskShareMs(tookMs) >= slowWriteMs;
   }
 
   /** How much of a wait that lasts until now is the fault of the disk. */
@@ -143,16 +160,46 @@ export class StorageWatch {
     }
   }
 
-  async #probeIfIdle(): Promise<void> {
-    const { clock, storage, writingMs } = this.#init;
-    const fromMs = clock.monotonic();
+  #neighbourProbed(): void {
+    // A rising number of writes is taken as proof that the member can write, but its write in progress may hang.
+    if (this.#sharesProbes && this.#init.writingMs() === 0) this.written(0);
+  }
+
+  #probeOrWait(): void {
+    const { clock, failed, storage } = this.#init;
+    const probe = (): void => void this.#probeIfIdle().catch(failed);
+    // Members that started together get here together, before the first of their probes has finished.
+    const startedAtMs = storage.sharedProbe?.startedAtMs ?? Number.NEGATIVE_INFINITY;
+    const isUnderWay = clock.monotonic() - startedAtMs < sharedProbeWaitMs;
+    if (isUnderWay && this.#sharesProbes && this.#isIdle())
+      this.#waitForNeighbour = clock.after(sharedProbeWaitMs, probe);
+    else probe();
+  }
+
+  #isIdle(): boolean {
+    const { clock, writingMs } = this.#init;
     const isBusy = writingMs() > 0 || this.#isProbing;
-    if (storage.probe === undefined || isBusy || fromMs - this.#writtenAtMs < probeAfterMs) return;
+    return !isBusy && clock.monotonic() - this.#writtenAtMs >= probeAfterMs;
+  }
+
+  async #probeIfIdle(): Promise<void> {
+    const { clock, storage } = this.#init;
+    if (storage.probe === undefined || !this.#isIdle()) return;
+    const { sharedProbe } = storage;
+    const fromMs = clock.monotonic();
+    // Neighbours that waited for a broken member would all give up together, and each make a probe.
+    if (sharedProbe && this.#sharesProbes) sharedProbe.startedAtMs = fromMs;
+    this.#sharesProbes = false;
     this.#probingSinceMs ??= fromMs;
     this.#isProbing = true;
     const isWritten = await storage.probe();
     this.#isProbing = false;
-    if (isWritten) this.written(clock.monotonic() - fromMs);
+    if (!isWritten) return;
+    const tookMs = clock.monotonic() - fromMs;
+    this.written(tookMs);
+    if (this.#isSlow(tookMs)) return; // each neighbour has to find out whether its files are slow too
+    sharedProbe?.succeeded();
+    this.#sharesProbes = true;
   }
 
   #repeat(everyMs: number, check: () => Promise<void>, firstMs = everyMs): void {

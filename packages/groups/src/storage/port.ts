@@ -2,6 +2,7 @@ import type { GroupId, PeerId } from "@mosaik/primitives";
 import type { Directory } from "@mosaik/primitives/storage";
 import type { RaftEntry, SnapshotMeta, VersionOutline } from "../raft/log.ts";
 import type { Persist, StoredState } from "../raft/node.ts";
+import type { SharedProbe } from "./shared-probe.ts";
 
 /** Stores the durable state of members, with one log for each group. */
 export interface LogStorage {
@@ -168,6 +169,8 @@ export interface GroupLog {
    * the log. Storages without a disk leave this method out.
    */
   probe?(): Promise<boolean>;
+  /** @internal The same object for all logs that a storage keeps on one disk. Without it, the log is probed alone. */
+  readonly sharedProbe?: SharedProbe | undefined;
   /** Opens the current snapshot, if there is one and it is not a checkpoint. */
   openSnapshot(): Promise<SnapshotSource | undefined>;
   /** Waits for pending writes and closes the log. Idempotent. */

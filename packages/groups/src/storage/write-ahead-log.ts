@@ -32,6 +32,7 @@ import {
   sealRecord,
 } from "./records.ts";
 import { LogManifest, LogRecovery, type RecoveredLog } from "./recovery.ts";
+import type { SharedProbe } from "./shared-probe.ts";
 import { writeBuffers } from "./write-buffers.ts";
 
 /** Options for opening a write-ahead log. */
@@ -44,6 +45,7 @@ export interface WriteAheadLogInit extends LogOpening, ChunkHashing {
   /** Size of a segment after which a new one starts, bytes. */
   readonly segmentBytesMax: number;
   readonly isSpaceLow?: () => Promise<boolean>;
+  readonly sharedProbe?: SharedProbe | undefined;
   /**
    * Called after each commit mark; records written meanwhile share the next mark. Default: no
    * pause.
@@ -245,6 +247,10 @@ class WriteAheadLog implements GroupLog {
   async lowSpace(): Promise<string | undefined> {
     const { isSpaceLow, place } = this.#init;
     return (await isSpaceLow?.()) ? place : undefined;
+  }
+
+  get sharedProbe(): SharedProbe | undefined {
+    return this.#init.sharedProbe;
   }
 
   async probe(): Promise<boolean> {

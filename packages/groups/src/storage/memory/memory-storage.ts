@@ -11,6 +11,7 @@ import type { SnapshotMeta } from "../../raft/log.ts";
 import { type ChunkStore, FileLogBackend, storageFailure } from "../backend.ts";
 import type { GroupLog, LogBatch, LogStorage, SnapshotSource, SnapshotStage } from "../port.ts";
 import type { SnapshotRecord } from "../records.ts";
+import { SharedProbe } from "../shared-probe.ts";
 import { openWriteAheadLog, SnapshotStore } from "../write-ahead-log.ts";
 
 /** Options of {@link memoryStorage}. */
@@ -54,6 +55,7 @@ export function memoryStorage(options: MemoryStorageOptions = {}): LogStorage {
 }
 
 function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
+  const sharedProbe = new SharedProbe();
   return {
     durable: true,
     open: async (opening) => {
@@ -68,6 +70,7 @@ function diskStorage(disk: MemoryDisk, segmentBytesMax: number): LogStorage {
         folder,
         hash: systemSha256,
         segmentBytesMax,
+        sharedProbe,
       });
     },
     destroy: async (group) => orFail(() => disk.destroy(group)),

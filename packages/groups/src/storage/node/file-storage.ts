@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { readdir, rm, statfs } from "node:fs/promises";
+import { readdir, rm, stat, statfs } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import type { GroupId } from "@mosaik/primitives";
@@ -7,6 +7,7 @@ import { checkOptions, hideOptions, type OptionNames } from "@mosaik/primitives/
 import { archiveDirectory, deleteDirectory, openDirectory } from "@mosaik/primitives/storage/node";
 import { FileLogBackend, storageFailure } from "../backend.ts";
 import type { LogStorage } from "../port.ts";
+import { SharedProbe } from "../shared-probe.ts";
 import { openWriteAheadLog } from "../write-ahead-log.ts";
 import { nativeChunkHashing } from "./chunk-hashing.ts";
 
@@ -68,6 +69,14 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
   const root = resolve(directory);
   const { segmentBytesMax = 8 * 1_024 * 1_024 } = options.tuning ?? {};
   const pathOf = (group: GroupId): string => join(root, group);
+  // The folder of a group may be a link to another disk, or a mount point.
+  const probesByDevice = new Map<bigint, SharedProbe>();
+  const sharedProbeOf = async (path: string): Promise<SharedProbe> => {
+    const { dev } = await stat(path, { bigint: true });
+    const probe = probesByDevice.get(dev) ?? new SharedProbe();
+    probesByDevice.set(dev, probe);
+    return probe;
+  };
   let cleaning: Promise<void> | undefined;
   return {
     durable: true,
@@ -87,6 +96,7 @@ export function fileStorage(directory: string, options: FileStorageOptions = {})
           segmentBytesMax,
           pauseMarks,
           isSpaceLow: () => isSpaceLow(place),
+          sharedProbe: await sharedProbeOf(place).catch(() => undefined), // a log on an unknown disk is probed alone
         });
       }),
     destroy: (group) => orFail(() => deleteDirectory(pathOf(group))),

@@ -46,7 +46,7 @@ export const rolloutBugs: readonly PlantedBug[] = [
   {
     name: "idle-disk-is-not-probed",
     bug: "A data node without writes stays ready although its disk hangs.",
-    patches: [{ from: "storage.probe === undefined || isBusy", to: "true" }],
+    patches: [{ from: "storage.probe === undefined || !this.#isIdle()", to: "true" }],
     violation: /is still ready/,
     seed: 4,
   },
