@@ -4,6 +4,7 @@ import { webClients } from "../../../packages/adapters/test/simulation/workload.
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
+import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
 import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
@@ -93,6 +94,7 @@ const solitary: readonly Workload[] = [
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
   sequencer,
+  idleGroups,
   // It runs for minutes, and takes every problem that it has not caused for a false alarm.
   verdict,
   // It fills its links, and takes every warning for a false alarm.

@@ -12,6 +12,7 @@ const summaries: Readonly<Record<string, string>> = {
   greedy: "Clients that flood the data nodes, beside a polite client",
   "group-output":
     "A group that publishes its results to an event log, through failovers and outages",
+  "idle-groups": "Idle groups that share the probe of a disk, while folders and disks break",
   interruptions: "Jobs that must not start again after an interruption",
   isolation: "A healthy space beside one that is down, full or flooded",
   levels: "Upgrades and rollbacks of data nodes",

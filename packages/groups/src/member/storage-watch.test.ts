@@ -1,6 +1,7 @@
 import { type PeerId, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { expect, it } from "vitest";
+import { SharedProbe } from "../storage/shared-probe.ts";
 import { StorageWatch } from "./storage-watch.ts";
 
 const hourMs = 3_600_000;
@@ -83,5 +84,33 @@ it("an idle disk that refuses every probe counts as hanging until a probe succee
   isWritable = true;
   await world.run(20_000);
   expect([...alarms]).toEqual([]);
+  watch.close();
+});
+
+it("a neighbour's probe counts as a write at once, unless the member has never probed or is writing", async () => {
+  const world = new World({ seed: 1 });
+  const sharedProbe = new SharedProbe();
+  let writingMs = 0;
+  const watch = new StorageWatch({
+    storage: { verify: async () => {}, probe: async () => true, sharedProbe },
+    clock: world.clock(),
+    host: { id: undefined, watchEventLoop: () => ({ stalls: () => [], close() {} }) },
+    log: silentLogger,
+    peer: "a" as PeerId,
+    announceStarvation: () => expect.unreachable(),
+    writingMs: () => writingMs,
+    alarms: { raiseAlarm: () => expect.unreachable(), clearAlarm: () => expect.unreachable() },
+    failed: () => expect.unreachable(),
+  });
+  watch.start();
+  sharedProbe.succeeded();
+  expect(watch.writes).toBe(0);
+  await world.run(5_000);
+  expect(watch.writes).toBe(1);
+  sharedProbe.succeeded();
+  expect(watch.writes).toBe(2);
+  writingMs = 100;
+  sharedProbe.succeeded();
+  expect(watch.writes).toBe(2);
   watch.close();
 });

@@ -1,4 +1,5 @@
-import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { existsSync, statSync } from "node:fs";
+import { cp, mkdtemp, readdir, readFile, rename, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openDirectory } from "@mosaik/primitives/storage/node";
@@ -36,6 +37,28 @@ describe("a log in files", () => {
       signature: "first",
       freshIncarnation: name,
     });
+
+  const otherDisk = "/dev/shm";
+  const hasOtherDisk = existsSync(otherDisk) && statSync(otherDisk).dev !== statSync(tmpdir()).dev;
+
+  it.runIf(hasOtherDisk)(
+    "shares its probe only with the logs on the same device",
+    async ({ onTestFinished }) => {
+      const elsewhere = await mkdtemp(join(otherDisk, "mosaik-storage-"));
+      onTestFinished(() => rm(elsewhere, { recursive: true }));
+      await symlink(elsewhere, join(directory, groupOf("c")));
+      const storage = fileStorage(directory);
+      const probeOf = async (name: string) => {
+        const opening = { peer: nodeOf("a"), signature: "first", freshIncarnation: name };
+        const log = await storage.open({ ...opening, group: groupOf(name) });
+        await log.close();
+        return log.sharedProbe;
+      };
+      const probe = await probeOf("a");
+      expect(await probeOf("b")).toBe(probe);
+      expect(await probeOf("c")).not.toBe(probe);
+    },
+  );
 
   it("is removed at the next start if a crash interrupted its deletion", async () => {
     await (await open("data")).close();
