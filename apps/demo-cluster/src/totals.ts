@@ -15,11 +15,13 @@ export const Totals = defineView("demo.totals", {
   // The log has a retention, so a node that joins late needs the checkpoint of the others.
   version: 1,
   // The id of a recorded event begins with its producer.
-  keys: (_, { id }) => ["all", ...(id?.split(":", 1) ?? [])],
+  flatMap: ({ readings }, { id }) =>
+    ["all", ...(id?.split(":", 1) ?? [])].map((row) => ({ row, readings })),
+  key: ({ row }) => row,
   initial: (): Total => ({ windows: 0, readings: 0 }),
-  reduce: ({ windows, readings }, summary): Total => ({
+  reduce: ({ windows, readings }, part): Total => ({
     windows: windows + 1,
-    readings: readings + summary.readings,
+    readings: readings + part.readings,
   }),
 });
 

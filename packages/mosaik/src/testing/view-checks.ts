@@ -1,5 +1,11 @@
 import { inspect } from "node:util";
-import { builtInTypeOf, isBinary, isPlainObject, viewBytes } from "@mosaik/primitives/internal";
+import {
+  builtInTypeOf,
+  invariant,
+  isBinary,
+  isPlainObject,
+  viewBytes,
+} from "@mosaik/primitives/internal";
 import type { AnyViewDefinition } from "@mosaik/store/internal";
 import { show } from "./state-checks.ts";
 
@@ -40,8 +46,15 @@ export class ViewChecks {
   adapt<Definition extends AnyViewDefinition<unknown>>(definition: Definition): Definition {
     const entries = new Map<string, CheckedEntry>();
     const view = `the view "${definition.name}"`;
+    // `reduce` is not told its key, but it gets the same `info` as `key` did, which no other call gets.
+    const keys = new WeakMap<object, string | undefined>();
     return {
       ...definition,
+      key: (part: unknown, info: object) => {
+        const key = definition.key(part, info);
+        keys.set(info, key);
+        return key;
+      },
       initial: (key: string) => {
         const value = definition.initial(key);
         // Entries get copies, so one that holds any of these objects has taken it from a constant.
@@ -49,7 +62,9 @@ export class ViewChecks {
         walk(value, (object) => this.#historyOf(holder, object).contents);
         return value;
       },
-      reduce: (value: unknown, event: unknown, info: unknown, key: string) => {
+      reduce: (value: unknown, part: unknown, info: object) => {
+        const key = keys.get(info);
+        invariant(key !== undefined, "a view computes the key of a part before it folds the part");
         let entry = entries.get(key);
         if (entry === undefined) {
           entry = { name: `the entry "${key}" of ${view}`, objects: new Set() };
@@ -59,7 +74,7 @@ export class ViewChecks {
         this.#checkUntouched(entry);
         let result = value; // a `reduce` that throws may have changed it, too
         try {
-          result = definition.reduce(value, event, info, key);
+          result = definition.reduce(value, part, info);
           return result;
         } finally {
           this.#checkResult(entry, result);

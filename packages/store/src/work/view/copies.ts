@@ -55,17 +55,31 @@ export function copyOf<Value>(
   throw new MosaikError("INVALID_VALUE", message, { cause, data: { view: view.name, key } });
 }
 
-/** Copies the data in an event, in which a schema may have put one default for all events. Instances stay shared. */
+/** Copies the data in an event or a part, which may share a default or a constant with others. Instances stay shared. */
 export function copyEvent(event: unknown): unknown {
-  return isObject(event) ? new DataCopier().copy(event) : event;
+  return isObject(event) ? (copyRow(event) ?? new DataCopier().copy(event)) : event;
 }
 
-/** Copies an event for several calls of `reduce`, and freezes its plain objects and arrays, so that each call sees the same. */
-export function frozenEvent(event: unknown): unknown {
-  const copier = new DataCopier();
-  const copy = copier.copy(event);
-  for (const object of copier.copies.values()) if (!isBinary(object)) Object.freeze(object);
-  return copy;
+/** The most dates that {@link copyRow} compares with each other, which costs the square of their number. */
+const rowDatesMax = 8;
+
+/**
+ * Copies an object that has only primitives and distinct dates, and returns `undefined` for any other. Most events are
+ * such rows, and need none of the bookkeeping of a {@link DataCopier}.
+ */
+function copyRow(value: object): object | undefined {
+  if (Object.getPrototypeOf(value) !== Object.prototype) return undefined;
+  const copy: Record<string, unknown> = { ...value };
+  const dates: object[] = [];
+  for (const name in copy) {
+    const field = copy[name];
+    if (!isObject(field)) continue;
+    const isDate = field instanceof Date && Object.getPrototypeOf(field) === Date.prototype;
+    if (!isDate || dates.length === rowDatesMax || dates.includes(field)) return undefined;
+    dates.push(field);
+    copy[name] = new Date(field.getTime());
+  }
+  return Object.getOwnPropertySymbols(copy).length === 0 ? copy : undefined;
 }
 
 const noObjects: ReadonlySet<unknown> = /* @__PURE__ */ new Set();

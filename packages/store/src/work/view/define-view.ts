@@ -33,52 +33,61 @@ export interface ItemOrigin {
   readonly producer: PeerId;
 }
 
-/** Options of {@link defineView}. `Info` is what the functions are told about an event apart from its value. */
-export interface ViewOptions<From, Event, Value, Info> {
+/**
+ * Options of {@link defineView}. `Info` is what the functions are told about an event apart from its value.
+ * `Part` is what `key` and `reduce` get: an element of the result of `flatMap`, or else the event.
+ */
+export interface ViewOptions<From, Event, Value, Info, Part = Event> {
   /** The definition of the event log or of the stream that the view is computed from. */
   readonly from: From;
   /**
-   * Returns the key of the entry that an event belongs to, or `undefined` to ignore the event.
-   * Default: all events go into one entry, whose key is the empty string.
-   */
-  readonly key?: (event: Event, info: Info) => string | undefined;
-  /**
-   * The alternative to `key` for an event that changes several entries. It returns their keys, or an
-   * empty array to ignore the event. `reduce` runs once for each distinct key, and the entries change
-   * together or not at all. For that, the event is frozen, and its entries are copied, so keep them small.
+   * Splits an event into parts, so that it can change several entries. `key` and `reduce` then get a
+   * copy of each part in place of the event, in order, with the `info` of the event. Parts with equal
+   * keys each fold, and an empty array ignores the event. Readers see all parts of an event or none,
+   * unless `initial` or `reduce` throws. Default: events are not split.
+   *
+   * Write it above `key` and `reduce`, because TypeScript infers their types from top to bottom.
    *
    * @example
    * ```ts
    * const Revenue = defineView("revenue", {
    *   from: Sales,
-   *   keys: (sale) => ["total", `city/${sale.city}`],
+   *   flatMap: ({ city, amount }) => [
+   *     { row: "total", amount },
+   *     { row: `city/${city}`, amount },
+   *   ],
+   *   key: ({ row }) => row,
    *   initial: () => 0,
-   *   reduce: (total, sale) => total + sale.amount,
+   *   reduce: (total, { amount }) => total + amount,
    * });
    * ```
    */
-  readonly keys?: (event: Event, info: Info) => readonly string[];
+  readonly flatMap?: (event: Event, info: Info) => readonly Part[];
+  /**
+   * Returns the key of the entry that an event belongs to, or `undefined` to ignore the event.
+   * Default: all events go into one entry, whose key is the empty string.
+   */
+  readonly key?: (event: NoInfer<Part>, info: Info) => string | undefined;
   /**
    * Returns the value of an entry before its first event. If it returns a constant, each entry gets
    * its own copy, also when `reduce` returns that constant or spreads it into its result.
    */
   readonly initial: (key: string) => Value;
   /**
-   * Returns the value of the entry `key` after an event, or {@link removeEntry}. Returning `undefined` is
+   * Returns the value of an entry after an event, or {@link removeEntry}. Returning `undefined` is
    * an error. The result must depend on nothing but the arguments. It may keep parts of the event,
    * and change `value` in place. It must not change an object that another entry holds, such as a
    * constant that it has assigned to both. The test kit checks that.
    */
   readonly reduce: (
     value: Value,
-    event: Event,
+    event: NoInfer<Part>,
     info: Info,
-    key: string,
   ) => NonNullable<Value> | (Value & null) | typeof removeEntry;
   /**
    * Lets the nodes share a checkpoint of a view of an event log, from which a node that starts
    * continues. Each version, from 0 to 65,535, has its own checkpoint, so **increase it whenever
-   * `key`, `keys`, `initial` or `reduce` produce different keys or values**. Default: the view stores
+   * `flatMap`, `key`, `initial` or `reduce` produce different keys or values**. Default: the view stores
    * nothing, and each node folds the log from its first event.
    */
   readonly version?: number;
@@ -97,33 +106,35 @@ export interface ViewOptions<From, Event, Value, Info> {
 }
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
-export interface ViewDefinition<From, Event, Value, Info>
-  extends Required<Omit<ViewOptions<From, Event, Value, Info>, "version" | "keys">>,
-    Pick<ViewOptions<From, Event, Value, Info>, "keys"> {
+export interface ViewDefinition<From, Event, Value, Info, Part = Event>
+  extends Required<Omit<ViewOptions<From, Event, Value, Info, Part>, "version" | "flatMap">>,
+    Pick<ViewOptions<From, Event, Value, Info, Part>, "flatMap"> {
   readonly name: string;
   readonly version: number | undefined;
 }
 
 /** The definition of a view of an event log. */
-export type LogViewDefinition<Event, Value> = ViewDefinition<
+export type LogViewDefinition<Event, Value, Part = Event> = ViewDefinition<
   EventLogDefinition<Event, never>,
   Event,
   Value,
-  EventInfo
+  EventInfo,
+  Part
 >;
 
 /** The definition of a view of a live stream. */
-export type StreamViewDefinition<Item, Value> = ViewDefinition<
+export type StreamViewDefinition<Item, Value, Part = Item> = ViewDefinition<
   StreamDefinition<Item, never>,
   Item,
   Value,
-  ItemOrigin
+  ItemOrigin,
+  Part
 >;
 
 const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   from: true,
+  flatMap: true,
   key: true,
-  keys: true,
   initial: true,
   reduce: true,
   version: true,
@@ -136,8 +147,7 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  * nothing: pass it to {@link Views.fold}. The view is the same on every node at the same offset.
  *
  * @param name - The name that identifies the view in the network, 1 to 100 characters.
- * @throws `TypeError` if an option is unknown or missing, if both `key` and `keys` are given,
- * or if the log has a retention and the view
+ * @throws `TypeError` if an option is unknown or missing, or if the log has a retention and the view
  * has neither a `version` nor `acceptPartial`. `RangeError` if the name or the version is out of range.
  * @example
  * ```ts
@@ -151,10 +161,10 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  * const largestSale = node.views.fold(LargestSale);
  * ```
  */
-export function defineView<Event, Value>(
+export function defineView<Event, Value, Part = Event>(
   name: string,
-  options: ViewOptions<EventLogDefinition<Event, never>, Event, Value, EventInfo>,
-): LogViewDefinition<Event, Value>;
+  options: ViewOptions<EventLogDefinition<Event, never>, Event, Value, EventInfo, Part>,
+): LogViewDefinition<Event, Value, Part>;
 /**
  * Defines a view of a live stream, which needs no data node. The items of different producers are
  * folded in order of arrival, so nodes agree only if `reduce` does not depend on that order.
@@ -162,29 +172,35 @@ export function defineView<Event, Value>(
  * It needs `acceptPartial: true`, because it cannot know what a producer has sent that has ended or
  * cannot be reached. For an exact result, record the stream into an event log, and fold that.
  */
-export function defineView<Item, Value>(
+export function defineView<Item, Value, Part = Item>(
   name: string,
-  options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin> & {
+  options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin, Part> & {
     readonly acceptPartial: true;
   },
-): StreamViewDefinition<Item, Value>;
-export function defineView<From, Event, Value, Info>(
+): StreamViewDefinition<Item, Value, Part>;
+export function defineView<From, Event, Value, Info, Part>(
   name: string,
-  options: ViewOptions<From, Event, Value, Info>,
-): ViewDefinition<From, Event, Value, Info> {
+  options: ViewOptions<From, Event, Value, Info, Part>,
+): ViewDefinition<From, Event, Value, Info, Part> {
   checkDefineArguments("defineView", name, options, viewOptions);
   if (name.length === 0 || name.length > viewNameLengthMax || !name.isWellFormed()) {
     throw new RangeError(
       `the name of a view must be well-formed text of 1 to ${viewNameLengthMax} characters, got ${name.length}`,
     );
   }
-  const { from, key = () => "", keys, initial, reduce, version, acceptPartial = false } = options;
+  const {
+    from,
+    flatMap,
+    key = () => "",
+    initial,
+    reduce,
+    version,
+    acceptPartial = false,
+  } = options;
   const expected = "a definition made by defineEventLog() or defineStream()";
   checkType(`from of the view "${name}"`, expected, from, isEventLog(from) || isStream(from));
-  if (keys !== undefined && options.key !== undefined)
-    throw new TypeError(`the view "${name}" has both key and keys: give it only one of them`);
-  const selector = keys === undefined ? { key } : { keys };
-  for (const [option, value] of Object.entries({ ...selector, initial, reduce }))
+  const splitting = flatMap === undefined ? {} : { flatMap };
+  for (const [option, value] of Object.entries({ ...splitting, key, initial, reduce }))
     checkType(`${option} of the view "${name}"`, "a function", value, typeof value === "function");
   if (version !== undefined) checkInteger("the version of a view", version, 0, 0xffff);
   const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
@@ -198,7 +214,7 @@ export function defineView<From, Event, Value, Info>(
   const view = { from: source, version, acceptPartial };
   const refusal = retentionRefusal(view, source.bounds);
   if (refusal !== undefined) throw new TypeError(`the view "${name}" is refused: ${refusal}`);
-  return { name, from, version, acceptPartial, key, ...(keys && { keys }), initial, reduce, codec };
+  return { name, from, version, acceptPartial, ...splitting, key, initial, reduce, codec };
 }
 
 /** What decides whether a view can do with a log that has a retention. */

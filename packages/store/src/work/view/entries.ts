@@ -2,21 +2,28 @@ import type { Codec } from "@mosaik/primitives";
 import { checkType, detached } from "@mosaik/primitives/internal";
 import { type KeyRange, SortedTree } from "../../engine/sorted-tree.ts";
 import { compareKeys } from "../../engine/table.ts";
-import { copyEvent, copyOf, frozenEvent, isBuiltFrom, sharedObjects } from "./copies.ts";
+import { copyEvent, copyOf, isBuiltFrom, sharedObjects } from "./copies.ts";
 import { removeEntry } from "./define-view.ts";
 
 /** The definition of a view of any source. It has methods, so that a `View<number>` is also a `View<unknown>`. */
 export interface AnyViewDefinition<Value> {
   readonly name: string;
   readonly codec: Codec<Value>;
-  /** Returns the key of the entry that an event changes, or `undefined` to ignore the event. */
-  key(event: unknown, info: unknown): string | undefined;
-  /** Returns the keys of all entries that an event changes. If a view has it, `key` is not used. */
-  keys?(event: unknown, info: unknown): readonly string[];
+  /** Splits an event into parts. Without it, an event is its own only part. */
+  flatMap?(event: unknown, info: object): readonly unknown[];
+  /** Returns the key of the entry that a part changes, or `undefined` to ignore the part. */
+  key(part: unknown, info: object): string | undefined;
   /** Returns the value of an entry before its first event. */
   initial(key: string): Value;
-  /** Returns the value of an entry after an event. */
-  reduce(value: Value, event: unknown, info: unknown, key: string): Value | typeof removeEntry;
+  /** Returns the value of an entry after a part. Each part has its own `info`, which is the object that `key` was given. */
+  reduce(value: Value, part: unknown, info: object): Value | typeof removeEntry;
+}
+
+/** What one call of `reduce` folds. It shares no data with any other part. */
+interface KeyedPart {
+  readonly key: string;
+  readonly part: unknown;
+  readonly info: object;
 }
 
 /** The value of one key. */
@@ -25,9 +32,9 @@ interface ViewSlot<Value> {
   /** How many snapshots had been taken when it was stored. Any later snapshot may still need it as it is. */
   readonly snapshots: number;
   /** The objects that every call of `initial` returns for this key, once that is known. They belong to the application. */
-  readonly constants?: ReadonlySet<unknown>;
+  constants: ReadonlySet<unknown> | undefined;
   /** The copy that all readers share, once somebody has read it and if it can be frozen. */
-  frozen?: Value;
+  frozen: Value | undefined;
 }
 
 /**
@@ -36,7 +43,9 @@ interface ViewSlot<Value> {
  */
 export class Entries<Value> {
   readonly #definition: AnyViewDefinition<Value>;
-  readonly #slots = new SortedTree<string, ViewSlot<Value>>(compareKeys);
+  readonly #slots = new Map<string, ViewSlot<Value>>();
+  /** The same slots, for ranges and snapshots. A search in it would take longer than the rest of folding an event. */
+  readonly #sorted = new SortedTree<string, ViewSlot<Value>>(compareKeys);
   #snapshots = 0;
 
   constructor(definition: AnyViewDefinition<Value>) {
@@ -69,71 +78,111 @@ export class Entries<Value> {
 
   /** Stores a value that nobody else has. */
   set(key: string, value: Value): void {
-    this.#slots.set(key, { value, snapshots: this.#snapshots });
+    this.#addSlot(key, value, undefined);
   }
 
   /**
-   * Runs the functions of the view for one event, and returns the keys that it has changed.
+   * Runs the functions of the view for one event. If `flatMap` or `key` throws, nothing has changed. If folding a part
+   * throws, the earlier parts stay.
    *
+   * @param createInfo - returns a new object each time, because an entry may keep it.
+   * @param onChange - called with the key of each entry that may have changed.
    * @throws What the functions throw, `TypeError` for a wrong result, and `INVALID_VALUE` for a value that cannot be copied.
    */
-  fold(event: unknown, info: unknown): readonly string[] {
-    const { keys } = this.#definition;
-    if (keys === undefined) return this.#foldInPlace(event, info);
-    return detached(() => this.#foldTogether(keys(event, info), event, info));
-  }
-
-  /** Works on copies, and stores nothing until `reduce` has succeeded for all keys. */
-  #foldTogether(keys: readonly string[], event: unknown, info: unknown): readonly string[] {
-    const isValid = Array.isArray(keys) && [...keys].every((key) => typeof key === "string");
-    checkType("the result of keys()", "an array of strings", keys, isValid);
-    const { initial } = this.#definition;
-    // A copy for each key would cost the square of a block's size. Each result is copied instead, since it may keep a part.
-    const shared = frozenEvent(event);
-    const results = new Map<string, Value | typeof removeEntry>();
-    for (const key of new Set(keys)) {
-      const slot = this.#slots.get(key);
-      const value = this.#copy(key, slot === undefined ? initial(key) : slot.value);
-      const result = this.#reduce(value, shared, info, key);
-      results.set(key, isRemoval(result) ? result : this.#copy(key, result));
-    }
-    for (const [key, result] of results) {
-      if (isRemoval(result)) this.#slots.delete(key);
-      else this.set(key, result);
-    }
-    return [...results.keys()];
-  }
-
-  #foldInPlace(event: unknown, info: unknown): readonly string[] {
-    const { key: keyOf, initial } = this.#definition;
-    return detached(() => {
-      const key = keyOf(event, info);
-      if (key === undefined) return [];
-      checkType("the result of key()", "a string or undefined", key, typeof key === "string");
-      const slot = this.#slots.get(key);
-      const before = slot === undefined ? this.#copy(key, initial(key)) : slot.value;
-      // The snapshot gets the copy. If `reduce` got it, a read or a checkpoint could change what `reduce` does.
-      if (slot !== undefined && slot.snapshots < this.#snapshots)
-        slot.value = this.#copy(key, before);
-      const after = this.#reduce(before, copyEvent(event), info, key);
-      if (isRemoval(after)) this.#slots.delete(key);
-      else if (isPrimitive(after)) this.set(key, after);
-      else {
-        const constants = slot?.constants ?? sharedObjects(initial(key), initial(key));
-        // This costs as much as the spread in `{ ...empty }`. A deeper search would cost as much as the entry is large.
-        const needsCopy = after !== before && isBuiltFrom(after, constants);
-        const value = needsCopy ? copyOf(this.#definition, key, after, constants).value : after;
-        this.#slots.set(key, { value, snapshots: this.#snapshots, constants });
-      }
-      return [key];
+  fold(event: unknown, createInfo: () => object, onChange?: (key: string) => void): void {
+    detached(() => {
+      for (const part of this.#split(event, createInfo)) this.#foldPart(part, onChange);
     });
   }
 
-  #reduce(value: Value, event: unknown, info: unknown, key: string): Value | typeof removeEntry {
-    const { reduce } = this.#definition;
-    const after = reduce(value, event, info, key);
-    checkType("the result of reduce()", "a value or removeEntry", after, after !== undefined);
-    return after;
+  #split(event: unknown, createInfo: () => object): readonly KeyedPart[] {
+    const { flatMap } = this.#definition;
+    if (flatMap === undefined) {
+      const info = createInfo();
+      // The key comes first, so that an event which the view ignores costs no copy.
+      const key = this.#keyOf(event, info);
+      return key === undefined ? [] : [{ key, part: copyEvent(event), info }];
+    }
+    const originals = flatMap(event, createInfo());
+    checkType("the result of flatMap()", "an array", originals, Array.isArray(originals));
+    const parts: KeyedPart[] = [];
+    for (const original of originals) {
+      const part = copyEvent(original);
+      const info = createInfo();
+      const key = this.#keyOf(part, info);
+      if (key !== undefined) parts.push({ key, part, info });
+    }
+    return parts;
+  }
+
+  #keyOf(part: unknown, info: object): string | undefined {
+    const { key: keyOf } = this.#definition;
+    const key = keyOf(part, info);
+    const isValid = key === undefined || typeof key === "string";
+    checkType("the result of key()", "a string or undefined", key, isValid);
+    return key;
+  }
+
+  #foldPart({ key, part, info }: KeyedPart, onChange?: (key: string) => void): void {
+    const { initial, reduce } = this.#definition;
+    const slot = this.#writableSlot(key);
+    const before = slot === undefined ? this.#copy(key, initial(key)) : slot.value;
+    // `reduce` may change a stored object in place, and then throw.
+    let mayHaveChanged = slot !== undefined && !isPrimitive(before);
+    try {
+      const after = reduce(before, part, info);
+      checkType("the result of reduce()", "a value or removeEntry", after, after !== undefined);
+      if (isRemoval(after)) this.#remove(key);
+      else this.#store(key, slot, before, after);
+      mayHaveChanged = true;
+    } finally {
+      if (slot !== undefined) slot.frozen = undefined;
+      if (mayHaveChanged) onChange?.(key);
+    }
+  }
+
+  /** Returns the slot of a key, after replacing it if a snapshot may still need it. */
+  #writableSlot(key: string): ViewSlot<Value> | undefined {
+    const slot = this.#slots.get(key);
+    if (slot === undefined || slot.snapshots === this.#snapshots) return slot;
+    const { value, constants } = slot;
+    // The snapshot gets the copy. If `reduce` got it, a read or a checkpoint could change what `reduce` does.
+    slot.value = this.#copy(key, value);
+    return this.#addSlot(key, value, constants);
+  }
+
+  /** Stores a result of `reduce`, with copies in place of the constants of `initial`. */
+  #store(key: string, slot: ViewSlot<Value> | undefined, before: Value, after: Value): void {
+    const { initial } = this.#definition;
+    let value = after;
+    let constants = slot?.constants;
+    if (after !== before && !isPrimitive(after)) {
+      constants ??= sharedObjects(initial(key), initial(key));
+      // This costs as much as the spread in `{ ...empty }`. A deeper search would cost as much as the entry is large.
+      if (isBuiltFrom(after, constants))
+        value = copyOf(this.#definition, key, after, constants).value;
+    }
+    if (slot === undefined) this.#addSlot(key, value, constants);
+    else {
+      slot.value = value;
+      slot.constants = constants;
+    }
+  }
+
+  #addSlot(
+    key: string,
+    value: Value,
+    constants: ReadonlySet<unknown> | undefined,
+  ): ViewSlot<Value> {
+    const slot = { value, snapshots: this.#snapshots, constants, frozen: undefined };
+    this.#slots.set(key, slot);
+    this.#sorted.set(key, slot);
+    return slot;
+  }
+
+  #remove(key: string): void {
+    this.#slots.delete(key);
+    this.#sorted.delete(key);
   }
 
   #copy(key: string, value: Value): Value {
@@ -154,7 +203,7 @@ export class Entries<Value> {
     range: KeyRange<string> | undefined,
     valueOfSlot: (key: string, slot: ViewSlot<Value>) => Value,
   ): IterableIterator<[string, Value]> {
-    const slots = this.#slots.entries(range);
+    const slots = this.#sorted.entries(range);
     this.#snapshots++;
     return (function* (): Generator<[string, Value]> {
       for (const [key, slot] of slots) yield [key, valueOfSlot(key, slot)];

@@ -3,7 +3,7 @@ import { checkInteger, checkOptions, sleep, waitOptions } from "@mosaik/primitiv
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { getBounds } from "../../engine/bound-operations.ts";
 import { call } from "../../engine/operation.ts";
-import type { LoggedEvent } from "../event-log/event-api.ts";
+import type { EventInfo, LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
 import { workerBackoff } from "../jobs/config.ts";
 import { thrownMessage } from "../jobs/failure.ts";
@@ -207,18 +207,17 @@ export class LogView<Value> extends View<Value> {
     this.#fallback ??= new MosaikError("UNREADABLE_VALUE", message, { data: { offset, fields } });
   }
 
-  #foldEvent({ value, version, ...info }: LoggedEvent<unknown>): void {
+  #foldEvent({ value, version, offset, at, id, key }: LoggedEvent<unknown>): void {
     try {
-      this.fold(value, info);
+      this.fold(value, (): EventInfo => ({ offset, at: new Date(at.getTime()), id, key }));
     } catch (cause) {
-      const { offset } = info;
       const message = `its functions threw on the event with the offset ${offset}: ${thrownMessage(cause)}`;
       const error = new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } });
-      // `reduce` may have changed a value halfway, so nobody may read it while the error is on its way.
+      // The entries may hold half the event, so nobody may read or save them while the error is on its way.
       this.stop(error);
       throw error;
     }
-    this.#progress = { nextOffset: info.offset + 1, version, missed: this.missed };
+    this.#progress = { nextOffset: offset + 1, version, missed: this.missed };
   }
 
   async #loadCheckpoint(): Promise<Checkpoint<Value> | undefined> {

@@ -52,7 +52,7 @@ export class StreamView<Value> extends View<Value> {
     this.replace(this.#shown.entries);
   }
 
-  /** The number of items that the producers no longer had, that this node could not read, or on which `reduce` threw. */
+  /** The number of items that the producers no longer had, that this node could not read, or on which its functions threw. */
   override get missed(): number {
     return this.#shown.missed;
   }
@@ -129,8 +129,8 @@ export class StreamView<Value> extends View<Value> {
 
   #foldItem(pass: Pass<Value>, item: unknown, producer: PeerId): void {
     try {
-      if (pass === this.#shown) this.fold(item, { producer });
-      else pass.entries.fold(item, { producer });
+      if (pass === this.#shown) this.fold(item, () => ({ producer }));
+      else pass.entries.fold(item, () => ({ producer }));
     } catch (error) {
       // Unlike an event of a log, the item could not be folded later by a corrected release, so stopping would gain nothing.
       pass.missed++;

@@ -84,7 +84,8 @@ export abstract class View<Value> implements ViewEntries<Value> {
 
   /**
    * The entries as they are, even if the view is not ready, has stopped or is closed. **They may be
-   * incomplete or out of date**, so use them only where such an answer is better than none.
+   * incomplete or out of date**, so use them only where such an answer is better than none. After
+   * `reduce` has thrown, they may include half an event.
    *
    * @example
    * ```ts
@@ -268,18 +269,18 @@ export abstract class View<Value> implements ViewEntries<Value> {
   }
 
   /** @internal Folds one event into the entries. @throws What the functions of the view throw. */
-  protected fold(event: unknown, info: unknown): void {
-    const keys = this.#entries.fold(event, info);
-    if (keys.length === 0) return;
+  protected fold(event: unknown, createInfo: () => object): void {
+    this.#entries.fold(event, createInfo, this.#noteChange);
+  }
+
+  readonly #noteChange = (key: string): void => {
     this.#revision++;
     for (const unseen of this.#watchers) {
-      for (const key of keys) {
-        if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
-        else unseen.isResync = true;
-      }
+      if (unseen.keys.size < watchedKeysMax) unseen.keys.add(key);
+      else unseen.isResync = true;
     }
     this.#changed();
-  }
+  };
 
   /** @internal */
   protected replace(entries: Entries<Value>): void {

@@ -81,16 +81,16 @@ export class Views {
    * }
    * ```
    */
-  fold<Event, Value>(
-    definition: LogViewDefinition<Event, Value>,
+  fold<Event, Value, Part = Event>(
+    definition: LogViewDefinition<Event, Value, Part>,
     options?: Pick<FoldOptions, "signal">,
   ): LogView<Value>;
   /**
    * Computes a view of a live stream. It begins with the initial state and the recent items of each
    * producer, and needs no data node.
    */
-  fold<Item, Value>(
-    definition: StreamViewDefinition<Item, Value>,
+  fold<Item, Value, Part = Item>(
+    definition: StreamViewDefinition<Item, Value, Part>,
     options?: FoldOptions,
   ): View<Value>;
   fold(

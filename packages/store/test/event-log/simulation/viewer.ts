@@ -85,32 +85,6 @@ export class Viewer {
     if (!isSame || view.nextOffset < kept.nextOffset)
       this.#stage.sim.violation("a view differs from its log");
     await this.#checkRemoval();
-    await this.#checkKeys();
-  }
-
-  /** An event counts for all of its keys or for none, even in a view that has stopped halfway through it. */
-  async #checkKeys(): Promise<void> {
-    const { sim, plan } = this.#stage;
-    const Pairs = defineView("pairs", {
-      from: defineLog(plan, "new"),
-      acceptPartial: true,
-      keys: () => ["first", "second", "first"],
-      initial: () => ({ count: 0 }),
-      reduce: (entry, _event, _info, key) => {
-        if (++entry.count > 20 && key === "second") throw new Error("a mistake in reduce");
-        return entry;
-      },
-    });
-    await using view = this.#process.node.views.fold(Pairs);
-    try {
-      await view.when.ready();
-    } catch (error) {
-      if (!isMosaikError(error, "HANDLER_FAILED")) throw error;
-    }
-    for (const key of ["first", "second"]) {
-      if ((view.unchecked.get(key)?.count ?? 0) !== view.nextOffset - view.missed)
-        sim.violation("a view shows a part of an event");
-    }
   }
 
   /** Only the marker removes an entry. A `reduce` that returns nothing never gets past an event. */
