@@ -156,6 +156,14 @@ test("key and reduce get the type of the parts, or else that of the events", () 
     flatMap: (value) => (value === 0 ? [] : [signed(value)]),
     reduce: (total, { plus, minus }) => total + (plus === undefined ? minus : plus),
   });
+  const byLetter = { ...counts, key: (letter: string) => letter };
+  defineView("annotated", { ...byLetter, flatMap: (value) => [...`${value}`] });
+  // @ts-expect-error the parts do not fit key
+  defineView("wrong", { ...byLetter, flatMap: (value) => [value] });
+  const plain = defineView("plain", counts);
+  expectTypeOf(plain.reduce).parameter(1).toEqualTypeOf<number>();
+  // @ts-expect-error there is no such option
+  expect(() => defineView("wrong", { ...counts, keys: () => [] })).toThrow("no option");
   // @ts-expect-error without flatMap, an annotation cannot turn the events into something else
   defineView("wrong", { ...counts, key: (word: string) => word });
 });

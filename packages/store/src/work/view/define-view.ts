@@ -131,6 +131,14 @@ export type StreamViewDefinition<Item, Value, Part = Item> = ViewDefinition<
   Part
 >;
 
+type ViewOptionName = keyof ViewOptions<never, never, never, never>;
+
+/**
+ * The type of the parts until it is inferred, by the names of the given options. TypeScript checks a `key` or `reduce`
+ * that has annotations before it looks into a `flatMap` that has none, and only `never` passes that first check.
+ */
+type DefaultPart<Event, Given> = "flatMap" extends Given ? never : Event;
+
 const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   from: true,
   flatMap: true,
@@ -161,9 +169,16 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  * const largestSale = node.views.fold(LargestSale);
  * ```
  */
-export function defineView<Event, Value, Part = Event>(
+export function defineView<
+  Event,
+  Value,
+  Given extends ViewOptionName = never,
+  Part = DefaultPart<Event, Given>,
+>(
   name: string,
-  options: ViewOptions<EventLogDefinition<Event, never>, Event, Value, EventInfo, Part>,
+  options: ViewOptions<EventLogDefinition<Event, never>, Event, Value, EventInfo, Part> & {
+    readonly [Name in Given]?: unknown;
+  },
 ): LogViewDefinition<Event, Value, Part>;
 /**
  * Defines a view of a live stream, which needs no data node. The items of different producers are
@@ -172,9 +187,16 @@ export function defineView<Event, Value, Part = Event>(
  * It needs `acceptPartial: true`, because it cannot know what a producer has sent that has ended or
  * cannot be reached. For an exact result, record the stream into an event log, and fold that.
  */
-export function defineView<Item, Value, Part = Item>(
+export function defineView<
+  Item,
+  Value,
+  Given extends ViewOptionName = never,
+  Part = DefaultPart<Item, Given>,
+>(
   name: string,
   options: ViewOptions<StreamDefinition<Item, never>, Item, Value, ItemOrigin, Part> & {
+    readonly [Name in Given]?: unknown;
+  } & {
     readonly acceptPartial: true;
   },
 ): StreamViewDefinition<Item, Value, Part>;
