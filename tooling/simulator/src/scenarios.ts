@@ -17,6 +17,7 @@ import { rollout } from "../../../packages/store/test/data-node/simulation/rollo
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
 import { groupOutput } from "../../../packages/store/test/event-log/simulation/group-output.ts";
+import { splitViews } from "../../../packages/store/test/event-log/simulation/split-views.ts";
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
 import { interruptions } from "../../../packages/store/test/jobs/queue/simulation/interruptions.ts";
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
@@ -91,6 +92,7 @@ const solitary: readonly Workload[] = [
   webClients,
   webStores,
   groupOutput,
+  splitViews,
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
   sequencer,

@@ -38,6 +38,7 @@ const summaries: Readonly<Record<string, string>> = {
     "Fenced and aborted commands, an overload, and observers beside a member that is catching up",
   shop: "A shop whose workflows go through deploys, a bad release and its rollback",
   "slow-links": "Streams and calls on a link of 1 Mbit/s, and on a link that turns slow",
+  "split-views": "Views of logs and streams that split their events, and whose functions throw",
   streams: "Streams, their late consumers and consumer groups",
   topics: "Topics and presence",
   updates: "Bursts of update calls of one key, with callbacks that misbehave",

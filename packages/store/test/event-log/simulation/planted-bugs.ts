@@ -41,3 +41,23 @@ export const groupOutputBugs: readonly PlantedBug[] = [
     seed: 2,
   },
 ];
+
+/** Bugs that the model of views with `flatMap` must find. */
+export const splitViewBugs: readonly PlantedBug[] = [
+  {
+    name: "shared-view-part",
+    bug: "the parts of an event are folded without being copied",
+    patches: [{ from: "const part = copyEvent(original);", to: "const part = original;" }],
+    violation: /view.* differs from its model/,
+    seed: 1,
+  },
+  {
+    name: "early-view-part",
+    bug: "a part is folded before the keys of the later parts are known",
+    patches: [
+      { from: "parts.push({ key, part, info });", to: "this.#foldPart({ key, part, info });" },
+    ],
+    violation: /view.* differs from its model/,
+    seed: 1,
+  },
+];
