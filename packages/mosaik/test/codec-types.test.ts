@@ -20,6 +20,7 @@ test("a codec for any value keeps the types of a definition", () => {
   defineView("count", {
     from,
     codec,
+    acceptPartial: true,
     initial: () => ({ count: 0 }),
     reduce(entry) {
       expectTypeOf(entry).toEqualTypeOf<{ count: number }>();

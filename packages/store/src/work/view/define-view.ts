@@ -1,4 +1,4 @@
-import { type Codec, type PeerId, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, type CodecOption, type PeerId, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
@@ -102,15 +102,18 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
    * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson, which
    * restores neither two references to one object nor an object without a prototype.
    */
-  readonly codec?: Codec<Value>;
+  readonly codec?: CodecOption<Value, Value>;
 }
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<From, Event, Value, Info, Part = Event>
-  extends Required<Omit<ViewOptions<From, Event, Value, Info, Part>, "version" | "flatMap">>,
+  extends Required<
+      Omit<ViewOptions<From, Event, Value, Info, Part>, "version" | "flatMap" | "codec">
+    >,
     Pick<ViewOptions<From, Event, Value, Info, Part>, "flatMap"> {
   readonly name: string;
   readonly version: number | undefined;
+  readonly codec: Codec<Value>;
 }
 
 /** The definition of a view of an event log. */
@@ -225,7 +228,7 @@ export function defineView<From, Event, Value, Info, Part>(
   for (const [option, value] of Object.entries({ ...splitting, key, initial, reduce }))
     checkType(`${option} of the view "${name}"`, "a function", value, typeof value === "function");
   if (version !== undefined) checkInteger("the version of a view", version, 0, 0xffff);
-  const codec = options.codec ?? (superjsonCodec as Codec<Value>); // the result of `reduce` must fit it
+  const codec = (options.codec ?? superjsonCodec) as Codec<Value>; // the result of `reduce` must fit it
   if (isStream(from) && !acceptPartial) {
     throw new TypeError(
       `the view "${name}" needs acceptPartial: true, because a view of a live stream cannot know whether it has all items; ` +
