@@ -191,6 +191,12 @@ it("a schema that only checks runs once, even if it strips a field", () => {
   expect(isName).toHaveBeenCalledOnce();
 });
 
+it("a parser that returns its input does not get the caller's object sent", () => {
+  const Visit = z.withParser(z.object({ at: z.date() }), (value) => value);
+  const visit = Object.freeze({ at: new Date(0) });
+  expect(sharedPositions(prepareValue(Visit, superjsonCodec, visit), visit)).toEqual([]);
+});
+
 describe("with and without the guards", () => {
   const codecs = fc.constantFrom(superjsonCodec, jsonCodec);
   const writers = Object.entries({ prepareValue, encodeOutput });

@@ -26,6 +26,8 @@ export function validateUnguarded<Output>(
   if (!summary.onlyChecks) return undefined;
   const result = validate(schema, input);
   if (!result.ok) return undefined;
+  // A parser that a compiler has put in place of Zod's may return the caller's own object.
+  if (typeof input === "object" && result.value === input) return undefined;
   const ownsDates = summary.copyDates?.(result, "value") ?? true;
   return ownsDates ? result : undefined;
 }
