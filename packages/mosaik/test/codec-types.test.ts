@@ -1,6 +1,7 @@
 import { expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import {
+  type Codec,
   definePresence,
   defineStream,
   defineTopic,
@@ -27,6 +28,17 @@ test("a codec for any value keeps the types of a definition", () => {
       return entry;
     },
   });
+});
+
+test("a codec for one type gives its type to the entries of a view", () => {
+  const Latest = defineView("latest", {
+    from: defineStream("readings", { schema }),
+    codec: codec as Codec<number[]>, // it stands for a codec of the application
+    acceptPartial: true,
+    initial: () => [],
+    reduce: (entry, { celsius }) => [...entry.slice(-9), celsius],
+  });
+  expectTypeOf(Latest.initial).returns.toEqualTypeOf<number[]>();
 });
 
 test("a codec for one type gives its type to a stream without a schema, and must fit a schema", () => {

@@ -1,4 +1,4 @@
-import { type Codec, type CodecOption, type PeerId, superjsonCodec } from "@mosaik/primitives";
+import { type Codec, type PeerId, superjsonCodec } from "@mosaik/primitives";
 import {
   checkDefineArguments,
   checkInteger,
@@ -46,7 +46,8 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
    * keys each fold, and an empty array ignores the event. Readers see all parts of an event or none,
    * unless `initial` or `reduce` throws. Default: events are not split.
    *
-   * Write it above `key` and `reduce`, because TypeScript infers their types from top to bottom.
+   * Instances of classes are not copied, so give each part its own if `reduce` changes them.
+   * Write `flatMap` above `key` and `reduce`, because TypeScript infers their types from top to bottom.
    *
    * @example
    * ```ts
@@ -102,7 +103,7 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
    * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson, which
    * restores neither two references to one object nor an object without a prototype.
    */
-  readonly codec?: CodecOption<Value, Value>;
+  readonly codec?: Codec<Value> | Codec; // the second keeps a codec for any value from making the entries `unknown`
 }
 
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
