@@ -166,6 +166,22 @@ it("a stream that has lost its beginning between two attempts is refused", () =>
     await expect(retry).rejects.toThrow("already been read");
   }));
 
+it("a stream whose header was read is also refused once it has lost data between two attempts", () =>
+  inCluster(async (cluster) => {
+    const { functions } = await cluster.node();
+    const { stream, end } = nodeStream();
+    stream.read();
+    stream.push("second");
+    let counted = 0;
+    stream.on("data", () => counted++);
+    await expect(functions.call(Upload, stream, { timeoutMs: 100 })).rejects.toThrow();
+    await cluster.until(() => counted > 0);
+    functions.serve(Upload, countAll);
+    const retry = functions.call(Upload, stream);
+    end();
+    await expect(retry).rejects.toThrow("already been read");
+  }));
+
 it("the lines of a readline interface wait for the call's handler, but its error does not", () =>
   inCluster(async (cluster) => {
     const { functions } = await cluster.node();

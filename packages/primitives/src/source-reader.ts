@@ -14,6 +14,7 @@ interface NodeStream extends NodeEmitter {
   readonly readableFlowing?: boolean | null;
   readonly readableDidRead?: boolean;
   readonly readableEnded?: boolean;
+  once(event: "data", listener: () => void): unknown;
   destroy(): unknown;
 }
 
@@ -69,7 +70,7 @@ export function holdStream(
   else if (!isNodeStream(value)) return undefined;
   else if (value.errored) onError(value.errored);
   value.on("error", onError);
-  if (isNodeStream(value) && !value.readableDidRead) passedUnread.add(value);
+  if (isNodeStream(value)) watchForOtherReaders(value);
   const isHeld = isNodeStream(value) && mayBeHeld(value);
   if (isHeld) value.on("readable", ignore); // A stream with such a listener does not flow.
   return {
@@ -90,13 +91,19 @@ function mayBeHeld(stream: NodeStream): boolean {
 /** The streams and generators that were taken over. To a second reader, they would look empty. */
 const usedUp = new WeakSet<object>();
 
-/** The Node.js streams that were unread when they were passed to us, so that their owners mean all of their data. */
-const passedUnread = new WeakSet<object>();
+/** The Node.js streams for which `readableDidRead` means that somebody has read them since they were passed to us. */
+const watched = new WeakSet<object>();
+
+function watchForOtherReaders(stream: NodeStream): void {
+  if (!stream.readableDidRead) watched.add(stream);
+  // Its owner has read a header. Only a listener drains it unasked, and without one, ours would make it flow.
+  else if (stream.listenerCount("data") > 0) stream.once("data", () => watched.add(stream));
+}
 
 /** True if data that we were meant to read has gone elsewhere, for example between two attempts. */
 function hasDrained(stream: NodeStream): boolean {
   if (!stream.readableDidRead) return false;
-  return stream.readableEnded === true || passedUnread.has(stream);
+  return stream.readableEnded === true || watched.has(stream);
 }
 
 /**
