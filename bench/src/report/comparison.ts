@@ -11,8 +11,10 @@ interface Row {
   readonly rate: string;
   /** The side to compare with, and what the table calls it. */
   readonly peer: readonly [side: string, title: string];
-  readonly isInReadme?: boolean;
 }
+
+/** Where the figures of a row come from. */
+type Source = Pick<Row, "subject" | "case">;
 
 const etcd = ["etcd", "etcd"] as const;
 const nats = ["nats", "NATS"] as const;
@@ -31,13 +33,12 @@ const topics = { subject: "topics", rate: "MessagesPerSecond", case: "rate-objec
 const streams = { subject: "streams", rate: "ItemsPerSecond" };
 
 const rows: readonly Row[] = [
-  { task: "Jobs, added 64 at a time", ...speed, case: "jobs-64", peer: bullmq, isInReadme: true },
+  { task: "Jobs, added 64 at a time", ...speed, case: "jobs-64", peer: bullmq },
   {
     task: "Jobs with ids, added 64 at a time",
     ...speed,
     case: "jobs-64-ids",
     peer: bullmq,
-    isInReadme: true,
   },
   { task: "Jobs of 200 kB", ...speed, case: "jobs-large", peer: bullmq },
   { task: "Jobs, run from a backlog", ...speed, case: "job-drain", peer: bullmq },
@@ -47,7 +48,6 @@ const rows: readonly Row[] = [
     ...speed,
     case: "jobs-64-replicated",
     peer: threeBullmq,
-    isInReadme: true,
   },
   {
     task: "Replicated jobs, added 64 at a time",
@@ -60,14 +60,13 @@ const rows: readonly Row[] = [
     ...speed,
     case: "jobs-1-replicated",
     peer: threeBullmq,
-    isInReadme: true,
   },
-  { task: "Map writes, 128 at a time", ...speed, case: "set-128", peer: redis, isInReadme: true },
-  { task: "Map writes, one at a time", ...speed, case: "set-1", peer: redis, isInReadme: true },
+  { task: "Map writes, 128 at a time", ...speed, case: "set-128", peer: redis },
+  { task: "Map writes, one at a time", ...speed, case: "set-1", peer: redis },
   { task: "Map writes of 200 kB", ...speed, case: "set-large", peer: redis },
   { task: "Map writes inside the data node", ...speed, case: "set-1-embedded", peer: redis },
   { task: "Map reads, 16 at a time", ...speed, case: "get-16", peer: redis },
-  { task: "Map reads, one at a time", ...speed, case: "get-1", peer: redis, isInReadme: true },
+  { task: "Map reads, one at a time", ...speed, case: "get-1", peer: redis },
   { task: "Map reads inside the data node", ...speed, case: "get-1-embedded", peer: redis },
   { task: "One counter, 16 processes", ...speed, case: "counter", peer: redis },
   { task: "Replicated map writes, 128 at a time", ...data, case: "writes-128", peer: etcd },
@@ -76,7 +75,6 @@ const rows: readonly Row[] = [
     ...speed,
     case: "set-1-replicated",
     peer: etcd,
-    isInReadme: true,
   },
   {
     task: "Replicated map writes, one at a time",
@@ -97,7 +95,6 @@ const rows: readonly Row[] = [
     ...speed,
     case: "busy-transactions",
     peer: ["postgres", "PostgreSQL with a synchronous standby"],
-    isInReadme: true,
   },
   { task: "Taking and releasing a replicated lock", ...data, case: "usual-lock", peer: etcd },
   {
@@ -106,12 +103,11 @@ const rows: readonly Row[] = [
     rate: "PerSecond",
     case: "commands",
     peer: ["hashicorp", "hashicorp/raft"],
-    isInReadme: true,
   },
-  { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats, isInReadme: true },
+  { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: nats },
   { task: "Calls, 64 at a time", ...calls, case: "pending-64", peer: ["moleculer", "Moleculer"] },
   { task: "Calls, one at a time", ...calls, case: "pending-1", peer: ["moleculer", "Moleculer"] },
-  { task: "Pub/sub, objects of 100 bytes", ...topics, peer: redis, isInReadme: true },
+  { task: "Pub/sub, objects of 100 bytes", ...topics, peer: redis },
   { task: "Pub/sub, objects of 100 bytes", ...topics, peer: nats },
   { task: "Stream, objects of 64 bytes", ...streams, case: "typed-text-64-1to1", peer: nats },
   {
@@ -146,11 +142,10 @@ const rows: readonly Row[] = [
   },
   { task: "Appending events of 1 kB, one at a time", ...logs, case: "append-1", peer: jetStream },
   {
-    task: "Appending and handling events of 1 kB",
+    task: "Appending and handling replicated events of 1 kB",
     ...logs,
     case: "events-256",
     peer: jetStream,
-    isInReadme: true,
   },
   {
     task: "Appending and handling the events of one key",
@@ -160,7 +155,22 @@ const rows: readonly Row[] = [
   },
 ];
 
-const readmeRows = rows.filter(({ isInReadme }) => isInReadme);
+/** The rows of the README, in its order. Each is the first row of its case. */
+const readmeRows = [
+  "typed-text-64-1to1",
+  "dated-rows-20-1to1",
+  "commands",
+  "events-256",
+  "pending-64",
+  "jobs-64",
+  "jobs-1-replicated",
+  "set-1-replicated",
+  "get-1",
+].map((name) => {
+  const row = rows.find((one) => one.case === name);
+  if (row === undefined) throw new RangeError(`no row has the case ${name}`);
+  return row;
+});
 
 const latencyRows: readonly Row[] = [
   { task: "One server", ...speed, case: "job-latency", peer: bullmq },
@@ -215,7 +225,18 @@ export function readmeTable(): string {
   return ["| Task | Compared with | Ratio | Range |\n|---|---|--:|--:|", ...lines].join("\n");
 }
 
-function figureCell(row: Row, figure: string, divisor = 1): string {
+/** The README's sentence on failover. */
+export function failoverSentence(): string {
+  const gapOf = (name: string, side: string): string =>
+    `${figureCell({ subject: "failover", case: name }, `${side}GapMs`)} ms`;
+  return (
+    `When a leader is killed, [writes pause](docs/benchmarks/failover.md) for ${gapOf("killed", "ours")} (etcd: ${gapOf("killed", "etcd")}), ` +
+    `and when it is cut off, for ${gapOf("cut-off", "ours")} (etcd: ${gapOf("cut-off", "etcd")}). ` +
+    "These are medians with etcd's timings on both sides: a heartbeat every 100 ms, and an election after 1 to 2 seconds."
+  );
+}
+
+function figureCell(row: Source, figure: string, divisor = 1): string {
   const values = valuesOf(runsOf(row), figure);
   // Two digits are all that runs on one machine agree on.
   return values.length === 0 ? "" : formatNumber(Number((median(values) / divisor).toPrecision(2)));
@@ -244,10 +265,10 @@ function ratioCells(row: Row): string {
   return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${ratios.length === 1 ? "one run" : range}`;
 }
 
-function measurementOf(row: Row): Measurement | undefined {
+function measurementOf(row: Source): Measurement | undefined {
   return readResults(row.subject).find(({ cases }) => row.case in cases);
 }
 
-function runsOf(row: Row): Runs {
+function runsOf(row: Source): Runs {
   return measurementOf(row)?.cases[row.case] ?? [];
 }

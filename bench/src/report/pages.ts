@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Subject, subjects } from "../subjects.ts";
-import { comparisonTables, readmeTable } from "./comparison.ts";
+import { comparisonTables, failoverSentence, readmeTable } from "./comparison.ts";
 import { type Measurement, readResults } from "./results.ts";
 import { caseSection } from "./tables.ts";
 
@@ -16,7 +16,7 @@ export function writePages(): void {
     replaceGenerated(join(docs, "benchmarks", `${name}.md`), reportOf(name, subject));
   }
   replaceGenerated(join(docs, "compare.md"), comparisonTables());
-  replaceGenerated(join(docs, "../README.md"), readmeTable());
+  replaceGenerated(join(docs, "../README.md"), `${readmeTable()}\n\n${failoverSentence()}`);
 }
 
 function reportOf(name: string, subject: Subject): string {
