@@ -61,6 +61,23 @@ test("seats: bookings outlive the leader, which catches up when it is started ag
   await restarted.said(bookings);
 });
 
+test("sales: a late view has the sales of a shop that has gone, also after the recorder's crash", async (context) => {
+  const start = starterOf(context, "sales", { MOSAIK_MDNS: "45384" });
+  const [shop, recorder, early] = [start("shop"), start("recorder"), start()];
+  const [, seen] = await early.said(/Bonn: ((?:[3-9]|\d\d+)00) cents\n/);
+  for (const { kill } of [shop, recorder]) kill();
+  await Promise.all([shop.ended, recorder.ended]);
+
+  start("recorder");
+  const late = start();
+  const [line, replayed] = await late.said(/Bonn: (\d+) cents\n/);
+  expect(Number(replayed)).toBeGreaterThanOrEqual(Number(seen));
+  await early.said(new RegExp(line));
+
+  start("shop");
+  await late.said(new RegExp(`Bonn: (?!${replayed} )`));
+});
+
 test("documents: notes that several people write are the same everywhere, also for latecomers", async (context) => {
   const start = starterOf(context, "documents");
   const ann = start();

@@ -8,9 +8,10 @@ const file = join(import.meta.dirname, "quickstart.ts");
 test.each([
   ["README.md", "hello-stream.ts"],
   ["README.md", "seats.ts"],
-  ["README.md", "quickstart.ts"],
+  ["README.md", "sales.ts"],
   ["docs/README.md", "hello-stream.ts"],
-  ["docs/README.md", "quickstart.ts"],
+  ["docs/README.md", "seats.ts"],
+  ["docs/README.md", "sales.ts"],
   ["docs/start.md", "quickstart.ts"],
 ])("%s shows %s, letter for letter", (page, program) => {
   const read = (...path: string[]) => readFileSync(join(import.meta.dirname, ...path), "utf8");

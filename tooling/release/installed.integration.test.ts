@@ -50,13 +50,13 @@ async function project(name: string, ...lines: readonly string[]): Promise<strin
   return home;
 }
 
-/** The README's job queue, whose first line names its file and what to install. */
-const readme = await readFile(join(root, "README.md"), "utf8");
-const [, program = "", programFile = "", readmePackages = ""] =
-  /```ts\n(\/\/ (mails\.mts) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(readme) ?? [];
+/** The job queue of "Get started", whose first line names its file and what to install. */
+const startPage = await readFile(join(root, "docs/start.md"), "utf8");
+const [, program = "", programFile = "", startPackages = ""] =
+  /```ts\n(\/\/ (mails\.mts) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(startPage) ?? [];
 
-/** Starts the README's program and its worker, as in two terminals. Returns the first three mails that were sent. */
-async function followReadme(home: string, mdnsPort: string): Promise<string[]> {
+/** Starts the quickstart and its worker, as in two terminals. Returns the first three mails that were sent. */
+async function runQuickstart(home: string, mdnsPort: string): Promise<string[]> {
   await writeFile(join(home, programFile), program);
   const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: mdnsPort };
   const start = (...args: readonly string[]) =>
@@ -81,21 +81,21 @@ async function followReadme(home: string, mdnsPort: string): Promise<string[]> {
 
 // The folder of npm is completely empty, which makes it CommonJS. `pnpm init` creates an ES module project.
 describe.each([
-  { manager: "npm", lines: [`npm install ${readmePackages}`], mdnsPort: "45354" },
+  { manager: "npm", lines: [`npm install ${startPackages}`], mdnsPort: "45354" },
   {
     manager: "pnpm",
-    lines: [pnpmInit, `pnpm add ${readmePackages}`],
+    lines: [pnpmInit, `pnpm add ${startPackages}`],
     mdnsPort: "45355",
   },
-])("the README's packages, installed by $manager", ({ manager, lines, mdnsPort }) => {
+])("the quickstart's packages, installed by $manager", ({ manager, lines, mdnsPort }) => {
   let home = "";
 
   beforeAll(async () => {
-    home = await project(`readme-${manager}`, ...lines);
+    home = await project(`quickstart-${manager}`, ...lines);
   }, installMs);
 
-  it("run the README's program", async () => {
-    expect(await followReadme(home, mdnsPort)).toEqual(
+  it("run the quickstart", async () => {
+    expect(await runQuickstart(home, mdnsPort)).toEqual(
       [1, 2, 3].map((n) => `sent to user${n}@example.com`),
     );
   });
@@ -161,7 +161,7 @@ describe("the published declarations, without `skipLibCheck`", () => {
       `@types/node@${devDependencies["@types/node"]}`,
       "@opentelemetry/api", // the optional peer dependency of `mosaik/opentelemetry`
     ];
-    const add = `pnpm add ${readmePackages} ${others.join(" ")}`;
+    const add = `pnpm add ${startPackages} ${others.join(" ")}`;
     home = await project("declarations", pnpmInit, add);
     await writeFile(join(home, programFile), program);
     const manifest = await readFile(join(home, "node_modules/mosaik/package.json"), "utf8");
@@ -180,7 +180,7 @@ describe("the published declarations, without `skipLibCheck`", () => {
   // On each change, TypeScript 7 checks all declarations here, and TypeScript 6 compiles the NestJS project of
   // `loading.integration.test.ts` and the backend template against them.
   for (const compiler of Object.keys(compilers)) {
-    it(`have no error in the README's program or in any entry point of mosaik, according to ${compiler}`, {
+    it(`have no error in the quickstart or in any entry point of mosaik, according to ${compiler}`, {
       timeout: installMs,
       tags: compiler === "typescript6" ? ["nightly"] : [],
     }, async () => {
