@@ -1,6 +1,10 @@
 /**
- * The replicated data of a network: maps, sets, lists, cells and priority queues, with TTL, watches,
- * local replicas, transactions and locks, and the data nodes that store them. Job queues are in
+ * The store replays streams for late consumers, and folds them into views. `node.streams.record`
+ * appends a stream to an event log (`@mosaik/store/event-log`), and `node.views.fold` reduces that
+ * log to one value per key (`@mosaik/store/views`).
+ *
+ * This entry point has the data nodes that keep those logs, and the collections that they also
+ * keep, with TTL, watches, local replicas, transactions and locks. Job queues are in
  * `@mosaik/store/jobs`.
  *
  * Define a collection with {@link defineMap}, {@link defineSet}, {@link defineList},
