@@ -211,7 +211,8 @@ export function isPlainJson(value: unknown, depthLeft: number = codecDepthMax): 
  * `TypeError`.
  *
  * Received bytes are a view into a network buffer of 16 KiB or more. If you keep them for long,
- * copy them with `bytes.slice()`, or they keep that whole buffer in memory.
+ * copy them with `bytes.slice()`, or they keep that whole buffer in memory. Also copy them before
+ * you transfer them to a thread, because a transfer empties the other items in that buffer.
  *
  * @example
  * ```ts

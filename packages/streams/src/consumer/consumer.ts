@@ -158,7 +158,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   }
 
   /**
-   * Waits for the next item. Aborting the wait does not lose an item.
+   * Waits for the next item. Aborting the wait does not lose an item. Use `signal` for a timeout,
+   * because a call that has lost a `Promise.race` still takes the next item.
    *
    * @returns The item, or `undefined` once the consumer is closed and all of its items have been
    * read.
@@ -258,7 +259,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
 
   /**
    * Returns a `ReadableStream` of the items, with backpressure. Canceling the stream closes
-   * the consumer. For a Node.js stream, use `Readable.fromWeb(consumer.readable())`.
+   * the consumer. For a Node.js stream, use
+   * `Readable.fromWeb(consumer.readable(), { objectMode: true })`.
    *
    * @example
    * ```ts

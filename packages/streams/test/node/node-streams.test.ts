@@ -5,21 +5,22 @@ import { expect, it } from "vitest";
 import { defineStream } from "../../src/index.ts";
 import { inCluster } from "../cluster.ts";
 
-const Texts = defineStream<string>("texts");
+const Orders = defineStream<{ id: number }>("orders");
 
 it("streams of Node read and write items through them", () =>
   inCluster(async (cluster) => {
     const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
-    const producer = n0.streams.produce(Texts);
-    const consumer = n1.streams.consume(Texts);
+    const producer = n0.streams.produce(Orders);
+    const consumer = n1.streams.consume(Orders);
     await cluster.within(3_000, producer.when.subscribed());
     const target = Writable.fromWeb(producer.writable(), { objectMode: true });
-    await pipeline(Readable.from(["a", "b"]), target);
+    await pipeline(Readable.from([{ id: 1 }]), target);
+    await pipeline(Readable.from([{ id: 2 }]), producer.writable());
     const readable = consumer.readable() as ReadableStream; // Node's types differ from the DOM's
-    const received: string[] = [];
-    for await (const text of Readable.fromWeb(readable, { objectMode: true })) {
-      received.push(text);
+    const received: unknown[] = [];
+    for await (const order of Readable.fromWeb(readable, { objectMode: true })) {
+      received.push(order);
       if (received.length === 2) break;
     }
-    expect(received).toEqual(["a", "b"]);
+    expect(received).toEqual([{ id: 1 }, { id: 2 }]);
   }));
