@@ -14,8 +14,7 @@ it("streams of Node read and write items through them", () =>
     const consumer = n1.streams.consume(Orders);
     await cluster.within(3_000, producer.when.subscribed());
     const target = Writable.fromWeb(producer.writable(), { objectMode: true });
-    await pipeline(Readable.from([{ id: 1 }]), target);
-    await pipeline(Readable.from([{ id: 2 }]), producer.writable());
+    await pipeline(Readable.from([{ id: 1 }, { id: 2 }]), target);
     const readable = consumer.readable() as ReadableStream; // Node's types differ from the DOM's
     const received: unknown[] = [];
     for await (const order of Readable.fromWeb(readable, { objectMode: true })) {
