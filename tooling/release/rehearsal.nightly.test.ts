@@ -1,9 +1,10 @@
 // A rehearsed release: `pnpm release:rehearse`. It versions a copy of the repository, and publishes it through
 // changesets to a registry on loopback. On each change, `installed.integration.test.ts` checks what users get.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { checkBinary, saveRecipe } from "./src/binary.ts";
 import { publishCopy, publishPatch } from "./src/publish.ts";
 import { type Registry, startRegistry } from "./src/registry.ts";
 import { run } from "./src/run.ts";
@@ -68,6 +69,18 @@ describe("the release", () => {
     expect(await mosaik("version")).toMatchObject({ mosaik: versions.get("@mosaik/cli") });
     const { findings } = await mosaik("doctor", "--timeout", "1s");
     expect(findings).toContainEqual(expect.objectContaining({ check: "packages", level: "ok" }));
+  });
+
+  it("can be compiled into one binary, which is a data node that survives a kill", {
+    timeout: installMs,
+  }, async () => {
+    const project = await mkdtemp(join(folder, "binary-"));
+    await asUser("npm install mosaik zod", project);
+    await asUser(await saveRecipe(project), project);
+    const binary = join(await mkdtemp(join(folder, "machine-")), "shop");
+    await rename(join(project, "shop"), binary);
+    await rm(project, { recursive: true }); // the binary may know the paths of its sources
+    await checkBinary(binary);
   });
 });
 
