@@ -1,7 +1,7 @@
 // Runs one tier of tests. README.md in this folder says which test belongs to which tier.
 //
 //   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
-//   pnpm check              lint, types, and unused exports and dependencies
+//   pnpm check              lint, types, unused exports and dependencies, and the rules of tooling/tidy
 //   pnpm test:slow          the unit tests that are tagged "slow"
 //   pnpm test:integration   the tests with processes, sockets, packed packages and browsers
 //   pnpm test:nightly       the upgrade, and the checks by outside validators
@@ -71,7 +71,8 @@ const unused: Step = {
   program: tools.knip,
   args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
 };
-const checks = [lint, typecheck, unused];
+const tidy: Step = { name: "tidy", program: "tooling/tidy/main.ts", args: [] };
+const checks = [lint, typecheck, unused, tidy];
 
 const bundle: Step = {
   name: "bundle",
