@@ -132,7 +132,11 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
     checkOptions("workInThreads()", options, { ...workOptions, maxHeapBytes: true });
     const init = this.#workerInit(options);
     const maxHeapBytes = options?.maxHeapBytes;
-    if (maxHeapBytes !== undefined) checkInteger("maxHeapBytes", maxHeapBytes, threadHeapBytesMin);
+    if (maxHeapBytes !== undefined) {
+      checkInteger("maxHeapBytes", maxHeapBytes, threadHeapBytesMin);
+      if ("Bun" in globalThis)
+        throw new TypeError("Bun cannot enforce maxHeapBytes: leave it out, or use Node.js");
+    }
     const threads = new ThreadPool({
       context: this.#client.context,
       queue: this.name,

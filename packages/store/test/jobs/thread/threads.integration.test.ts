@@ -153,6 +153,13 @@ test("the crash of a thread is an interruption", async () => {
   await expect(queue.add("facts", { id: job.id, replace: true })).rejects.toThrow("interrupted");
 });
 
+test("a limit on the heap is refused in Bun, which would ignore it", async (context) => {
+  const { queue } = await start();
+  Reflect.set(globalThis, "Bun", {});
+  context.onTestFinished(() => void Reflect.deleteProperty(globalThis, "Bun"));
+  expect(() => queue.workInThreads(handler, { maxHeapBytes: 2 ** 26 })).toThrow("cannot enforce");
+});
+
 test("each kind of crash costs its own job one attempt, and no other job anything", async () => {
   const { queue, threadOfJob, untilProgress } = await start();
   const worker = queue.workInThreads(handler, { concurrency: 2, maxHeapBytes: 64 * 2 ** 20 });

@@ -38,7 +38,8 @@ export interface ThreadWorkOptions extends Omit<WorkOptions, "replayEveryStep"> 
   /**
    * The limit of each thread's JavaScript heap, in bytes, at least 16 MiB. A handler that exceeds it
    * fails its attempt. Buffers and the memory of native addons do not count, and
-   * `--max-old-space-size` overrides it. Default: the limit of the main thread.
+   * `--max-old-space-size` overrides it. In Bun, which cannot enforce it, it is a `TypeError`.
+   * Default: the limit of the main thread.
    */
   readonly maxHeapBytes?: number | undefined;
 }
