@@ -192,7 +192,7 @@ it("a schema that only checks runs once, even if it strips a field", () => {
 });
 
 it("a parser that returns its input does not get the caller's object sent", () => {
-  const Visit = z.withParser(z.object({ at: z.date() }), (value) => value);
+  const Visit = z.withParser(z.object({ at: z.date() }), (value) => value as { at: Date });
   const visit = Object.freeze({ at: new Date(0) });
   expect(sharedPositions(prepareValue(Visit, superjsonCodec, visit), visit)).toEqual([]);
 });
