@@ -13,8 +13,8 @@ const Revenue = defineView("revenue", {
 });
 
 const role = process.argv[2];
-const dir = role === "recorder" ? "./sales" : undefined; // only the recorder stores anything
-const node = await createNode({ network: "sales", dir });
+const storage = role === "recorder" ? { dir: "./sales" } : {};
+const node = await createNode({ network: "sales", ...storage });
 
 if (role === "shop") {
   const sales = node.streams.produce(Sales, { recent: { items: 1_000 } });
