@@ -230,7 +230,7 @@ export function failoverSentence(): string {
   const gapOf = (name: string, side: string): string =>
     `${figureCell({ subject: "failover", case: name }, `${side}GapMs`)} ms`;
   return (
-    `When a leader is killed, [writes pause](docs/benchmarks/failover.md) for ${gapOf("killed", "ours")} (etcd: ${gapOf("killed", "etcd")}), ` +
+    `When the leading data node is killed, [writes pause](docs/benchmarks/failover.md) for ${gapOf("killed", "ours")} (etcd: ${gapOf("killed", "etcd")}), ` +
     `and when it is cut off, for ${gapOf("cut-off", "ours")} (etcd: ${gapOf("cut-off", "etcd")}). ` +
     "These are medians with etcd's timings on both sides: a heartbeat every 100 ms, and an election after 1 to 2 seconds."
   );

@@ -27,7 +27,7 @@ export async function saveRecipe(project: string): Promise<string> {
   const [program = "", handler = "", command = ""] = blocks;
   await writeFile(join(project, "shop.ts"), program);
   await writeFile(join(project, "render.ts"), handler);
-  return command.trim();
+  return command.replaceAll(/\\\n */g, "").trim();
 }
 
 /** Runs the binary as a data node in its folder, and checks that it keeps its data and runs jobs across a kill. */
