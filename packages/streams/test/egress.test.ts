@@ -49,3 +49,22 @@ it("the limit of a producer is kept over ten seconds, in equal shares", () =>
     expect(Math.abs(total / 9_996_000 - 1)).toBeLessThan(0.05);
     for (const bytes of received) expect(Math.abs(bytes / (total / 4) - 1)).toBeLessThan(0.05);
   }));
+
+it.each([{ bytesPerSecond: 100_000 }, { bytesPerSecondEach: 100_000 }])(
+  "a consumer that waits seconds for each item under %j is not too slow",
+  (egress) =>
+    inCluster(async (cluster) => {
+      const [first, second] = await Promise.all([cluster.node(), cluster.node()]);
+      // With recent items, a producer may go on without its only consumer.
+      const producer = first.streams.produce(Bytes, { egress, recent: { items: 1 } });
+      const received: unknown[] = [];
+      void (async () => {
+        for await (const item of second.streams.consume(Bytes)) received.push(item[0]);
+      })();
+      await cluster.within(3_000, producer.when.subscribed());
+      const numbers = Array.from({ length: 24 }, (_, number) => number);
+      for (const number of numbers) await producer.send(new Uint8Array(500_000).fill(number));
+      await cluster.sleep(120_000);
+      expect(received).toEqual(numbers);
+    }),
+);
