@@ -10,9 +10,11 @@ function byteBudget(perSecond: number, nowMs: number): TokenBucket {
   return new TokenBucket({ perSecond, burst: (perSecond / 1_000) * egressBurstMs, nowMs });
 }
 
-/** The time until an empty budget is half full again, so that few timers send many bytes each. */
-function refillMs(budget: TokenBucket, nowMs: number): number {
-  return budget.waitMs(nowMs, budget.burst / 2);
+/** Waits until an empty budget is half full again, so that few timers send many bytes each. */
+function afterRefill(clock: Clock, budget: TokenBucket, run: () => void): Timer {
+  const waitMs = budget.waitMs(clock.monotonic(), budget.burst / 2);
+  clock.preventSkips?.(waitMs); // the test kit would take this timer for a heartbeat
+  return clock.after(waitMs, run);
 }
 
 /**
@@ -84,7 +86,7 @@ export class SharedEgress {
     while (this.#waiting.size > 0) {
       const now = this.#clock.monotonic();
       if (this.#budget.available(now) <= 0) {
-        this.#clock.after(refillMs(this.#budget, now), () => this.#serve());
+        afterRefill(this.#clock, this.#budget, () => this.#serve());
         return;
       }
       const sender = this.#leastServed();
@@ -155,11 +157,14 @@ export class Pace {
     const own = this.#budget?.available(now) ?? Number.POSITIVE_INFINITY;
     const isEarly = now < this.#nextAtMs;
     if (!isEarly && own > 0) return Math.min(own, this.#limits.shared?.allowance(this) ?? own);
-    const waitMs = isEarly || !this.#budget ? this.#nextAtMs - now : refillMs(this.#budget, now);
-    this.#timer = this.#clock.after(waitMs, () => {
+    const wake = (): void => {
       this.#timer = undefined;
       this.onReady();
-    });
+    };
+    this.#timer =
+      isEarly || !this.#budget
+        ? this.#clock.after(this.#nextAtMs - now, wake)
+        : afterRefill(this.#clock, this.#budget, wake);
     return 0;
   }
 
