@@ -4,7 +4,7 @@
 /** What we use of a Node.js `EventEmitter`, which browsers cannot import. */
 interface NodeEmitter {
   on(event: "error" | "readable", listener: (error: unknown) => void): unknown;
-  off(event: "error" | "readable", listener: (error: unknown) => void): unknown;
+  off(event: "error" | "readable" | "data", listener: (error: unknown) => void): unknown;
   listenerCount(event: "data"): number;
 }
 
@@ -97,7 +97,14 @@ const watched = new WeakSet<object>();
 function watchForOtherReaders(stream: NodeStream): void {
   if (!stream.readableDidRead) watched.add(stream);
   // Its owner has read a header. Only a listener drains it unasked, and without one, ours would make it flow.
-  else if (stream.listenerCount("data") > 0) stream.once("data", () => watched.add(stream));
+  else if (stream.listenerCount("data") > 0) {
+    stream.off("data", noteRead); // that of an earlier attempt
+    stream.once("data", noteRead);
+  }
+}
+
+function noteRead(this: object): void {
+  watched.add(this);
 }
 
 /** True if data that we were meant to read has gone elsewhere, for example between two attempts. */
