@@ -55,6 +55,7 @@ export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
+  "packages/primitives/src/checking-schema.test.ts", // node:vm
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/watch.test.ts", // uncaught errors of the process
