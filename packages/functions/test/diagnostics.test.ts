@@ -55,7 +55,6 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
       throw new Error("a broken rule");
     };
     await expect(caller.functions.call(Half, 4, { peers })).rejects.toThrow("a broken rule");
-    await world.sleep(1_000); // a section is cached for a moment
     const { outcomes } = (await own.read(FunctionsSection)).called[Half.id] ?? {};
     expect(outcomes).toEqual({ ok: 1, HANDLER_FAILED: 1, UNKNOWN: 1 });
 

@@ -257,7 +257,6 @@ test("the gauge of producers adds up the subscriptions of all consumers of a str
   const pair = new Pair();
   return pair.run(async ({ one: hub, two: station, inspection }) => {
     const gauge = async () => {
-      await pair.world.sleep(1_000); // a section is cached for a moment
       const { mosaik_stream_producers: producers } = await inspection.read(MetricsSection);
       return producers?.numbers;
     };

@@ -285,11 +285,13 @@ export const diagnosticsLimits = {
   /** Events in one message. */
   eventsAtOnce: 256,
   /**
-   * The minimum interval between two computations of a section in milliseconds, and the maximum
-   * share of the time that they may take.
+   * The minimum interval between two computations of a section for its followers in milliseconds,
+   * and the maximum share of the time that the computations of a section may take.
    */
   freshMs: 100,
   shareMax: 0.01,
+  /** By how many milliseconds of work a section may exceed that share before reads get its cached value. */
+  sectionBurstMs: 250,
   /**
    * The share of the time that all clients together may take in the long run, and the burst in
    * milliseconds.

@@ -88,7 +88,12 @@ class Nodes {
     latencyMs: [1, 3],
   });
 
-  node(name: string, options: DiagnosticsOptions = {}, seeds: readonly string[] = []) {
+  node(
+    name: string,
+    options: DiagnosticsOptions = {},
+    seeds: readonly string[] = [],
+    clock: Clock = this.world.clock(),
+  ) {
     return this.world.settle(
       composeNode({
         network: "diagnostics",
@@ -97,7 +102,7 @@ class Nodes {
         seeds,
         authorities: [authority.peer],
         services: { tally, diagnostics: diagnostics(options) },
-        tuning: { system: { clock: this.world.clock(), random: this.world.random(name), ed25519 } },
+        tuning: { system: { clock, random: this.world.random(name), ed25519 } },
       }),
     );
   }
@@ -136,6 +141,64 @@ async function inspected(options: DiagnosticsOptions = {}) {
   const inspection = await nodes.world.settle(one.diagnostics.inspect(two.peer));
   return { ...nodes, world: nodes.world, one, two, inspection };
 }
+
+/** A node with a section that takes `costMs` to compute, and that counts how often it was computed. */
+async function withCostlySection(costMs: number) {
+  const nodes = new Nodes();
+  const { world } = nodes;
+  let computed = 0;
+  const clock = world.clock();
+  const monotonic = clock.monotonic.bind(clock);
+  clock.monotonic = () => monotonic() + computed * costMs;
+  const node = await nodes.node("costly", {}, [], clock);
+  const Costly = defineSection("costly", { version: 1, value: v.number() });
+  node.tally.context.diagnostics.addSection(Costly, () => ++computed);
+  const inspection = await world.settle(node.diagnostics.inspect(node.peer));
+  return { world, clock, read: () => inspection.read(Costly) };
+}
+
+describe("a read of a section", () => {
+  it("shows a change that was made just after another read, or after an update for a follower", async () => {
+    const { world, two, inspection } = await inspected();
+    await world.settle(inspection.follow(Tally).next());
+    for (const total of [1, 2, 3]) {
+      two.tally.total = total;
+      expect(await world.settle(inspection.read(Tally))).toMatchObject({ total });
+    }
+  });
+
+  it("is current after a computation that was slow, as on a busy machine", async () => {
+    const { world, read } = await withCostlySection(100);
+    expect(await world.settle(read())).toBe(1);
+    expect(await world.settle(read())).toBe(2);
+  });
+
+  it.each([2, 50, 400])(
+    "keeps a polled section of %i ms within its share of the time",
+    async (costMs) => {
+      const { world, clock, read } = await withCostlySection(costMs);
+      const { shareMax, sectionBurstMs } = diagnosticsLimits;
+      const startMs = clock.monotonic();
+      for (let count = 0; count < 1_000; count++) {
+        await world.settle(read());
+        await world.run(50);
+      }
+      const spentMs = costMs * (await world.settle(read()));
+      const shareMs = shareMax * (clock.monotonic() - startMs);
+      expect(spentMs).toBeGreaterThan(shareMs);
+      expect(spentMs).toBeLessThanOrEqual(shareMs + sectionBurstMs + costMs);
+    },
+  );
+
+  it("shares the computation of an asynchronous section with other reads", async () => {
+    const { world, two, inspection } = await inspected();
+    const Slow = defineSection("slow", { version: 1, value: v.number() });
+    let computed = 0;
+    two.tally.context.diagnostics.addSection(Slow, () => world.sleep(50).then(() => ++computed));
+    const reads = [inspection.read(Slow), inspection.read(Slow)];
+    expect(await world.settle(Promise.all(reads))).toEqual([1, 1]);
+  });
+});
 
 describe("an inspection", () => {
   it("reads a section that has to wait, but cannot follow it", async () => {

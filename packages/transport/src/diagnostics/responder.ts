@@ -5,7 +5,12 @@ import {
   type Logger,
   type SwitchableLogger,
 } from "@mosaik/primitives";
-import { inspectable, type MetricSnapshot, readValue } from "@mosaik/primitives/internal";
+import {
+  inspectable,
+  type MetricSnapshot,
+  readValue,
+  TokenBucket,
+} from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import {
   LogNamespacesAction,
@@ -33,6 +38,8 @@ interface SectionCache {
   readonly refresh: RefreshLimit;
   /** The limit for reads with a query, each of which has a value of its own. */
   readonly queries: RefreshLimit;
+  /** Its tokens are milliseconds of work. While some are left, a single read does not use `made`. */
+  readonly budget: TokenBucket;
   made: SectionResponse | undefined;
 }
 
@@ -98,8 +105,22 @@ export class DiagnosticsResponder {
     return Math.max(0, (limit?.freshUntilMs ?? 0) - this.#clock.monotonic());
   }
 
-  /** Reads a section. The value may have been computed a moment ago. */
+  /**
+   * Computes a section anew, unless it has used up its share of the time. An asynchronous section
+   * keeps its cache, because its cost cannot be measured.
+   */
   read(name: string, version: number, query: unknown): SectionResponse {
+    const registered = this.#sections.get(name);
+    if (registered !== undefined && query === undefined) {
+      const cache = this.#cacheOf(registered);
+      const isAffordable = cache.budget.available(this.#clock.monotonic()) > 0;
+      if (isAffordable && !(cache.made instanceof Promise)) cache.made = undefined;
+    }
+    return this.readCached(name, version, query);
+  }
+
+  /** Reads a section. The value may have been computed a moment ago. */
+  readCached(name: string, version: number, query: unknown): SectionResponse {
     const registered = this.#sections.get(name);
     if (registered?.section.version !== version) return unknownName("section", name, version);
     const asked = readValue(registered.section.query, query);
@@ -109,8 +130,12 @@ export class DiagnosticsResponder {
     const limit = query === undefined ? cache.refresh : cache.queries;
     if (query === undefined && cache.made && !limit.isDue(from)) return cache.made;
     const answer = this.#describe(registered, asked.value);
-    limit.made(from, this.#clock.monotonic());
-    if (query === undefined) cache.made = answer;
+    const to = this.#clock.monotonic();
+    limit.made(from, to);
+    if (query === undefined) {
+      cache.budget.spend(from, to - from);
+      cache.made = answer;
+    }
     return answer;
   }
 
@@ -141,6 +166,11 @@ export class DiagnosticsResponder {
     const cache = this.#caches.get(section) ?? {
       refresh: new RefreshLimit(diagnosticsLimits),
       queries: new RefreshLimit({ ...diagnosticsLimits, freshMs: 0 }),
+      budget: new TokenBucket({
+        perSecond: diagnosticsLimits.shareMax * 1_000,
+        burst: diagnosticsLimits.sectionBurstMs,
+        nowMs: this.#clock.monotonic(),
+      }),
       made: undefined,
     };
     this.#caches.set(section, cache);

@@ -344,7 +344,8 @@ export class DiagnosticsServer {
     let sent: { readonly value: Plain } | undefined;
     let late = false;
     const update = (): void => {
-      const answer = this.#refusalOf({ name, query }) ?? this.#responder.read(name, version, query);
+      const answer =
+        this.#refusalOf({ name, query }) ?? this.#responder.readCached(name, version, query);
       if (answer instanceof Promise) {
         const text = `the section ${name} can be read, but not followed`;
         return this.#fail(id, { ok: false, why: "failed", text });
