@@ -1,0 +1,7 @@
+import { describe, it } from "vitest";
+import { inCluster } from "../cluster.ts";
+import { egressStory } from "./egress-story.ts";
+
+describe("a producer keeps its bandwidth limits, and they cost no healthy consumer an item", () => {
+  it.each([1, 2, 3, 4])("seed %i", (seed) => inCluster(egressStory, { seed, latencyMs: [1, 30] }));
+});
