@@ -291,7 +291,7 @@ export const diagnosticsLimits = {
   freshMs: 100,
   shareMax: 0.01,
   /** By how many milliseconds of work a section may exceed that share before reads get its cached value. */
-  sectionBurstMs: 250,
+  sectionBurstMs: 100,
   /**
    * The share of the time that all clients together may take in the long run, and the burst in
    * milliseconds.

@@ -168,7 +168,7 @@ describe("a read of a section", () => {
   });
 
   it("is current after a computation that was slow, as on a busy machine", async () => {
-    const { world, read } = await withCostlySection(100);
+    const { world, read } = await withCostlySection(80);
     expect(await world.settle(read())).toBe(1);
     expect(await world.settle(read())).toBe(2);
   });
@@ -189,6 +189,17 @@ describe("a read of a section", () => {
       expect(spentMs).toBeLessThanOrEqual(shareMs + sectionBurstMs + costMs);
     },
   );
+
+  it("does not compute a section again that has just failed", async () => {
+    const { world, two, inspection } = await inspected();
+    const Broken = defineSection("broken", { version: 1, value: v.number() });
+    let computed = 0;
+    two.tally.context.diagnostics.addSection(Broken, () => {
+      throw new Error(`failure ${++computed}`);
+    });
+    await expect(world.settle(inspection.read(Broken))).rejects.toThrow("failure 1");
+    await expect(world.settle(inspection.read(Broken))).rejects.toThrow("failure 1");
+  });
 
   it("shares the computation of an asynchronous section with other reads", async () => {
     const { world, two, inspection } = await inspected();

@@ -164,7 +164,8 @@ export class DiagnosticsClient implements AsyncDisposable {
 
   /**
    * Reads the current value of a section. To protect itself, the node may repeat its last answer if
-   * the section is asynchronous, or if computing it keeps taking more than 1% of the node's time.
+   * the section is asynchronous, has just failed, or has used up its budget. That is 1% of the
+   * node's time, with bursts of 100 ms.
    *
    * @throws `NOT_ALLOWED` if the section has application data for which this node has no grant.
    * @throws `UNSUPPORTED` if the node does not have the section, and `HANDLER_FAILED` if it fails

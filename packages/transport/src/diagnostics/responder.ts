@@ -106,15 +106,16 @@ export class DiagnosticsResponder {
   }
 
   /**
-   * Computes a section anew, unless it has used up its share of the time. An asynchronous section
-   * keeps its cache, because its cost cannot be measured.
+   * Computes a section anew, unless it has used up its share of the time. A promise stays cached
+   * because its cost cannot be measured, and a failure because each one is logged.
    */
   read(name: string, version: number, query: unknown): SectionResponse {
     const registered = this.#sections.get(name);
     if (registered !== undefined && query === undefined) {
       const cache = this.#cacheOf(registered);
       const isAffordable = cache.budget.available(this.#clock.monotonic()) > 0;
-      if (isAffordable && !(cache.made instanceof Promise)) cache.made = undefined;
+      if (isAffordable && !(cache.made instanceof Promise) && cache.made?.ok)
+        cache.made = undefined;
     }
     return this.readCached(name, version, query);
   }
