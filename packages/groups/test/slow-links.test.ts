@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { describe, expect, inject, it } from "vitest";
-import { defineMachine, type GroupTuning, type Participation } from "../src/index.ts";
+import { defineMachine, type Group, type GroupTuning, type Participation } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { type Cluster, inCluster, testKey } from "./cluster.ts";
 
@@ -51,6 +51,20 @@ async function slowVoters(cluster: Cluster) {
   return members;
 }
 
+/** The default, with which a lone voter gives the second member a vote and then needs it for every write. */
+const twoVoters = { minVoters: 2 };
+
+async function writeUntilTwoVote(
+  cluster: Cluster,
+  { status }: Group<typeof Blobs>,
+  write: () => Promise<unknown>,
+): Promise<void> {
+  while (status.value.members.filter(({ voting }) => voting).length < 2) {
+    await write();
+    await cluster.sleep(100);
+  }
+}
+
 describe("a group on slow links", () => {
   const snapshot = { snapshotEntries: 8, snapshotTrailing: 0 };
   /** Two large entries follow this snapshot. */
@@ -87,6 +101,36 @@ describe("a group on slow links", () => {
         expect(late.leaders.size).toBe(1);
       }),
   );
+
+  it.each([
+    { load: "small commands", bytes: 1 },
+    { load: "commands that fill half of its link", bytes: bytesPerSecond / 20 },
+  ])("keeps writing while a newcomer catches up, under $load", ({ bytes }) =>
+    inCluster(async (cluster) => {
+      const { group } = await join(cluster, twoVoters);
+      await cluster.until(() => group.status.value.online, 20_000);
+      // This log takes 24 seconds to copy, but all of it can be in flight at once.
+      for (let count = 0; count < 6; count++) await group.execute("add", new Uint8Array(500_000));
+      cluster.memory.change({ bytesPerSecond });
+
+      await join(cluster, twoVoters);
+      const write = () => cluster.within(2_000, group.execute("add", new Uint8Array(bytes)));
+      await cluster.within(70_000, writeUntilTwoVote(cluster, group, write));
+      await write();
+    }),
+  );
+
+  it("gives a vote to a newcomer that is so distant that it always lags by an election timeout", () =>
+    inCluster(async (cluster) => {
+      const { group } = await join(cluster, twoVoters);
+      await cluster.until(() => group.status.value.online, 20_000);
+      await join(cluster, twoVoters);
+      await cluster.until(() => group.status.value.members.length === 2);
+      cluster.memory.change({ latencyMs: [900, 900] });
+
+      const write = () => group.execute("add", new Uint8Array(1));
+      await cluster.within(70_000, writeUntilTwoVote(cluster, group, write));
+    }));
 
   it("answers small calls of another group within three seconds while it copies a snapshot", () =>
     inCluster(async (cluster) => {

@@ -365,6 +365,7 @@ export function onLeaderTick(core: Core, leader: Leader): void {
   for (const [id, progress] of leader.progress) {
     // The transfer has stalled. Without a new probe, the member would wait for it forever.
     if (progress.isSnapshotLate(core.now)) progress.probeFrom(progress.match + 1);
+    progress.catchUpRounds.review(progress.match, core.commit, core.now, core.limits.minElectionMs);
     sendHeartbeat(core, leader, id, progress);
   }
   leader.throttle.review(core, leader);

@@ -401,11 +401,12 @@ function isReady(core: Core, progress: Progress): boolean {
   if (core.now - progress.lastContactMs >= minElectionMs || steadyMs < promoteAfterMs) return false;
   if (progress.match >= core.commit) return true;
   // Under constant load, faster voters have always committed something that the learner has not
-  // confirmed yet. After a while it is enough that it confirms entries, and the rest is on its way.
+  // confirmed yet. After a while it is enough that it follows closely, and the rest is on its way.
+  // That alone would not do: on a slow link, writes could wait a minute for what is in flight.
   return (
     steadyMs >= promoteAfterMs + minElectionMs &&
     progress.state === "replicate" &&
     progress.next > core.commit &&
-    core.now - progress.confirmedMs < minElectionMs / 2
+    progress.catchUpRounds.hasCaughtUp
   );
 }

@@ -1,3 +1,4 @@
+import { CatchUpRounds } from "./catch-up-rounds.ts";
 import type { RaftEntry, SnapshotMeta } from "./log.ts";
 import type { CheckpointRange } from "./messages.ts";
 
@@ -35,6 +36,8 @@ export class Progress {
   loaded: readonly RaftEntry[] = [];
   /** True while such entries are being read. Each member has one read at a time. */
   isLoading = false;
+  /** Whether it keeps up with a log that grows. A learner under load gets its vote by this. */
+  readonly catchUpRounds: CatchUpRounds = new CatchUpRounds();
 
   #state: ProgressState = "probe";
   #match = 0;
