@@ -1,7 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, type TestContext, test } from "vitest";
+import { createNode, defineEventLog, defineStream } from "mosaik";
+import { expect, type TestContext, test, vi } from "vitest";
+import { z } from "zod";
 import { startExample } from "./start-example.ts";
 
 /** Returns a function that starts a program. Its processes share an empty folder, and end with the test. */
@@ -76,6 +78,35 @@ test("sales: a late view has the sales of a shop that has gone, also after the r
 
   start("shop");
   await late.said(new RegExp(`Bonn: (?!${replayed} )`));
+});
+
+test("sales: a recorder that was killed fetches the sales that it has missed", async (context) => {
+  // The programs inherit this port, on which the node of the test searches too.
+  vi.stubEnv("MOSAIK_MDNS", "45385");
+  context.onTestFinished(() => void vi.unstubAllEnvs());
+  const start = starterOf(context, "sales");
+  const [recorder, view] = [start("recorder"), start(), start("shop")];
+  await view.said(/Bonn: [1-9]/);
+
+  await using node = await createNode({ network: "sales" });
+  const schema = z.object({ city: z.string(), cents: z.number() });
+  const Sales = defineStream("sales", { schema });
+  let sold = 0;
+  void (async () => {
+    for await (const _sale of node.streams.consume(Sales, { start: "first" })) sold++;
+  })();
+
+  recorder.kill();
+  await recorder.ended;
+  const missed = node.streams.consume(Sales);
+  for (let count = 0; count < 3; count++) await missed.receive();
+
+  // A recording without the missed sales would stay behind the shop for ever.
+  start("recorder");
+  const history = await node.open(defineEventLog("history", { schema }));
+  let recorded = 0;
+  for await (const _event of history.read({ start: "first" })) if (++recorded >= sold) break;
+  expect(recorded).toBeGreaterThanOrEqual(4);
 });
 
 test("documents: notes that several people write are the same everywhere, also for latecomers", async (context) => {
