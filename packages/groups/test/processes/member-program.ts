@@ -3,7 +3,7 @@ import { discovery } from "@mosaik/discovery";
 import { deriveKey } from "@mosaik/primitives/internal";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
-import { GroupKey, groups, lanTimings } from "../../src/index.ts";
+import { GroupKey, type GroupStatus, groups, lanTimings } from "../../src/index.ts";
 import { fileStorage } from "../../src/storage/node/file-storage.ts";
 import { type Change, Ledger } from "./ledger.ts";
 import type { Ask, Call, MemberInit, Notice } from "./messages.ts";
@@ -38,12 +38,15 @@ const group = await network.groups.join(Ledger, {
 say({ kind: "joined", me: group.me });
 flushCompileCache(); // a killed process leaves none by itself
 let told = "";
-group.status.subscribe((status) => {
+function report(status: GroupStatus): void {
   const { state, role, term, leader, online, alarms } = status;
   const news = JSON.stringify({ state, role, term, leader, online, alarms });
   if (news !== told) say({ kind: "status", status });
   told = news;
-});
+}
+// A member that has replayed its log may be online already, and its status then need not change again.
+report(group.status.value);
+group.status.subscribe(report);
 
 process.on("message", ({ call, ask }: Call) => {
   answer(ask).then(
