@@ -54,12 +54,13 @@ async function slowVoters(cluster: Cluster) {
 /** The default, with which a lone voter gives the second member a vote and then needs it for every write. */
 const twoVoters = { minVoters: 2 };
 
-async function writeUntilTwoVote(
+async function writeUntilVoters(
   cluster: Cluster,
   { status }: Group<typeof Blobs>,
+  voters: number,
   write: () => Promise<unknown>,
 ): Promise<void> {
-  while (status.value.members.filter(({ voting }) => voting).length < 2) {
+  while (status.value.members.filter(({ voting }) => voting).length < voters) {
     await write();
     await cluster.sleep(100);
   }
@@ -115,7 +116,7 @@ describe("a group on slow links", () => {
 
       await join(cluster, twoVoters);
       const write = () => cluster.within(2_000, group.execute("add", new Uint8Array(bytes)));
-      await cluster.within(70_000, writeUntilTwoVote(cluster, group, write));
+      await cluster.within(70_000, writeUntilVoters(cluster, group, 2, write));
       await write();
     }),
   );
@@ -129,8 +130,25 @@ describe("a group on slow links", () => {
       cluster.memory.change({ latencyMs: [900, 900] });
 
       const write = () => group.execute("add", new Uint8Array(1));
-      await cluster.within(70_000, writeUntilTwoVote(cluster, group, write));
+      await cluster.within(70_000, writeUntilVoters(cluster, group, 2, write));
     }));
+
+  it.each([0, 500])(
+    "gives votes to two distant spares of a lone voter, which join %i ms apart",
+    (apartMs) =>
+      inCluster(async (cluster) => {
+        const { group } = await join(cluster);
+        await cluster.until(() => group.status.value.online, 20_000);
+        cluster.memory.change({ latencyMs: [300, 300] });
+        const write = () => group.execute("add", new Uint8Array(1));
+        const writing = writeUntilVoters(cluster, group, 3, write);
+
+        await join(cluster);
+        await cluster.sleep(apartMs);
+        await join(cluster);
+        await cluster.within(40_000, writing);
+      }),
+  );
 
   it("answers small calls of another group within three seconds while it copies a snapshot", () =>
     inCluster(async (cluster) => {

@@ -15,24 +15,34 @@ function verdictsAfter(durationsMs: readonly number[]): boolean[] {
   });
 }
 
-it("a member has caught up once a round takes less than an election timeout", () => {
-  expect(verdictsAfter([24_000, 6_000, 2_000, 1_999])).toEqual([false, false, false, true]);
+it("a member without a backlog has caught up after its first round", () => {
+  expect(verdictsAfter([1_999])).toEqual([true]);
+});
+
+it("a member has not caught up while its rounds shrink by an election timeout or more", () => {
+  expect(verdictsAfter([24_000, 8_000, 3_000, 1_000, 500])).toEqual([
+    false,
+    false,
+    false,
+    false,
+    true,
+  ]);
+});
+
+it("a distant member has caught up once its rounds are about equally long", () => {
+  expect(verdictsAfter([3_000, 3_500, 2_500])).toEqual([false, true, true]);
 });
 
 it("a member that has been away must catch up again", () => {
-  expect(verdictsAfter([500, 60_000, 90_000, 500])).toEqual([true, false, false, true]);
+  expect(verdictsAfter([500, 60_000, 90_000, 500, 500])).toEqual([true, false, false, false, true]);
 });
 
-it("every tenth long round in a row counts as caught up", () => {
-  const verdicts = verdictsAfter([3_000, 500, ...new Array<number>(20).fill(3_000)]);
-  expect(verdicts.flatMap((hasCaughtUp, at) => (hasCaughtUp ? at : []))).toEqual([1, 11, 21]);
-});
-
-it("a member no longer counts as caught up when it misses the end of a round", () => {
+it("a member stays caught up until its next round is late by an election timeout", () => {
   const rounds = new CatchUpRounds();
   rounds.review(5, 5, 0, electionMs);
   rounds.review(5, 9, 500, electionMs);
+  rounds.review(8, 9, 2_999, electionMs);
   expect(rounds.hasCaughtUp).toBe(true);
-  rounds.review(8, 9, 1_000, electionMs);
+  rounds.review(8, 9, 3_000, electionMs);
   expect(rounds.hasCaughtUp).toBe(false);
 });

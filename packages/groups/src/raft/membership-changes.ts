@@ -401,8 +401,8 @@ function isReady(core: Core, progress: Progress): boolean {
   if (core.now - progress.lastContactMs >= minElectionMs || steadyMs < promoteAfterMs) return false;
   if (progress.match >= core.commit) return true;
   // Under constant load, faster voters have always committed something that the learner has not
-  // confirmed yet. After a while it is enough that it follows closely, and the rest is on its way.
-  // That alone would not do: on a slow link, writes could wait a minute for what is in flight.
+  // confirmed yet. After a while it is enough that the rest is on its way, unless that is a backlog:
+  // on a slow link, writes could wait a minute for the entries in flight.
   return (
     steadyMs >= promoteAfterMs + minElectionMs &&
     progress.state === "replicate" &&
