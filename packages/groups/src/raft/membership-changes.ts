@@ -407,6 +407,7 @@ function isReady(core: Core, progress: Progress): boolean {
     steadyMs >= promoteAfterMs + minElectionMs &&
     progress.state === "replicate" &&
     progress.next > core.commit &&
+    core.now - progress.confirmedMs < minElectionMs / 2 &&
     progress.catchUpRounds.hasCaughtUp
   );
 }
