@@ -15,18 +15,12 @@ function verdictsAfter(durationsMs: readonly number[]): boolean[] {
   });
 }
 
-it("a member without a backlog has caught up after its first round", () => {
-  expect(verdictsAfter([1_999])).toEqual([true]);
+it("a member has caught up after a round that is shorter than an election timeout", () => {
+  expect(verdictsAfter([1_999, 24_000, 1_999])).toEqual([true, false, true]);
 });
 
 it("a member has not caught up while its rounds shrink by an election timeout or more", () => {
-  expect(verdictsAfter([24_000, 8_000, 3_000, 1_000, 500])).toEqual([
-    false,
-    false,
-    false,
-    false,
-    true,
-  ]);
+  expect(verdictsAfter([24_000, 8_000, 4_000, 2_000])).toEqual([false, false, false, false]);
 });
 
 it("a distant member has caught up once its rounds are about equally long", () => {
@@ -34,7 +28,7 @@ it("a distant member has caught up once its rounds are about equally long", () =
 });
 
 it("a member that has been away must catch up again", () => {
-  expect(verdictsAfter([500, 60_000, 90_000, 500, 500])).toEqual([true, false, false, false, true]);
+  expect(verdictsAfter([500, 60_000, 90_000, 500])).toEqual([true, false, false, true]);
 });
 
 it("a member stays caught up until its next round is late by an election timeout", () => {

@@ -2,11 +2,9 @@
  * Decides whether a member has caught up with a log that keeps growing, by the rounds of the Raft thesis (§4.2.1).
  *
  * 1. A round ends when the member has confirmed all that was committed when the round began.
- * 2. Rounds get shorter while the member works off a backlog. It has caught up while each round takes as long as the
- *    round before, give or take an election timeout.
- *
- * The thesis asks for a round that is shorter than an election timeout. A distant member or a member with a slow disk
- * would then never get a vote while the load lasts.
+ * 2. The member has caught up if a round took less than an election timeout.
+ * 3. It has also caught up if a round took as long as the round before, give or take an election timeout. The thesis
+ *    lacks this rule, without which a distant member or a member with a slow disk gets no vote while the load lasts.
  */
 export class CatchUpRounds {
   #round: { readonly index: number; readonly sinceMs: number } | undefined;
@@ -26,7 +24,7 @@ export class CatchUpRounds {
         if (roundMs >= this.#previousMs + electionMs) this.#hasCaughtUp = false;
         return;
       }
-      this.#hasCaughtUp = Math.abs(roundMs - this.#previousMs) < electionMs;
+      this.#hasCaughtUp = roundMs < electionMs || Math.abs(roundMs - this.#previousMs) < electionMs;
       this.#previousMs = roundMs;
     }
     this.#round = { index: commit, sinceMs: nowMs };
