@@ -77,6 +77,10 @@ export function flowsAround(flows: readonly Flow[], isWanted: (end: End) => bool
   const wanted = flows.filter(({ from, to }) => isWanted(from) || isWanted(to));
   const ends = wanted.flatMap(({ from, to }) => [from, to]);
   const channels = new Set(ends.flatMap(({ kind, id }) => (kind === "node" ? [] : [id])));
+  // A stream or a log comes with all its consumer groups, which would otherwise seem to have no workers.
+  const toGroups = flows.filter(({ to }) => to.kind === "consumer group");
+  for (const { from, to } of toGroups) if (channels.has(to.id)) channels.add(from.id);
+  for (const { from, to } of toGroups) if (channels.has(from.id)) channels.add(to.id);
   const direct = new Set(wanted);
   return flows.filter(
     (flow) => direct.has(flow) || channels.has(flow.from.id) || channels.has(flow.to.id),

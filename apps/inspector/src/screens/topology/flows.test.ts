@@ -101,6 +101,14 @@ it("a filter keeps both ends of the channels that match", () => {
   expect(describe(flows)).toEqual(["orders → worker-1", "web-1 → orders"]);
 });
 
+it.each(["web-1", "worker-1"])(
+  "a filter for %s follows the data through a consumer group",
+  (wanted) => {
+    const all = messageFlows(viewOf(...shop));
+    expect(describe(flowsAround(all, ({ name }) => name === wanted))).toEqual(describe(all));
+  },
+);
+
 it("a tool is not drawn, although it is a client that adds jobs", () => {
   const view = viewOf(
     node("me", ["inspector", toolTag]),
