@@ -19,7 +19,7 @@ it("a member has caught up after a round that is shorter than an election timeou
   expect(verdictsAfter([1_999, 24_000, 1_999])).toEqual([true, false, true]);
 });
 
-it("a member has not caught up while its rounds shrink by an election timeout or more", () => {
+it("a member has not caught up while its long rounds shrink by an election timeout or more", () => {
   expect(verdictsAfter([24_000, 8_000, 4_000, 2_000])).toEqual([false, false, false, false]);
 });
 
