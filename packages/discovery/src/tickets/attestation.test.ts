@@ -76,3 +76,17 @@ it("evidence cannot be written in a second way, which would have another id and 
     await expect(rule(showing(rewritten), now), rewritten).rejects.toThrow();
   }
 });
+
+it("valid evidence is verified again only when its time has ended", async () => {
+  const verifiedAt: number[] = [];
+  const counting = attestedPeers({
+    format: "test",
+    async verify(_evidence, _peer, at) {
+      verifiedAt.push(at);
+      return new Date(at + 60_000);
+    },
+  });
+  const shown = showing(evidenceTicket("test", Uint8Array.of(1)));
+  for (const at of [0, 15_000, 59_999, 60_000]) await counting(shown, at);
+  expect(verifiedAt).toEqual([0, 60_000]);
+});

@@ -1,4 +1,4 @@
-import { MosaikError, type PeerId } from "@mosaik/primitives";
+import { fail, isMosaikError, MosaikError, ok, type PeerId, type Result } from "@mosaik/primitives";
 import {
   checkDate,
   checkOptions,
@@ -13,6 +13,7 @@ import {
 import type { TicketRule } from "@mosaik/transport";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";
+import { retryRefusalMs, verifyOnce } from "./verified-tickets.ts";
 
 /** Verifies one format of attestation evidence, which proves what software a machine runs. */
 export interface EvidenceVerifier {
@@ -35,6 +36,7 @@ export interface EvidenceVerifier {
  * option, or as `admit`. A peer shows its evidence as a ticket: see {@link evidenceTicket}.
  *
  * If all the evidence of a peer is refused, the rule throws the reason, and the node logs it.
+ * Valid evidence is verified again only when its time ends, or when its peer connects again.
  *
  * @throws `TypeError` if an argument is not a verifier.
  * @example
@@ -60,12 +62,31 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
     checkDate("the result of verify()", until);
     return until.getTime();
   };
-  const rule: TicketRule = async ({ peer, tickets }, now) => {
-    const results = await Promise.allSettled(tickets.map((ticket) => endOf(ticket, peer, now)));
-    const ends = results.map((result) => (result.status === "fulfilled" ? result.value : 0));
-    const until = Math.max(0, ...ends);
+  const verdictOn = verifyOnce<Result<number, unknown>>(async (ticket, { peer }, now) => {
+    try {
+      const until = await endOf(ticket, peer, now);
+      return { value: ok(until), until };
+    } catch (error) {
+      if (!isMosaikError(error, "VERIFICATION_FAILED")) throw error;
+      const mayBeCollateral = error.detail === undefined || error.detail === "expired";
+      return {
+        value: fail(error),
+        until: mayBeCollateral ? now + retryRefusalMs : Number.POSITIVE_INFINITY,
+      };
+    }
+  });
+  const rule: TicketRule = async (holder, now) => {
+    const results = await Promise.allSettled(
+      holder.tickets.map((ticket) => verdictOn(ticket, holder, now)),
+    );
+    const verdicts = results.flatMap((result) =>
+      result.status === "fulfilled" ? result.value : [],
+    );
+    const until = Math.max(0, ...verdicts.map((verdict) => (verdict.ok ? verdict.value : 0)));
     if (until > now) return { until: new Date(until) };
+    // Evidence that could not be verified may be valid, so its error comes before any refusal.
     for (const result of results) if (result.status === "rejected") throw result.reason;
+    for (const verdict of verdicts) if (!verdict.ok) throw verdict.error;
     return false;
   };
   const warnings = verifiers.flatMap(({ warning }) => warning ?? []);

@@ -1,10 +1,19 @@
 import { digest, networkId, type PeerId } from "@mosaik/primitives";
 import { decodeHex } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
-import { base64url, decodeJwt, exportJWK, generateKeyPair, SignJWT } from "jose";
+import {
+  base64url,
+  createRemoteJWKSet,
+  customFetch,
+  decodeJwt,
+  exportJWK,
+  generateKeyPair,
+  SignJWT,
+} from "jose";
 import { describe, expect, it } from "vitest";
 import type { PeerInfo } from "../discovery.ts";
 import { issueTicket, jwtTickets } from "./index.ts";
+import { issuerKeySet } from "./issue-ticket.ts";
 
 const identity = (seed: number) => {
   const secretKey = new Uint8Array(32).fill(seed);
@@ -54,6 +63,48 @@ describe("a rule for tickets", () => {
   ] as const)("refuses a peer with %s", async (_, change) => {
     const tickets = change && (await issueTicket({ ...content, ...change })).ticket;
     expect(await rule(holder(...(tickets ? [tickets] : [])), now)).toBe(false);
+  });
+
+  /** A rule whose keys come from a server, without jose's own cache. */
+  function withKeyServer(respond: () => Response) {
+    const options = { cacheMaxAge: 0, [customFetch]: async () => respond() };
+    const keys = createRemoteJWKSet(new URL("https://keys.example"), options);
+    return jwtTickets({ issuer: issuer.peer, class: "orders", keys });
+  }
+
+  it("fetches the keys again only when a ticket is shown again", async () => {
+    let requests = 0;
+    const remote = withKeyServer(() => {
+      requests++;
+      return Response.json(issuerKeySet(issuer.peer));
+    });
+    const { ticket, expiresAt } = await issueTicket(content);
+    const foreign = await issueTicket({ ...content, secretKey: identity(3).secretKey });
+    const shown = holder(ticket, foreign.ticket);
+    for (const afterMs of [0, 15_000, 900_000])
+      expect(await remote({ ...shown }, now + afterMs)).toEqual({ until: expiresAt });
+    expect(requests).toBe(1);
+    await remote(holder(ticket), now);
+    expect(requests).toBe(2);
+    expect(await remote({ ...shown, peer: issuer.peer }, now)).toBe(false);
+  });
+
+  it.each([
+    [503, "", /200 OK/],
+    [200, "<html>", /as JSON/],
+    [200, "{}", /malformed/],
+  ])("throws if the server of the keys answers %i %s", async (status, body, message) => {
+    const remote = withKeyServer(() => new Response(body, { status }));
+    const { ticket } = await issueTicket(content);
+    await expect(remote(holder(ticket), now)).rejects.toThrow(message);
+  });
+
+  it("allows an unchanged ticket once its time has begun", async () => {
+    const nbf = Math.floor(now / 1_000) + 600;
+    const { ticket, expiresAt } = await issueTicket({ ...content, claims: { nbf } });
+    const shown = holder(ticket);
+    expect(await rule(shown, now)).toBe(false);
+    expect(await rule(shown, nbf * 1_000)).toEqual({ until: expiresAt });
   });
 
   it("allows the tickets of each listed issuer, and of no other", async () => {

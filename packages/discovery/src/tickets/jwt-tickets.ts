@@ -9,6 +9,7 @@ import {
 import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
 import {
   createLocalJWKSet,
+  decodeJwt,
   errors,
   type JSONWebKeySet,
   type JWTPayload,
@@ -16,6 +17,7 @@ import {
   jwtVerify,
 } from "jose";
 import { issuerKeySet } from "./issue-ticket.ts";
+import { retryRefusalMs, verifyOnce } from "./verified-tickets.ts";
 
 /** Options of {@link jwtTickets}. */
 export interface JwtTicketsOptions {
@@ -75,6 +77,9 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
  * `grants` and `limits` in the tickets. Peers show their tickets with `createNode({ tickets })` or
  * `node.discovery.addTicket()`.
  *
+ * A ticket is verified when its holder shows it, and not again while that peer stays connected. If
+ * the keys cannot be fetched, the rule throws.
+ *
  * @throws `TypeError` if `keys` is missing and `issuer` is not a peer id.
  * @throws `RangeError` if a shared secret has fewer than 32 bytes.
  * @example
@@ -102,39 +107,37 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   };
 
   /** Returns what a ticket grants its holder, or `undefined` if the ticket is not valid. */
-  const read = async (
-    ticket: string,
-    { name, key, algorithms }: TrustedIssuer,
-    holder: TicketHolder,
-    now: number,
-  ): Promise<TicketGrants | undefined> => {
+  const read = verifyOnce<TicketGrants | undefined>(async (ticket, holder, now) => {
     try {
+      // The tickets of other issuers must not depend on our issuer's keys being available.
+      const { iss } = decodeJwt(ticket);
+      const trusted = issuers.find(({ name }) => name === iss);
+      if (trusted === undefined) return invalid;
+      const { name, key, algorithms } = trusted;
       const { payload } = await jwtVerify<Claims>(ticket, key, {
         ...rules,
         issuer: name,
         algorithms,
         currentDate: new Date(now),
       });
-      if (!isFor(payload, holder, options)) return undefined;
+      if (!isFor(payload, holder, options)) return invalid;
       const listed: readonly unknown[] = Array.isArray(payload.grants) ? payload.grants : [];
       const grants = listed.filter((grant) => typeof grant === "string");
       const { exp = 0, limits } = payload;
-      return {
+      const value = {
         ticket,
         until: clampedDate(exp * 1_000),
         grants,
         ...(limits !== undefined && { limits }),
       };
+      return { value, until: value.until.getTime() };
     } catch (error) {
-      const isInvalid = error instanceof errors.JOSEError && !(error instanceof errors.JWKSTimeout);
-      if (isInvalid) return undefined;
-      throw error;
+      if (!isInvalidTicket(error)) throw error;
+      return { value: undefined, until: invalidUntil(error, now) };
     }
-  };
+  });
   const rule: TicketRule = async (holder, now) => {
-    const results = await Promise.all(
-      holder.tickets.flatMap((ticket) => issuers.map((each) => read(ticket, each, holder, now))),
-    );
+    const results = await Promise.all(holder.tickets.map((ticket) => read(ticket, holder, now)));
     const valid = results.filter((result) => result !== undefined);
     if (valid.length === 0) return false;
     const until = new Date(Math.max(...valid.map((each) => each.until.getTime())));
@@ -145,6 +148,27 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   const warning =
     "tickets are checked with a shared secret (HS256): every node that has it can issue them. Use a key pair";
   return Object.assign(rule, { warning });
+}
+
+const invalid = { value: undefined, until: Number.POSITIVE_INFINITY };
+
+/** jose reports an HTTP error, or a response that is no JSON, with the code of its base class. */
+const keyFailures = [errors.JOSEError, errors.JWKSTimeout, errors.JWKSInvalid, errors.JWKInvalid];
+
+/** True if an error is about the ticket, and not about getting the keys. */
+function isInvalidTicket(error: unknown): boolean {
+  return error instanceof errors.JOSEError && !keyFailures.some(({ code }) => code === error.code);
+}
+
+/** A ticket can become valid if its time has not begun, or if its key has not been published yet. */
+function invalidUntil(error: unknown, now: number): number {
+  if (error instanceof errors.JWTClaimValidationFailed && error.claim === "nbf")
+    return Number(error.payload.nbf) * 1_000;
+  const lacksKey =
+    error instanceof errors.JWKSNoMatchingKey ||
+    error instanceof errors.JWKSMultipleMatchingKeys ||
+    error instanceof errors.JWSSignatureVerificationFailed;
+  return lacksKey ? now + retryRefusalMs : invalid.until;
 }
 
 /** An issuer, with the keys that may sign in its name. */
