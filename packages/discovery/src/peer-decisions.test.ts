@@ -16,7 +16,7 @@ it("a rule that throws leaves no rejection of an earlier rule unhandled", async 
   };
   const rule = allRules(() => pending, broken);
   const peer = { ...testEntry({ peer: testPeer(0) }), rttMs: 0 };
-  expect(() => rule?.(peer, 0)).toThrow("broken");
-  await Promise.resolve();
+  await expect(rule?.(peer, 0)).rejects.toThrow("broken");
+  expect(await allRules(rule, () => false)?.(peer, 0)).toBe(false);
   expect(isHandled).toBe(true);
 });

@@ -9,10 +9,14 @@ import type { PeerInfo } from "./discovery.ts";
  * the current time in milliseconds since 1970. A {@link TicketRule}, such as the result of
  * `jwtTickets()`, is also a `PeerRule`.
  *
- * A rule may return a promise. The peer is refused until the promise resolves, and also if that
- * takes longer than 10 seconds. A synchronous rule is evaluated again twice a second. An
- * asynchronous rule is evaluated again whenever the peer announces itself, which it does
- * immediately after a change such as a renewed ticket.
+ * A synchronous rule is asked again twice a second. A rule may also return a promise. A new or
+ * changed peer is refused if that promise rejects or takes longer than 10 seconds. While the peer
+ * is in use, the rule is asked again in the background every 15 seconds, or sooner if its answer
+ * ends sooner. If it fails then, its last answer stands, and the node reports the problem
+ * `rule.failing`.
+ *
+ * So refuse a peer by returning `false`, and never by throwing. Return `{ until }` if access must
+ * end when the rule cannot answer.
  *
  * @example
  * ```ts
@@ -27,6 +31,8 @@ export interface PeerRule {
   (peer: PeerInfo, now: number): PeerDecision | PromiseLike<PeerDecision>;
   /** Describes a risk of this rule. A node logs it when it first uses the rule. */
   readonly warning?: string;
+  /** @internal The rules that this rule combines. The gate asks each of them separately. */
+  readonly parts?: readonly PeerRule[];
 }
 
 /**
@@ -95,28 +101,20 @@ export function safePredicate(predicate: PeerPredicate, log: Pick<Logger, "error
  * `undefined` if there are no rules.
  */
 export function allRules(...given: readonly (PeerRule | undefined)[]): PeerRule | undefined {
-  const rules = given.filter((rule) => rule !== undefined);
-  if (rules.length < 2) return rules[0];
-  const rule: PeerRule = (peer, now) => {
-    const answers: unknown[] = [];
-    try {
-      // What one rule stores with `enterWith()` must not reach the next.
-      for (const each of rules) answers.push(detached(() => each(peer, now)));
-    } catch (error) {
-      // Nobody waits for the earlier rules any more, and a rejection would end the process.
-      void Promise.allSettled(answers);
-      throw error;
-    }
-    return answers.some(isPromise) ? Promise.all(answers).then(earliest) : earliest(answers);
+  const parts = given.flatMap((rule) => rule?.parts ?? rule ?? []);
+  if (parts.length < 2) return parts[0];
+  // The gate asks the parts. This is for an application that calls a rule of a zone's definition itself.
+  const rule: PeerRule = async (peer, now) => {
+    const results = await Promise.allSettled(
+      parts.map(async (part) => detached(() => part(peer, now))),
+    );
+    const ends = results.flatMap((one) =>
+      one.status === "fulfilled" ? (endOf(one.value) ?? 0) : [],
+    );
+    const until = Math.min(...ends);
+    if (until <= now) return false;
+    for (const one of results) if (one.status === "rejected") throw one.reason;
+    return until === Number.POSITIVE_INFINITY || { until: new Date(until) };
   };
-  const warnings = rules.flatMap(({ warning }) => warning ?? []);
-  return warnings.length === 0 ? rule : Object.assign(rule, { warning: warnings.join("; ") });
-}
-
-function earliest(answers: readonly unknown[]): PeerDecision {
-  for (const answer of answers) {
-    if (endOf(answer) === undefined) return answer as PeerDecision; // it is none, so the gate refuses the peer and logs why
-  }
-  const until = Math.min(...answers.map((answer) => endOf(answer) ?? 0));
-  return until === Number.POSITIVE_INFINITY || { until: new Date(until) };
+  return Object.assign(rule, { parts });
 }

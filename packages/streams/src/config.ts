@@ -74,7 +74,7 @@ export const retryTimings: RetryTimings = {
   jitter: 0.5,
   afterLossMs: 50,
   settledMs: 5_000,
-  refusedMs: 60_000,
+  refusedMs: 30_000,
 };
 
 /** The default of {@link StreamsTuning.closeTimeoutMs}. */

@@ -41,8 +41,8 @@ export function judge<Verdict>(
 ): Verdict | Promise<void> {
   let pending: Promise<void> | undefined;
   const reached = verdict((right) => {
-    if (gate.allows(peer, right)) return true;
-    pending ??= gate.pending(peer, right);
+    if (gate.allows(peer, right, "new")) return true;
+    pending ??= gate.pending(peer, right, "new");
     return false;
   });
   return pending ?? reached;

@@ -204,7 +204,9 @@ describe("a producer", () => {
   it("keeps a consumer while its rule is asked again", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node("trusted")]);
+      let asked = 0;
       const allow = async ({ tags }: PeerInfo): Promise<boolean> => {
+        asked++;
         await cluster.sleep(500);
         return tags.has("trusted");
       };
@@ -212,7 +214,10 @@ describe("a producer", () => {
       const consumer = n1.streams.consume(Text, { peers: async () => true });
       await cluster.within(3_000, consumer.when.subscribed());
       n1.discovery.addTags("another");
-      await cluster.sleep(40_000); // it announces itself every 15 seconds
+      await cluster.sleep(2_000);
+      asked = 0;
+      await cluster.sleep(40_000);
+      expect(asked).toBe(2);
       expect(producer.consumers[0]?.uptimeMs).toBeGreaterThan(40_000);
       n1.discovery.removeTags("trusted");
       await cluster.within(3_000, producer.when.unsubscribed());

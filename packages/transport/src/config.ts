@@ -321,9 +321,21 @@ export const diagnosticsLimits = {
 
 /**
  * How long an asynchronous rule may take to decide about a peer, in milliseconds. After that, the
- * peer is refused.
+ * question has failed.
  */
 export const decidingMsMax = 10_000;
+
+/** When an asynchronous rule is asked again about a peer that has not changed. */
+export const renewals = {
+  /** The time between two questions about a peer that is in use. */
+  everyMs: 15_000,
+  /** The shortest time between them, however soon the answer ends. */
+  soonestMs: 250,
+  /** The age at which an answer that nobody has renewed is forgotten. A slow renewal would have ended by then. */
+  lapseMs: 15_000 + decidingMsMax,
+  /** The age up to which a new link relies on an answer whose renewals fail. */
+  newLinkMs: 60_000,
+} as const;
 
 /**
  * How many answers of an asynchronous rule are cached. In a network with more peers than this, the

@@ -15,6 +15,13 @@ export const ClockRefusesTicket = defineProblem("clock.refuses-ticket", {
   remedy: "set its date and time",
 });
 
+/** An asynchronous rule cannot renew its answers, so a peer that it would refuse by now keeps its access. */
+export const RuleFailing = defineProblem("rule.failing", {
+  severity: "warning",
+  title: (_, node) => `A rule about peers is failing on ${node}`,
+  remedy: "find the error in the node's log, and check the database or server that the rule asks",
+});
+
 /** The folder of the running node was removed, so its data ends with its process. */
 export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
   severity: "error",

@@ -1,4 +1,4 @@
-import type { Catalog, PeerEntry, PeerInfo, PeerPreference } from "@mosaik/discovery";
+import type { Catalog, PeerEntry, PeerInfo, PeerPreference, PeerRule } from "@mosaik/discovery";
 import { PreferredPeers } from "@mosaik/discovery/internal";
 import type { PeerId } from "@mosaik/primitives";
 import { CircuitBreaker, sample } from "@mosaik/primitives/internal";
@@ -237,11 +237,21 @@ export class KnownHandlers {
     return this.#environment.context.gate.stillAllows(this.#info(current, link), from);
   }
 
+  /** Lets a rule renew its answers about the handlers with open links, so that the next call need not wait for it. */
+  keepInUse(rule: PeerRule): void {
+    const { gate } = this.#environment.context;
+    for (const { entry, link } of this.all) {
+      if (link.isOpen) gate.stillAllows(this.#info(entry, link), { rule });
+    }
+  }
+
   /** The decisions about handlers that `peers` has not made yet. */
   pending({ from }: HandlerFilter): Promise<void>[] {
     if (from === undefined) return [];
     const { gate } = this.#environment.context;
-    return this.all.flatMap(({ entry, link }) => gate.pending(this.#info(entry, link), from) ?? []);
+    return this.all.flatMap(
+      ({ entry, link }) => gate.pending(this.#info(entry, link), from, openOrNew(link)) ?? [],
+    );
   }
 
   #refusalOf(
@@ -257,7 +267,7 @@ export class KnownHandlers {
     }
     if (from === undefined) return undefined;
     const { gate } = this.#environment.context;
-    return gate.allows(this.#info(entry, link), from) ? undefined : "not-wanted";
+    return gate.allows(this.#info(entry, link), from, openOrNew(link)) ? undefined : "not-wanted";
   }
 
   /**
@@ -375,4 +385,8 @@ function isOpen({ link }: KnownHandler): boolean {
 
 function isReachable({ link }: KnownHandler): boolean {
   return link.isOpen || link.isOpening || link.isDue;
+}
+
+function openOrNew(link: HandlerLink): object | "new" {
+  return link.isOpen ? link.current : "new";
 }

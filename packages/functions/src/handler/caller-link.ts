@@ -53,6 +53,10 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     return this.link.peer;
   }
 
+  get isClosed(): boolean {
+    return this.link.closed;
+  }
+
   /**
    * The caller's catalog entry and round-trip time. If the caller has left the catalog, this is its
    * last entry.

@@ -48,6 +48,13 @@ export interface CallContext {
   readonly call: CallFunction;
 }
 
+/** The link on which a call has arrived. */
+export interface CallOrigin {
+  readonly peer: PeerId;
+  readonly caller: PeerInfo;
+  readonly isClosed: boolean;
+}
+
 /** A call that runs on this node. */
 export class RunningCall implements CallContext {
   /** The trace context of the caller, and the span of the handler once it runs on a node with telemetry. */
@@ -69,7 +76,7 @@ export class RunningCall implements CallContext {
   shardedInput: unknown;
   /** Learns of its timeout while it runs. A handler that hangs never ends its call, so the abort has to tell. */
   health: HandlerHealth | undefined;
-  readonly #link: { readonly peer: PeerId; readonly caller: PeerInfo };
+  readonly link: CallOrigin;
   readonly #clock: Clock;
   readonly #nested: Caller;
   /**
@@ -86,7 +93,7 @@ export class RunningCall implements CallContext {
 
   constructor(init: {
     /** The link that it came from. */
-    readonly link: { readonly peer: PeerId; readonly caller: PeerInfo };
+    readonly link: CallOrigin;
     readonly trace: TraceContext | undefined;
     /** The time that was left when it was sent, and its deadline on this node's clock. */
     readonly timeoutMs: number;
@@ -95,7 +102,7 @@ export class RunningCall implements CallContext {
     /** Makes the calls of the handler. */
     readonly nested: Caller;
   }) {
-    this.#link = init.link;
+    this.link = init.link;
     this.trace = init.trace;
     this.#clock = init.clock;
     this.#nested = init.nested;
@@ -107,11 +114,11 @@ export class RunningCall implements CallContext {
 
   /** The id of the caller. */
   get peer(): PeerId {
-    return this.#link.peer;
+    return this.link.peer;
   }
 
   get caller(): PeerInfo {
-    return this.#link.caller;
+    return this.link.caller;
   }
 
   get remainingMs(): number {

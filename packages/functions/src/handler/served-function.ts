@@ -49,7 +49,7 @@ import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { HandlerHealth } from "./handler-health.ts";
 import { LoadShedder } from "./load-shedder.ts";
 import { Occupancy } from "./occupancy.ts";
-import type { CallContext, RunningCall } from "./running-call.ts";
+import type { CallContext, CallOrigin, RunningCall } from "./running-call.ts";
 
 /** Options of {@link Functions.serve}. */
 export interface ServeOptions {
@@ -128,6 +128,8 @@ export class FunctionServer implements ServedFunction {
   readonly #handler: FunctionHandler<unknown, unknown>;
   /** The right that a caller must have. */
   readonly #right: Right<PeerInfo>;
+  /** The open links that have called this function, if it has a rule. */
+  readonly #origins = new Set<CallOrigin>();
   readonly #reviews: Disposable;
   readonly #occupancy: Occupancy;
   readonly #health: HandlerHealth;
@@ -247,8 +249,9 @@ export class FunctionServer implements ServedFunction {
     }
     call.inputBytes = value.byteLength;
     const { gate } = this.#environment.context;
-    if (!gate.allows(call.caller, this.#right)) {
-      const pending = gate.pending(call.caller, this.#right);
+    if (this.#right.rule !== undefined) this.#origins.add(call.link);
+    if (!gate.allows(call.caller, this.#right, call.link)) {
+      const pending = gate.pending(call.caller, this.#right, call.link);
       return pending === undefined ? this.#refuse("not-allowed") : this.#hold(call, pending);
     }
     const { timeoutMs, remainingMs } = call;
@@ -361,6 +364,11 @@ export class FunctionServer implements ServedFunction {
   #endRefused(): void {
     const { gate } = this.#environment.context;
     const allowed = new Set<PeerId>();
+    // Idle callers are reviewed too, so that their next call finds a recent answer.
+    for (const origin of this.#origins) {
+      if (origin.isClosed) this.#origins.delete(origin);
+      else if (gate.stillAllows(origin.caller, this.#right)) allowed.add(origin.peer);
+    }
     for (const [call, send] of [...this.#running]) {
       if (allowed.has(call.peer) || gate.stillAllows(call.caller, this.#right)) {
         allowed.add(call.peer);

@@ -91,6 +91,8 @@ export class PeerLinks {
   readonly #toRead: Right<PeerInfo>;
   readonly #toWrite: Right<PeerInfo>;
   #reviews: Disposable | undefined;
+  /** When each peer last tried to bond, if there are rights to check. */
+  readonly #triedAtMs = new Map<PeerId, number>();
   /** Authenticated links, by peer. */
   readonly #bonds = new Map<PeerId, PeerLink>();
   readonly #byMember = new Map<MemberId, PeerLink>();
@@ -145,6 +147,7 @@ export class PeerLinks {
     }
     if ((grant !== undefined && gate.checksGrants) || allow.read || allow.write) {
       this.#reviews = gate.onReview(() => {
+        this.#keepRightsInUse();
         this.review();
         listener.candidatesChanged();
       });
@@ -319,9 +322,10 @@ export class PeerLinks {
     const { context, discovery } = this.#init;
     for (const [peer, bond] of this.#bonds) {
       bond.info = discovery.info(peer) ?? bond.info;
-      const mayStay =
-        this.#has(this.#toRead, peer, "stillAllows") &&
-        (bond.memberKind === "observer" || this.#has(this.#toWrite, peer, "stillAllows"));
+      const mayRead = this.#has(this.#toRead, peer, bond.link, "stillAllows");
+      // An observer stays without this right, but may use it at any time.
+      const mayWrite = this.#has(this.#toWrite, peer, bond.link, "stillAllows");
+      const mayStay = mayRead && (mayWrite || bond.memberKind === "observer");
       if (mayStay) this.#refuseIfOutdated(bond);
       else bond.link.close("not-allowed");
     }
@@ -339,15 +343,36 @@ export class PeerLinks {
   }
 
   /**
+   * Lets the rules renew their answers about this node, and about the peers that keep trying to bond. Neither a command
+   * nor a handshake waits for a rule, so an answer that ends soon would otherwise be over before each attempt.
+   */
+  #keepRightsInUse(): void {
+    void this.mayWrite;
+    for (const [peer, triedAtMs] of this.#triedAtMs) {
+      if (this.#now - triedAtMs > 2 * bondLimits.backoff.longestMs) this.#triedAtMs.delete(peer);
+      else for (const right of [this.#toRead, this.#toWrite]) this.#has(right, peer);
+    }
+  }
+
+  #noteAttempt(peer: PeerId): void {
+    if (this.#reviews !== undefined) this.#triedAtMs.set(peer, this.#now);
+  }
+
+  /**
    * Asks the gate whether a peer has a right. A rule is given the peer's catalog entry, or its last
    * entry if it has left the catalog. The tickets always come from the peer's connection.
    */
-  #has(right: Right<PeerInfo>, peer: PeerId, how: "allows" | "stillAllows" = "allows"): boolean {
+  #has(
+    right: Right<PeerInfo>,
+    peer: PeerId,
+    link?: GroupLink,
+    how: "allows" | "stillAllows" = "allows",
+  ): boolean {
     const { context, discovery } = this.#init;
     const { grant, rule } = right;
     if (rule === undefined && (grant === undefined || !context.gate.checksGrants)) return true;
     const info = discovery.info(peer) ?? this.#bonds.get(peer)?.info;
-    if (info !== undefined) return context.gate[how](info, right);
+    if (info !== undefined) return context.gate[how](info, right, link);
     return rule === undefined && context.gate[how]({ peer }, { grant });
   }
 
@@ -381,7 +406,8 @@ export class PeerLinks {
       return listener;
     }
     const now = this.#now;
-    const refused = this.#refusal(peer, now);
+    this.#noteAttempt(peer);
+    const refused = this.#refusal(link, now);
     if (refused !== undefined) {
       link.close(refused);
       return undefined;
@@ -427,8 +453,8 @@ export class PeerLinks {
     if (member === undefined) return;
     if (this.#refuseIfOutdated(bond)) return;
     // This node may have dialled the peer before it knew its tickets, or the peer may have lost them meanwhile.
-    if (!this.#has(this.#toRead, peer)) return bond.link.close("not-allowed");
-    if (bond.memberKind !== "observer" && !this.#has(this.#toWrite, peer)) {
+    if (!this.#has(this.#toRead, peer, bond.link)) return bond.link.close("not-allowed");
+    if (!this.#has(this.#toWrite, peer, bond.link) && bond.memberKind !== "observer") {
       return bond.link.close("not-allowed", "it may not write: let it be an observer");
     }
     const mismatch = this.#signatures.compare(other);
@@ -497,7 +523,7 @@ export class PeerLinks {
     const { member } = bond;
     if (member === undefined || this.#byMember.get(member) !== bond) return;
     if (bond.memberKind !== "observer") return this.#init.listener.received(member, frames);
-    const role = this.#has(this.#toWrite, bond.link.peer) ? "writer" : "reader";
+    const role = this.#has(this.#toWrite, bond.link.peer, bond.link) ? "writer" : "reader";
     const refused = frames.find((frame) => judgeFrame(frame, role) === "refuse");
     if (refused !== undefined) {
       const isWrite = judgeFrame(refused, "writer") === "take";
@@ -605,11 +631,12 @@ export class PeerLinks {
     return this.#init.context.clock.monotonic();
   }
 
-  #refusal(peer: PeerId, now: number) {
+  #refusal(link: GroupLink, now: number) {
+    const { peer } = link;
     if (this.#closed) return "left";
     if (this.#init.memberKind === "observer") return "not-found";
     if (this.#plan.isBanned(peer, now)) return "not-found";
-    if (!this.#has(this.#toRead, peer)) return "not-allowed";
+    if (!this.#has(this.#toRead, peer, link)) return "not-allowed";
     if (this.#plan.prefersOwn(peer)) return "duplicate";
     return this.#pending.size >= bondLimits.pendingMax ? "overloaded" : undefined;
   }
@@ -707,6 +734,7 @@ export class PeerLinks {
       const link = await context.open(this.#init.protocol, peer, { signal: deadline.signal });
       if (this.#closed) return link.close("left");
       if (!this.#plan.isDialling(peer)) return link.close("duplicate");
+      this.#noteAttempt(peer);
       this.#begin("dialler", link, undefined);
     } catch (error) {
       context.log.debug("cannot reach a member", { peer, error });

@@ -144,7 +144,6 @@ export class Zone {
 
   /**
    * Returns a function's definition with the zone's rules and prefix, for use with other services.
-   * Repeated calls return the same rule objects, so that cached decisions about peers stay valid.
    *
    * @throws `RangeError` if the definition is in a zone already.
    */

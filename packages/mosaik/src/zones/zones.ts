@@ -85,8 +85,8 @@ export class Zones {
     let isRefusalLogged = false;
     const review = (): void => {
       const me = { ...catalog.value.me, rttMs: 0 };
-      if (gate.allows(me, membership)) return admitted.resolve();
-      if (isRefusalLogged || gate.pending(me, membership) !== undefined) return;
+      if (gate.allows(me, membership, "new")) return admitted.resolve();
+      if (isRefusalLogged || gate.pending(me, membership, "new") !== undefined) return;
       isRefusalLogged = true;
       log.warn(
         "the zone does not admit this node: give it the tags or the ticket that `join` of the zone asks for",

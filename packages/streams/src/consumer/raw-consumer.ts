@@ -261,7 +261,7 @@ export class RawConsumer {
         ...(options.lag && { lag: encodeLagChoice(options.lag) }),
       },
       matchesPeers: (producer) => this.#matches(producer),
-      isUndecided: (producer) => this.#needs.some((right) => gate.pending(producer, right)),
+      isUndecided: (producer) => this.#needs.some((right) => gate.pending(producer, right, "new")),
       startedAtMs: context.clock.monotonic(),
       position: typeof start === "object" ? new Map(start.position) : undefined,
       onCaughtUp: () => {
@@ -436,7 +436,9 @@ export class RawConsumer {
 
   #matches(producer: PeerInfo): boolean {
     const { gate } = this.#consumer.environment.context;
-    return this.#needs.every((right) => gate.stillAllows(producer, right));
+    const isSubscribed = this.#subscriptions.get(producer.peer)?.stream !== undefined;
+    const link = isSubscribed ? undefined : "new";
+    return this.#needs.every((right) => gate.stillAllows(producer, right, link));
   }
 
   /** Measures the load of the producers from time to time. */

@@ -177,6 +177,8 @@ export class ConsumerAdmission {
   #isAllowed(peer: PeerId, isMember: boolean, holds: Holds): boolean {
     const { own, rights } = this.#init;
     if (peer === own) return true;
-    return holds(rights.consume) && holds(rights.local) && (!isMember || holds(rights.work));
+    const needed = [rights.consume, rights.local, ...(isMember ? [rights.work] : [])];
+    // All rules are asked at once, because slow rules in a row would outlast the time for subscribing.
+    return needed.map(holds).every(Boolean);
   }
 }

@@ -1,4 +1,4 @@
-import { digest, networkId, type PeerId } from "@mosaik/primitives";
+import { digest, MosaikError, networkId, type PeerId } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
 import { NodeGate } from "./gate.ts";
@@ -15,13 +15,14 @@ type Entry = ReturnType<typeof peer>;
 function decide(rule: Rule<Entry>) {
   const world = new World({ seed: 1 });
   const reports: string[] = [];
+  const clock = world.clock();
   const gate = new NodeGate({
     network: networkId("test"),
     local: digest("test", "local") as PeerId,
-    clock: world.clock(),
+    clock,
     log: { error: (message) => reports.push(message) },
   });
-  return { world, allows: (entry: Entry) => gate.allows(entry, { rule }), reports };
+  return { world, clock, gate, allows: (entry: Entry) => gate.allows(entry, { rule }), reports };
 }
 
 describe("the decision about a peer", () => {
@@ -97,5 +98,98 @@ describe("the decision about a peer", () => {
     expect(allows(peer(2))).toBe(true);
     await world.run(1);
     expect(allows(peer(2))).toBe(false);
+  });
+});
+
+describe("the renewal of an answer", () => {
+  const hang = () => new Promise<never>(() => {});
+  const reject = () => Promise.reject(new Error("down"));
+  const fail = (): never => {
+    throw new Error("down");
+  };
+
+  /** A peer that a rule has allowed, and that is reviewed like an open link. The rule then turns into `next`. */
+  async function allowed(next: Rule<Entry>, first: Rule<Entry> = async () => true) {
+    const state = { rule: first, asked: 0, interruptions: 0 };
+    const rule: Rule<Entry> = (entry, now) => {
+      state.asked++;
+      return state.rule(entry, now);
+    };
+    const scene = decide(rule);
+    await scene.gate.decide(peer(), { rule });
+    state.rule = next;
+    const reviews = scene.gate.onReview(() => {
+      if (!scene.allows(peer()) || scene.gate.pending(peer(), { rule })) state.interruptions++;
+    });
+    return { ...scene, state, reviews, right: { rule } };
+  }
+
+  it("happens every 15 seconds, and only while the answer is used", async () => {
+    const { world, state, reviews } = await allowed(async () => true);
+    await world.run(61_000);
+    reviews[Symbol.dispose]();
+    await world.run(61_000);
+    expect(state).toMatchObject({ asked: 5, interruptions: 0 });
+  });
+
+  it.each([hang, reject, fail])("leaves the last answer if it fails (%#)", async (next) => {
+    const { world, state } = await allowed(next);
+    await world.run(300_000);
+    expect(state.interruptions).toBe(0);
+  });
+
+  it("does not interrupt a peer whose rule answers from a cache at first", async () => {
+    const { world, state } = await allowed(
+      async () => true,
+      () => true,
+    );
+    await world.run(20_000);
+    expect(state.interruptions).toBe(0);
+  });
+
+  it.each<Rule<Entry>>([
+    async () => false,
+    async () => undefined as never, // callers in JavaScript return anything
+    () => Promise.reject(new MosaikError("VERIFICATION_FAILED", "revoked")),
+  ])("ends the access with any kind of no (%#)", async (next) => {
+    const { world, allows } = await allowed(next);
+    await world.run(15_001);
+    expect(allows(peer())).toBe(false);
+  });
+
+  it("does not delay the question about a changed peer, whose error refuses", async () => {
+    const { world, state, allows } = await allowed(hang);
+    await world.run(16_000);
+    state.rule = reject;
+    allows(peer(1));
+    await world.run(1);
+    expect(allows(peer(1))).toBe(false);
+  });
+
+  it("must have succeeded within a minute for a new link, whose refusal leaves the old link alone", async () => {
+    const { world, gate, right } = await allowed(reject);
+    const link = {};
+    await world.run(59_000);
+    expect(gate.allows(peer(), right, link)).toBe(true);
+    await world.run(2_000);
+    expect(await gate.decide(peer(), right, "new")).toBe(false);
+    expect(await gate.decide(peer(), right, {})).toBe(false);
+    expect(gate.allows(peer(), right, link)).toBe(true);
+  });
+
+  it("is not missed by a process that was paused", async () => {
+    const { world, clock, state } = await allowed(reject);
+    clock.pause();
+    await world.run(600_000);
+    clock.resume();
+    await world.run(1_000);
+    expect(state).toMatchObject({ asked: 2, interruptions: 0 });
+  });
+
+  it("gives way to a first question if the answer was not used", async () => {
+    const { world, gate, right, reviews } = await allowed(async () => false);
+    reviews[Symbol.dispose]();
+    await world.run(25_500);
+    expect(await gate.decide(peer(), right)).toBe(false);
   });
 });

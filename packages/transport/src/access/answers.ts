@@ -1,8 +1,25 @@
-import type { Clock, LogFacts, Logger, PeerId } from "@mosaik/primitives";
+// What a node remembers of one rule's answers, for code that cannot wait for them.
+//
+// A rule is asked two kinds of questions about a peer:
+//
+//   first question   The peer is unknown or has changed. `pending` shows the question, and a failure refuses the peer.
+//   renewal          The same question again. Nothing waits for it, and after a failure the last answer stands.
+//
+// No timer starts a renewal. It begins when somebody uses an answer that is due, and the services use the answers about
+// their open links in every review. So a rule is left alone once its producer, function or group has closed.
+import {
+  type Clock,
+  isMosaikError,
+  type LogFacts,
+  type Logger,
+  MosaikError,
+  type PeerId,
+} from "@mosaik/primitives";
 import { checkDate, detached, isPromise, TokenBucket } from "@mosaik/primitives/internal";
-import { decidingMsMax, decisionsMax, ruleReports } from "../config.ts";
+import { decidingMsMax, decisionsMax, renewals, reviewIntervalMs, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
 import { checkTicketLimits, type TicketLimits } from "./limits.ts";
+import type { RenewalWatch } from "./renewal-watch.ts";
 import { endOf, type PeerDecision, type Rule, type TicketHolder } from "./rules.ts";
 
 /** What a rule is asked about: a peer's tickets, and the version of its catalog entry if the rule sees the entry. */
@@ -26,131 +43,222 @@ export interface Answer {
   doubtedAt?: number;
 }
 
-const refusal: Answer = { tickets: [], until: 0, grants: [] };
+/** Refuses a peer about which the rule has given no usable answer. */
+const noAnswer: Answer = { tickets: [], until: 0, grants: [] };
 
-/** The latest question to an asynchronous rule about one peer. */
-interface RuleEvaluation {
-  /** `undefined` if the rule is to be asked again even though nothing has changed. */
-  question: Pick<Question, "tickets" | "version"> | undefined;
-  /** The wall-clock time that the rule was given. */
-  readonly askedAt: number;
-  /** While the rule is busy, its answer to the previous question. */
-  answer: Answer;
-  /** Resolves when the rule has answered. It is `undefined` if no answer is outstanding. */
+/** A time by both clocks, because the wall clock can be set, and the monotonic clock stops while a machine sleeps. */
+interface Moment {
+  readonly wallMs: number;
+  readonly monotonicMs: number;
+}
+
+/** One call of a rule. */
+interface Evaluation {
+  readonly kind: "first" | "renewal";
+  readonly at: Moment;
+  /** The reading of {@link RenewalWatch.awakeMs} at that time. */
+  readonly awakeMs: number;
+  /** Resolves when the rule has answered or failed, and is `undefined` from then on. */
   pending: Promise<void> | undefined;
+}
+
+/** Where a peer stands with a rule. */
+interface Standing {
+  question: Question;
+  latest: Evaluation;
+  /** The answer that counts, and when it was asked for. */
+  answer: Answer;
+  answerAt: Moment;
+  /** True once the rule has returned a promise about this peer. Until then, it is asked every time. */
+  isAsynchronous: boolean;
+  /** True if the peer has shown its tickets again since the latest evaluation began. */
+  isShownAgain: boolean;
+  /** The links that have been allowed, and that may therefore rely on an answer of any age. */
+  links?: WeakSet<object>;
 }
 
 type ErrorLogger = Pick<Logger, "error">;
 
-/**
- * The answers of one rule, for code that cannot wait. A synchronous rule is asked every time. An asynchronous rule is
- * asked when a peer's tickets or catalog entry have changed, and its last answer stands in the meantime.
- *
- * Anything but a yes is a refusal: an error, a late answer, and any value that is not a decision.
- */
-export class Answers<Peer extends Question> {
-  readonly #rule: Rule<Peer>;
-  readonly #clock: Clock;
-  readonly #answered: () => void;
+interface AnswersInit {
+  readonly rule: Rule<Question>;
+  readonly clock: Clock;
+  readonly watch: RenewalWatch;
+  /** True if answers are remembered although nobody uses them. */
+  readonly keepsUnused: boolean;
+  /** Called after each asynchronous answer. */
+  readonly answered: () => void;
+}
+
+/** The answers of one rule. Only a yes allows a peer, and any value that is not a decision is a no. */
+export class Answers {
+  readonly #init: AnswersInit;
   readonly #reports: TokenBucket;
-  /** In the order in which the rule was asked. */
-  readonly #exchanges = new Map<PeerId, RuleEvaluation>();
+  /** The oldest come first. */
+  readonly #standings = new Map<PeerId, Standing>();
 
-  /** @param answered - Called after each asynchronous answer. */
-  constructor(rule: Rule<Peer>, clock: Clock, answered: () => void) {
-    this.#rule = rule;
-    this.#clock = clock;
-    this.#answered = answered;
-    this.#reports = new TokenBucket({ ...ruleReports, nowMs: clock.monotonic() });
+  constructor(init: AnswersInit) {
+    this.#init = init;
+    this.#reports = new TokenBucket({ ...ruleReports, nowMs: init.clock.monotonic() });
   }
 
   /**
-   * Returns the rule's latest answer about a peer. Errors of the rule go to `log`. With `throws`, a
-   * synchronous error is thrown instead.
+   * Returns the rule's latest answer about a peer, and asks the rule if that is due. Errors of the rule go to `log`.
+   * With `throws`, a synchronous error that refuses the peer is thrown instead.
    */
-  about(peer: Peer, log: ErrorLogger, throws = false): Answer {
-    const last = this.#exchanges.get(peer.peer);
-    // A ticket that seemed to have expired may be valid after the clock was set back.
-    if (last !== undefined && last.answer.until <= 0 && this.#clock.now() < last.askedAt)
-      this.renew(peer.peer);
-    // Ask one question at a time. A peer that changes faster than the rule answers could otherwise
-    // delay a refusal forever.
-    if (last !== undefined && (last.pending !== undefined || !hasChanged(peer, last))) {
-      return last.answer;
-    }
-    try {
-      const decision = detached(() => this.#rule(peer, this.#clock.now()));
-      if (isPromise(decision)) return this.#await(peer, decision, last?.answer ?? refusal, log);
-      this.#exchanges.delete(peer.peer);
-      return this.#read(peer, decision, log);
-    } catch (error) {
-      this.#exchanges.delete(peer.peer);
-      if (throws) throw error;
-      return this.#failed(peer, error, log);
-    }
+  about(question: Question, log: ErrorLogger, throws = false): Answer {
+    const now = this.#now();
+    const known = this.#standingOf(question.peer);
+    const kind = known === undefined ? "first" : dueEvaluation(known, question, now);
+    if (kind === undefined) return known?.answer ?? noAnswer;
+
+    const latest = { kind, at: now, awakeMs: this.#init.watch.awakeMs, pending: undefined };
+    const standing = known ?? this.#add(question, latest);
+    standing.question = nextQuestion(standing, question);
+    standing.latest = latest;
+    standing.isShownAgain = false;
+    this.#evaluate(standing, log, throws);
+    return standing.answer;
+  }
+
+  /** True if the rule has been asked about a peer. */
+  has(peer: PeerId): boolean {
+    return this.#standings.has(peer);
+  }
+
+  /** True if a link may rely on the latest answer about its peer, because that is recent or the link is not new. */
+  covers(peer: PeerId, link: object | "new"): boolean {
+    const standing = this.#standings.get(peer);
+    if (standing === undefined) return false;
+    if (link !== "new" && standing.links?.has(link)) return true;
+    return elapsedMs(standing.answerAt, this.#now()) <= renewals.newLinkMs;
+  }
+
+  /** Notes that a link has been allowed, so that it is no longer new. */
+  noteAllowed(peer: PeerId, link: object): void {
+    const standing = this.#standings.get(peer);
+    if (standing === undefined) return;
+    standing.links ??= new WeakSet();
+    standing.links.add(link);
   }
 
   /**
-   * Returns a promise that resolves when the rule has answered the latest question about a peer, or
-   * `undefined` if it has answered already.
+   * Returns a promise that resolves when the rule has answered the first question about a peer, or `undefined` if no
+   * such question is open. For a link that cannot rely on the last answer, a renewal counts as a first question.
    */
-  pending(peer: PeerId): Promise<void> | undefined {
-    return this.#exchanges.get(peer)?.pending;
+  pending(peer: PeerId, link?: object | "new"): Promise<void> | undefined {
+    const latest = this.#standings.get(peer)?.latest;
+    const isFirst = latest?.kind === "first" || (link !== undefined && !this.covers(peer, link));
+    return isFirst ? latest?.pending : undefined;
   }
 
-  /** Lets the rule be asked about a peer again, even if the peer has not changed. */
-  renew(peer: PeerId): void {
-    const last = this.#exchanges.get(peer);
-    if (last !== undefined) last.question = undefined;
+  /** Lets the rule be asked about a peer that shows its tickets, even if they have not changed. */
+  noteShown(peer: PeerId): void {
+    const standing = this.#standings.get(peer);
+    if (standing !== undefined) standing.isShownAgain = true;
   }
 
-  #await(peer: Peer, decision: PromiseLike<unknown>, previous: Answer, log: ErrorLogger): Answer {
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const question = { tickets: peer.tickets, version: peer.version };
-    const exchange: RuleEvaluation = {
+  /** An answer that has missed its renewal is forgotten, or an idle peer would keep its access. */
+  #standingOf(peer: PeerId): Standing | undefined {
+    const { keepsUnused, watch } = this.#init;
+    const standing = this.#standings.get(peer);
+    if (standing === undefined || keepsUnused) return standing;
+    return watch.hasLapsed(standing.latest.awakeMs) ? undefined : standing;
+  }
+
+  #add(question: Question, latest: Evaluation): Standing {
+    const standing: Standing = {
       question,
-      askedAt: this.#clock.now(),
-      answer: previous,
-      pending: promise,
+      latest,
+      answer: noAnswer,
+      answerAt: latest.at,
+      isAsynchronous: false,
+      isShownAgain: false,
     };
-    const settle = (read: () => Answer): void => {
-      if (exchange.pending === undefined) return; // it has timed out
+    this.#standings.delete(question.peer);
+    this.#makeRoom(latest.at.wallMs);
+    this.#standings.set(question.peer, standing);
+    return standing;
+  }
+
+  /**
+   * Forgets unused answers, two for each new one, and then the oldest answers above the limit. Answers that allow a
+   * peer are kept, because any number of strangers may ask.
+   */
+  #makeRoom(now: number): void {
+    const standings = this.#standings;
+    const { size } = standings;
+    let visited = 0;
+    for (const [peer, standing] of standings) {
+      const isFull = standings.size >= decisionsMax;
+      if (++visited > 2 && !isFull) return;
+      const isDisplaced = isFull && (visited > size || now >= standing.answer.until);
+      const isKept = !isDisplaced && this.#standingOf(peer) !== undefined;
+      standings.delete(peer);
+      if (isKept) standings.set(peer, standing);
+    }
+  }
+
+  #evaluate(standing: Standing, log: ErrorLogger, throws: boolean): void {
+    const { question, latest } = standing;
+    try {
+      const decision = detached(() => this.#init.rule(question, latest.at.wallMs));
+      if (isPromise(decision)) this.#await(standing, decision, log);
+      else this.#accept(standing, latest, this.#read(question, decision, log));
+    } catch (error) {
+      if (!throws || outlastsFailure(standing, error)) return this.#fail(standing, error, log);
+      standing.answer = noAnswer;
+      throw error;
+    }
+  }
+
+  #await(standing: Standing, decision: PromiseLike<unknown>, log: ErrorLogger): void {
+    const { question, latest: evaluation } = standing;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    standing.isAsynchronous = true;
+    evaluation.pending = promise;
+    const settle = (apply: () => void): void => {
+      if (evaluation.pending === undefined) return; // it has timed out
       timer.cancel();
-      exchange.answer = read();
-      exchange.pending = undefined;
+      apply();
+      evaluation.pending = undefined;
       resolve();
-      this.#answered();
+      this.#init.answered();
     };
-    const timer = this.#clock.after(decidingMsMax, () => {
-      const message = "a rule about peers did not answer in time, so the peer is refused";
-      settle(() => this.#refuse(log, message, { peer: peer.peer, afterMs: decidingMsMax }));
+    // If the peer changes during a renewal, a first question overtakes it. The renewal's answer then counts only
+    // until that question is answered, and its failure does not count at all.
+    const succeed = (value: unknown): void => {
+      const isNewest = standing.latest === evaluation || standing.answerAt === answerAt;
+      if (isNewest) this.#accept(standing, evaluation, this.#read(question, value, log));
+    };
+    const fail = (error: unknown): void => {
+      if (standing.latest === evaluation) this.#fail(standing, error, log);
+    };
+    const { answerAt } = standing;
+    const timer = this.#init.clock.after(decidingMsMax, () => {
+      const message = `the rule did not answer within ${decidingMsMax / 1_000} seconds`;
+      settle(() => fail(new MosaikError("UNAVAILABLE", message)));
     });
     decision.then(
-      (value) => settle(() => this.#read(peer, value, log)),
-      (error) => settle(() => this.#failed(peer, error, log)),
+      (value) => settle(() => succeed(value)),
+      (error) => settle(() => fail(error)),
     );
-    this.#exchanges.delete(peer.peer); // moves it to the end
-    this.#exchanges.set(peer.peer, exchange);
-    this.#makeRoom();
-    return previous;
   }
 
-  /**
-   * Forgets the oldest answers above the limit. Answers that allow a peer are kept, because any
-   * number of strangers may ask.
-   */
-  #makeRoom(): void {
-    const now = this.#clock.now();
-    for (let left = this.#exchanges.size; this.#exchanges.size > decisionsMax; left--) {
-      const [oldest] = this.#exchanges;
-      if (oldest === undefined) return;
-      const [peer, exchange] = oldest;
-      this.#exchanges.delete(peer);
-      if (left > 0 && now < exchange.answer.until) this.#exchanges.set(peer, exchange);
-    }
+  #accept(standing: Standing, { at }: Evaluation, answer: Answer): void {
+    standing.answer = answer;
+    standing.answerAt = at;
+    this.#init.watch.answered(standing);
   }
 
-  #read({ peer, tickets }: Peer, decision: unknown, log: ErrorLogger): Answer {
+  #fail(standing: Standing, error: unknown, log: ErrorLogger): void {
+    const facts = { peer: standing.question.peer, error };
+    if (outlastsFailure(standing, error)) return this.#init.watch.failed(standing, facts);
+    const message = "a rule about peers has failed, so the peer is refused";
+    standing.answer = this.#refuse(log, message, facts);
+    standing.answerAt = standing.latest.at;
+  }
+
+  #read({ peer, tickets }: Question, decision: unknown, log: ErrorLogger): Answer {
     const until = endOf(decision);
     if (until === undefined) {
       const message =
@@ -165,15 +273,68 @@ export class Answers<Peer extends Question> {
     }
   }
 
-  #failed({ peer }: Peer, error: unknown, log: ErrorLogger): Answer {
-    const message = "a rule about peers threw an error, so the peer is refused";
-    return this.#refuse(log, message, { peer, error });
+  #refuse(log: ErrorLogger, message: string, facts: LogFacts): Answer {
+    if (this.#reports.take(this.#init.clock.monotonic())) log.error(message, facts);
+    return noAnswer;
   }
 
-  #refuse(log: ErrorLogger, message: string, facts: LogFacts): Answer {
-    if (this.#reports.take(this.#clock.monotonic())) log.error(message, facts);
-    return refusal;
+  #now(): Moment {
+    const { clock } = this.#init;
+    return { wallMs: clock.now(), monotonicMs: clock.monotonic() };
   }
+}
+
+/** Which question the rule must be asked now, if any. */
+function dueEvaluation(
+  standing: Standing,
+  question: Question,
+  now: Moment,
+): Evaluation["kind"] | undefined {
+  const { latest, answer } = standing;
+  // A peer that changes faster than the rule answers could otherwise delay a refusal forever.
+  if (latest.pending !== undefined && latest.kind === "first") return undefined;
+  if (hasChanged(question, standing.question)) return "first";
+  if (latest.pending !== undefined) return undefined;
+
+  const isAllowed = now.wallMs < answer.until;
+  const hasExpired = !isAllowed && latest.at.wallMs < answer.until;
+  // A ticket that seemed to have expired may be valid after the clock was set back.
+  const isSetBack = now.wallMs < latest.at.wallMs;
+  if (!standing.isAsynchronous || standing.isShownAgain || hasExpired || isSetBack)
+    return isAllowed ? "renewal" : "first";
+  return elapsedMs(latest.at, now) >= renewalDelayMs(standing) ? "renewal" : undefined;
+}
+
+/** An answer that ends soon is renewed at the last review before half of its time is over. So is each of its grants. */
+function renewalDelayMs({ answer, latest }: Standing): number {
+  const delayFor = ({ until }: { readonly until: number }): number => {
+    const leftMs = until - latest.at.wallMs;
+    return leftMs > 0 ? leftMs / 2 - reviewIntervalMs : renewals.everyMs;
+  };
+  let delayMs = Math.min(renewals.everyMs, delayFor(answer));
+  for (const grant of answer.grants) delayMs = Math.min(delayMs, delayFor(grant));
+  return Math.max(delayMs, renewals.soonestMs);
+}
+
+/** True if the last answer stands although the latest evaluation has failed. */
+function outlastsFailure({ latest, answer, isAsynchronous }: Standing, error: unknown): boolean {
+  // This is how a verifier of evidence says no, with its reason.
+  if (isMosaikError(error, "VERIFICATION_FAILED")) return false;
+  return isAsynchronous && latest.kind === "renewal" && answer !== noAnswer;
+}
+
+/** Until a peer shows its tickets again, its rule gets the same array, by which our rules remember what they have verified. */
+function nextQuestion(standing: Standing, question: Question): Question {
+  const { question: last, isAsynchronous, isShownAgain } = standing;
+  if (!isAsynchronous || isShownAgain) return question;
+  if (compareVersions(question, last) < 0) return last;
+  return areEqual(question.tickets, last.tickets)
+    ? { ...question, tickets: last.tickets }
+    : question;
+}
+
+function elapsedMs(from: Moment, to: Moment): number {
+  return Math.max(to.wallMs - from.wallMs, to.monotonicMs - from.monotonicMs);
 }
 
 /** The grants in a decision. @throws if they or their limits are malformed. */
@@ -187,17 +348,18 @@ function grantsOf(decision: PeerDecision): Answer["grants"] {
 }
 
 /** True if a peer has other tickets or a newer catalog entry than the rule last saw. */
-function hasChanged({ tickets, version }: Question, { question }: RuleEvaluation): boolean {
-  if (question === undefined) return true;
-  const seen = question.version;
-  const order = version && seen && (version.epoch - seen.epoch || version.sequence - seen.sequence);
-  if (order !== undefined && order > 0) return true;
-  if (tickets === question.tickets) return false;
+function hasChanged(question: Question, last: Question): boolean {
+  const order = compareVersions(question, last);
   // Two services may hold entries of different ages, and must not make the rule alternate between them.
-  const isOlder = order !== undefined && order < 0;
-  return !isOlder && !areEqual(tickets, question.tickets);
+  return order === 0 ? !areEqual(question.tickets, last.tickets) : order > 0;
+}
+
+function compareVersions({ version: one }: Question, { version: other }: Question): number {
+  if (one === undefined || other === undefined) return 0;
+  return one.epoch - other.epoch || one.sequence - other.sequence;
 }
 
 function areEqual(one: readonly string[], other: readonly string[]): boolean {
+  if (one === other) return true;
   return one.length === other.length && one.every((ticket, at) => ticket === other[at]);
 }

@@ -1,10 +1,12 @@
 import type { Clock, Logger, NetworkId, PeerId } from "@mosaik/primitives";
 import { every, OncePerTurn } from "@mosaik/primitives/internal";
 import { doubtMsMax, reviewIntervalMs } from "../config.ts";
+import type { ProblemReporter } from "../diagnostics/problem.ts";
 import { type Answer, Answers, type Question } from "./answers.ts";
 import { type Grant, GrantSet } from "./grants.ts";
 import { lowestLimits, type TicketLimits } from "./limits.ts";
 import { type Authorities, operatorUntil } from "./operators.ts";
+import { RenewalWatch } from "./renewal-watch.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
 import type { TicketClock } from "./ticket-clock.ts";
@@ -39,6 +41,10 @@ export interface Right<Peer = Applicant> {
  * The gate judges a connected peer by the tickets that it has shown on its connection, whether or not it is in the
  * catalog, and this node by its own tickets. Revoked tickets never count, and a banned peer may do nothing.
  *
+ * An asynchronous rule is asked again only while its answer is used, so check every right of an open link in each
+ * review. Pass that link as `link`, or `"new"` if it is not open yet: until a link has been allowed once, it does not
+ * rely on an answer of `right.rule` that is older than a minute.
+ *
  * @example
  * ```ts
  * import type { Link, ServiceContext } from "@mosaik/transport";
@@ -62,20 +68,33 @@ export interface Gate {
    */
   readonly hasOnlySecret: boolean;
   /** True if a peer has a right at this moment. Cheap enough for every request. If false, see {@link Gate.pending}. */
-  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
+  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>, link?: object | "new"): boolean;
   /**
    * Call this after a refusal. It returns a promise if an asynchronous rule is still deciding, for
    * example because the peer has just shown a new ticket. Ask again when the promise resolves,
-   * which takes at most 10 seconds. It returns `undefined` if the refusal stands.
+   * which takes at most 10 seconds. It returns `undefined` if the refusal stands, even
+   * while that refusal is being renewed.
    */
-  pending<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<void> | undefined;
+  pending<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link?: object | "new",
+  ): Promise<void> | undefined;
   /** Like {@link Gate.allows}, but waits for a rule that is still deciding. */
-  decide<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<boolean>;
+  decide<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link?: object | "new",
+  ): Promise<boolean>;
   /**
    * Like {@link Gate.allows}, for something that is already running, such as a subscription. After one of the peer's
    * tickets was revoked, it gives an asynchronous rule 400 ms to find that the remaining tickets suffice.
    */
-  stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean;
+  stillAllows<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link?: object | "new",
+  ): boolean;
   /** The limits in a peer's valid tickets, or `undefined` if they have none. Cheap enough for every request. */
   limitsOf(who: Applicant): TicketLimits | undefined;
   /**
@@ -105,6 +124,8 @@ export interface GateInit {
   readonly operators?: Authorities;
   /** Is told of each refusal by a rule. */
   readonly ticketClock?: TicketClock;
+  /** Is told of rules that cannot renew their answers. */
+  readonly problems?: ProblemReporter;
   /** Default: nothing is ever revoked. */
   readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
 }
@@ -123,7 +144,8 @@ export class NodeGate implements Gate {
   readonly #configured: ReadonlyMap<string, GrantSet>;
   /** The tickets that this node and its connected peers have last shown. */
   readonly #shown = new Map<PeerId, readonly string[]>();
-  readonly #answers = new WeakMap<Rule<never>, Answers<Question>>();
+  readonly #answers = new WeakMap<Rule<never>, Answers>();
+  readonly #watch: RenewalWatch;
   /**
    * For each ticket that a peer shows, the time until which it makes the peer an operator. This
    * way, signatures are verified only once.
@@ -136,6 +158,7 @@ export class NodeGate implements Gate {
   constructor(init: GateInit) {
     const { admit, grants } = init;
     this.#init = init;
+    this.#watch = new RenewalWatch(init.problems);
     this.checksGrants = admit !== undefined || grants !== undefined;
     this.admission = { rule: admit as Rule<Applicant> | undefined }; // the gate adds the tickets
     this.#configured = new Map(
@@ -153,25 +176,40 @@ export class NodeGate implements Gate {
     return hasSecret && !this.checksGrants && !hasAuthorities && !hasTickets;
   }
 
-  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean {
-    return this.#allows(who, right, 0);
+  allows<Peer extends Applicant>(who: Peer, right: Right<Peer>, link?: object | "new"): boolean {
+    return this.#allows(who, right, link, 0);
   }
 
-  stillAllows<Peer extends Applicant>(who: Peer, right: Right<Peer>): boolean {
-    return this.#allows(who, right, doubtMsMax);
+  stillAllows<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link?: object | "new",
+  ): boolean {
+    return this.#allows(who, right, link, doubtMsMax);
   }
 
-  pending<Peer extends Applicant>({ peer }: Peer, right: Right<Peer>): Promise<void> | undefined {
-    const pendingOf = (rule: Rule<never> | undefined) =>
-      rule && this.#answers.get(rule)?.pending(peer);
-    return pendingOf(right.rule) ?? pendingOf(right.grant && this.#init.admit);
+  pending<Peer extends Applicant>(
+    { peer }: Peer,
+    { rule, grant }: Right<Peer>,
+    link?: object | "new",
+  ): Promise<void> | undefined {
+    const open = partsOf(rule).flatMap(
+      (part) => this.#answers.get(part)?.pending(peer, link) ?? [],
+    );
+    if (open.length > 1) return Promise.all(open).then(() => {});
+    const { admit } = this.#init;
+    return open[0] ?? (grant && admit && this.#answers.get(admit)?.pending(peer));
   }
 
-  async decide<Peer extends Applicant>(who: Peer, right: Right<Peer>): Promise<boolean> {
+  async decide<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link?: object | "new",
+  ): Promise<boolean> {
     // The rule may be busy with earlier tickets of the peer, and is then asked about the current
     // tickets next.
-    while (!this.allows(who, right)) {
-      const pending = this.pending(who, right);
+    while (!this.allows(who, right, link)) {
+      const pending = this.pending(who, right, link);
       if (pending === undefined) return false;
       await pending;
     }
@@ -204,7 +242,7 @@ export class NodeGate implements Gate {
     const mayEndSecret = isChange && peer === this.#init.local && this.hasOnlySecret;
     this.#shown.set(peer, tickets);
     this.#operatorEnds.delete(peer);
-    if (admit !== undefined) this.#answers.get(admit)?.renew(peer);
+    if (admit !== undefined) this.#answers.get(admit)?.noteShown(peer);
     if (mayEndSecret || (isChange && this.#stopReviews !== undefined)) this.#nextReview.schedule();
   }
 
@@ -228,7 +266,12 @@ export class NodeGate implements Gate {
     this.#stopReviews = () => {};
   }
 
-  #allows<Peer extends Applicant>(who: Peer, right: Right<Peer>, doubtMs: number): boolean {
+  #allows<Peer extends Applicant>(
+    who: Peer,
+    right: Right<Peer>,
+    link: object | "new" | undefined,
+    doubtMs: number,
+  ): boolean {
     const { clock, revocations } = this.#init;
     const { grant, rule, log = this.#init.log } = right;
     const now = clock.now();
@@ -236,13 +279,21 @@ export class NodeGate implements Gate {
     if (grant !== undefined && !this.#isGranted(who, grant, now)) return false;
     if (rule === undefined) return true;
 
-    const answer = this.#answersOf(rule, log).about(
-      this.#questionAbout(who, now),
-      log,
-      right.throws,
-    );
+    // Each part has its own answers, so a part that fails or hangs cannot hide the no of another.
+    const question = this.#questionAbout(who, now);
+    const parts = partsOf(rule).map((part) => this.#answersOf(part, log));
+    const answers = parts.map((part) => part.about(question, log, right.throws));
+    if (!answers.every((answer) => this.#isYes(who.peer, answer, now, doubtMs))) return false;
+    if (link === undefined) return true;
+    if (!parts.every((part) => part.covers(who.peer, link))) return false;
+    if (link !== "new") for (const part of parts) part.noteAllowed(who.peer, link);
+    return true;
+  }
+
+  #isYes(peer: PeerId, answer: Answer, now: number, doubtMs: number): boolean {
+    const { clock, ticketClock } = this.#init;
     if (now >= answer.until) {
-      this.#init.ticketClock?.refused(who.peer, answer.tickets);
+      ticketClock?.refused(peer, answer.tickets);
       return false;
     }
     if (this.#withoutRevoked(answer.tickets, now) === answer.tickets) return true;
@@ -273,7 +324,7 @@ export class NodeGate implements Gate {
 
   /** True if a connected peer shows a ticket by which an authority has made it an operator. */
   #isAppointed(peer: PeerId, now: number): boolean {
-    const { operators, clock } = this.#init;
+    const { operators } = this.#init;
     const shown = this.#shown.get(peer) ?? noTickets;
     if (operators === undefined || shown.length === 0) return false;
     const ends =
@@ -281,7 +332,7 @@ export class NodeGate implements Gate {
     this.#operatorEnds.set(peer, ends);
     const valid = this.#withoutRevoked(shown, now);
     if (!shown.some((ticket, at) => now < (ends[at] ?? 0) && valid.includes(ticket))) return false;
-    this.#stopReviews ??= every(clock, reviewIntervalMs, () => this.review()); // the ticket will expire
+    this.#startReviews(); // the ticket will expire
     return true;
   }
 
@@ -303,16 +354,37 @@ export class NodeGate implements Gate {
     return this.#init.revocations?.withoutRevoked(tickets, now) ?? tickets;
   }
 
-  #answersOf(rule: Rule<never>, log: Pick<Logger, "error">): Answers<Question> {
+  #answersOf(rule: Rule<never>, log: Pick<Logger, "error">): Answers {
     const known = this.#answers.get(rule);
     if (known !== undefined) return known;
-    const { clock } = this.#init;
+    const { clock, admit } = this.#init;
     if (rule.warning !== undefined) log.error(rule.warning, {});
-    // Nothing expires on a node that has no rules, so it needs no timer.
-    this.#stopReviews ??= every(clock, reviewIntervalMs, () => this.review());
-    const asked = rule as Rule<Question>; // it gets the applicant that came with it
-    const answers = new Answers(asked, clock, () => this.#nextReview.schedule());
+    this.#startReviews();
+    const answers = new Answers({
+      rule: rule as Rule<Question>, // it gets the applicant that came with it
+      clock,
+      watch: this.#watch,
+      // Clients choose whom to dial by the grants of peers that are not connected, and cannot wait for those.
+      keepsUnused: rule === admit,
+      answered: () => this.#nextReview.schedule(),
+    });
     this.#answers.set(rule, answers);
     return answers;
   }
+
+  /** Nothing expires on a node that has no rules and no operators, so it needs no timer. */
+  #startReviews(): void {
+    const { clock, admit, local } = this.#init;
+    this.#stopReviews ??= every(clock, reviewIntervalMs, () => {
+      this.#watch.tick();
+      // No connection keeps this node's own grants in use.
+      if (admit && this.#answers.get(admit)?.has(local))
+        this.#admissionOf({ peer: local }, clock.now());
+      this.review();
+    });
+  }
+}
+
+function partsOf<Peer>(rule: Rule<Peer> | undefined): readonly Rule<Peer>[] {
+  return rule === undefined ? [] : (rule.parts ?? [rule]);
 }

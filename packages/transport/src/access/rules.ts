@@ -38,6 +38,8 @@ export interface Rule<Peer> {
   (peer: Peer, now: number): PeerDecision | PromiseLike<PeerDecision>;
   /** Describes a risk of this rule. A node logs it when it first uses the rule. */
   readonly warning?: string;
+  /** @internal The rules that this rule combines. The gate asks each of them separately. */
+  readonly parts?: readonly Rule<Peer>[];
 }
 
 /**
@@ -45,8 +47,10 @@ export interface Rule<Peer> {
  * call. `jwtTickets()` creates such a rule, and you can write your own for other kinds of tickets.
  * It receives the peer and the current time in milliseconds since 1970.
  *
- * A rule may return a promise. The peer is refused until the promise resolves, and also if that
- * takes longer than 10 seconds.
+ * A rule may return a promise. A new or changed peer is refused if that promise rejects or takes
+ * longer than 10 seconds. The rule is asked again every 15 seconds, and if it fails then, its last
+ * answer stands. So refuse a peer by returning `false`, and return `{ until }` if access must end
+ * when the rule cannot answer.
  */
 export type TicketRule = Rule<TicketHolder>;
 

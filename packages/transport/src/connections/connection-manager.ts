@@ -156,8 +156,15 @@ export class ConnectionManager {
     const revocations = new Revocations(environment);
     this.#revocations = revocations;
     const { dialsOnly = false } = transport;
-    const ticketClock = new TicketClock(environment.clock, environment.diagnostics.problems());
-    const gate = new NodeGate({ ...environment, revocations, operators: environment, ticketClock });
+    const problems = environment.diagnostics.problems();
+    const ticketClock = new TicketClock(environment.clock, problems);
+    const gate = new NodeGate({
+      ...environment,
+      revocations,
+      operators: environment,
+      ticketClock,
+      problems,
+    });
     this.#gate = gate;
     gate.show(environment.local, this.#tickets);
     gate.onReview(() => this.#expelRefused());

@@ -534,10 +534,10 @@ export class ManagedConnection implements LinkOwner {
     const { gate } = this.#environment;
     const applicant = { peer: this.connection.peer };
     gate.show(applicant.peer, step.admitted);
-    if (gate.allows(applicant, gate.admission)) return this.#complete(step);
-    if (gate.pending(applicant, gate.admission) === undefined) return this.#refuse();
+    if (gate.allows(applicant, gate.admission, "new")) return this.#complete(step);
+    if (gate.pending(applicant, gate.admission, "new") === undefined) return this.#refuse();
     this.#undecided = [];
-    void gate.decide(applicant, gate.admission).then((isAllowed) => {
+    void gate.decide(applicant, gate.admission, "new").then((isAllowed) => {
       if (this.#state !== "handshaking") return;
       const messages = this.#undecided ?? [];
       this.#undecided = undefined;

@@ -74,12 +74,12 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     const backlog = (): number => this.#outbox.bytes + this.#deferredCost;
     this.#pace = new LinkPace(context.clock, backlog, () => this.#dropDeferred());
     const everything = rightTo(publisher.topic, "subscribe", ">");
-    this.#mayReadAll = context.gate.allows(info, everything);
+    this.#mayReadAll = context.gate.allows(info, everything, link);
     if (this.#mayReadAll) return;
     this.#undecided = [];
     // A rule that is still deciding has not refused yet. The grant is left out, because the gate asks no rule without it.
     const rule = { rule: everything.rule };
-    void context.gate.decide(info, rule).then(() => {
+    void context.gate.decide(info, rule, link).then(() => {
       const waiting = this.#undecided ?? [];
       this.#undecided = undefined;
       this.review();
@@ -137,7 +137,11 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
     this.#info = environment.discovery.info(this.peer) ?? this.#info;
     const couldReadAll = this.#mayReadAll;
     const everything = rightTo(topic, "subscribe", ">");
-    this.#mayReadAll = environment.context.gate.stillAllows(this.#info, everything);
+    const { gate } = environment.context;
+    // The rule comes first, so that it stays in use on a link that has a narrow grant and no patterns.
+    this.#mayReadAll =
+      gate.stillAllows(this.#info, { rule: everything.rule }, this.#link) &&
+      gate.stillAllows(this.#info, { grant: everything.grant });
     if ((couldReadAll && this.#mayReadAll) || this.#state !== "open") return;
     const granted: string[] = [];
     const refused: string[] = [];
@@ -245,7 +249,11 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   #mayRead(pattern: string, check: "allows" | "stillAllows"): boolean {
     const { topic, environment } = this.#publisher;
     if (this.#mayReadAll) return true;
-    return environment.context.gate[check](this.#info, rightTo(topic, "subscribe", pattern));
+    return environment.context.gate[check](
+      this.#info,
+      rightTo(topic, "subscribe", pattern),
+      this.#link,
+    );
   }
 
   #sendSnapshot(added: readonly string[]): void {

@@ -191,7 +191,7 @@ export class Source implements LinkListener<LinkMessage> {
     if (info === undefined) return;
     this.#mayPublishAll = gate.stillAllows(info, rightTo(topic, "publish", ">"));
     if (this.#publisherState === "refused") {
-      if (!gate.allows(info, rightToSome(topic, "publish"))) return;
+      if (!gate.allows(info, rightToSome(topic, "publish"), "new")) return;
       this.#publisherState = "publishing";
       this.#dial();
     } else if (this.#link && !gate.stillAllows(info, rightToSome(topic, "publish"))) {
@@ -314,7 +314,7 @@ export class Source implements LinkListener<LinkMessage> {
     const { gate } = environment.context;
     // Only now is the publisher connected, and has shown its tickets.
     const info = this.#info;
-    const isAllowed = info && (await gate.decide(info, rightToSome(topic, "publish")));
+    const isAllowed = info && (await gate.decide(info, rightToSome(topic, "publish"), "new"));
     // If the publisher has restarted or gone meanwhile, the supervisor has closed this link.
     if (this.#supervisor.link === link) this.#begin(link, isAllowed === true);
   }
