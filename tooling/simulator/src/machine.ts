@@ -42,7 +42,15 @@ export interface MachineOptions {
   readonly options?: Partial<
     Pick<
       NodeOptions,
-      "network" | "data" | "tags" | "tickets" | "seeds" | "tuning" | "writeTimeoutMs"
+      | "network"
+      | "data"
+      | "tags"
+      | "tickets"
+      | "seeds"
+      | "tuning"
+      | "writeTimeoutMs"
+      | "admit"
+      | "grants"
     >
   >;
   /** Adds services to each of its nodes, or replaces standard ones. */

@@ -5,6 +5,7 @@ import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
+import { rules } from "../../../packages/mosaik/test/rights/simulation/workload.ts";
 import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
 import { reconnect } from "../../../packages/store/test/client/simulation/workload.ts";
@@ -105,6 +106,8 @@ const solitary: readonly Workload[] = [
   lifetimes,
   // It needs no data nodes, and some of its seeds last for 15 minutes.
   pipelines,
+  // Its host refuses peers, and its seeds last for ten minutes.
+  rules,
 ];
 
 /** What `pnpm sim` can run, by name. */

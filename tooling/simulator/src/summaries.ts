@@ -34,6 +34,7 @@ const summaries: Readonly<Record<string, string>> = {
   reconnect: "Clients behind DNS or a load balancer, through resets, new addresses and failovers",
   restores: "Crashes and power failures during a restore",
   rollout: "The probes, the verdict and a rolling restart, with one sick data node",
+  rules: "Asynchronous rules about peers that change their minds, throw and hang",
   sequencer:
     "Fenced and aborted commands, an overload, and observers beside a member that is catching up",
   shop: "A shop whose workflows go through deploys, a bad release and its rollback",

@@ -1,0 +1,29 @@
+import type { PlantedBug } from "@mosaik/simulator";
+import type { Plan } from "./plan.ts";
+
+/** Bugs that the model must find. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  {
+    name: "late-renewal",
+    bug: "a rule is asked again only when its answer is about to be forgotten",
+    patches: [
+      { from: "everyMs: 15_000,\n  /** The shortest", to: "everyMs: 24_000,\n  /** The shortest" },
+    ],
+    violation: /kept its access after a rule's no/,
+    seed: 1,
+  },
+  {
+    name: "failed-renewal-refuses",
+    bug: "an error of a renewal ends the peer's access",
+    patches: [{ from: 'return isAsynchronous && latest.kind === "renewal"', to: "return false" }],
+    violation: /interrupted by a renewal/,
+    seed: 1,
+  },
+  {
+    name: "new-link-on-old-answer",
+    bug: "a new link relies on an answer of any age",
+    patches: [{ from: "<= renewals.newLinkMs", to: ">= 0" }],
+    violation: /older than a minute/,
+    seed: 1,
+  },
+];
