@@ -39,13 +39,14 @@ export function judge<Verdict>(
   peer: PeerInfo,
   verdict: (holds: Holds) => Verdict,
 ): Verdict | Promise<void> {
-  let pending: Promise<void> | undefined;
+  const pending: (Promise<void> | undefined)[] = [];
   const reached = verdict((right) => {
     if (gate.allows(peer, right, "new")) return true;
-    pending ??= gate.pending(peer, right, "new");
+    pending.push(gate.pending(peer, right, "new"));
     return false;
   });
-  return pending ?? reached;
+  // Once one right is refused, the others are not worth waiting for.
+  return pending.includes(undefined) ? reached : (pending[0] ?? reached);
 }
 
 /**

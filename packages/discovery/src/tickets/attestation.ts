@@ -36,7 +36,7 @@ export interface EvidenceVerifier {
  * option, or as `admit`. A peer shows its evidence as a ticket: see {@link evidenceTicket}.
  *
  * If all the evidence of a peer is refused, the rule throws the reason, and the node logs it.
- * Valid evidence is verified again only when its time ends, or when its peer connects again.
+ * Valid evidence is verified again only when its time ends, or when its peer was away for a minute.
  *
  * @throws `TypeError` if an argument is not a verifier.
  * @example

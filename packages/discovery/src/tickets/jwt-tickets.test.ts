@@ -72,7 +72,7 @@ describe("a rule for tickets", () => {
     return jwtTickets({ issuer: issuer.peer, class: "orders", keys });
   }
 
-  it("fetches the keys again only when a ticket is shown again", async () => {
+  it("fetches the keys again only for a peer that was away for a minute", async () => {
     let requests = 0;
     const remote = withKeyServer(() => {
       requests++;
@@ -81,12 +81,12 @@ describe("a rule for tickets", () => {
     const { ticket, expiresAt } = await issueTicket(content);
     const foreign = await issueTicket({ ...content, secretKey: identity(3).secretKey });
     const shown = holder(ticket, foreign.ticket);
-    for (const afterMs of [0, 15_000, 900_000])
-      expect(await remote({ ...shown }, now + afterMs)).toEqual({ until: expiresAt });
+    for (const afterMs of [0, 15_000, 70_000])
+      expect(await remote(holder(...shown.tickets), now + afterMs)).toEqual({ until: expiresAt });
     expect(requests).toBe(1);
-    await remote(holder(ticket), now);
+    await remote(holder(ticket), now + 131_000);
     expect(requests).toBe(2);
-    expect(await remote({ ...shown, peer: issuer.peer }, now)).toBe(false);
+    expect(await remote({ ...shown, peer: issuer.peer }, now + 131_000)).toBe(false);
   });
 
   it.each([

@@ -77,8 +77,8 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
  * `grants` and `limits` in the tickets. Peers show their tickets with `createNode({ tickets })` or
  * `node.discovery.addTicket()`.
  *
- * A ticket is verified when its holder shows it, and not again while that peer stays connected. If
- * the keys cannot be fetched, the rule throws.
+ * A ticket is verified when its holder shows it, and not again while that peer is in use. If
+ * the keys cannot be fetched and no ticket is known to be valid, the rule throws.
  *
  * @throws `TypeError` if `keys` is missing and `issuer` is not a peer id.
  * @throws `RangeError` if a shared secret has fewer than 32 bytes.
@@ -137,9 +137,16 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     }
   });
   const rule: TicketRule = async (holder, now) => {
-    const results = await Promise.all(holder.tickets.map((ticket) => read(ticket, holder, now)));
-    const valid = results.filter((result) => result !== undefined);
-    if (valid.length === 0) return false;
+    const results = await Promise.allSettled(
+      holder.tickets.map((ticket) => read(ticket, holder, now)),
+    );
+    const valid = results.flatMap(
+      (result) => (result.status === "fulfilled" && result.value) || [],
+    );
+    if (valid.length === 0) {
+      for (const result of results) if (result.status === "rejected") throw result.reason;
+      return false;
+    }
     const until = new Date(Math.max(...valid.map((each) => each.until.getTime())));
     const grants = valid.filter((each) => each.grants.length > 0 || each.limits !== undefined);
     return grants.length === 0 ? { until } : { until, grants };

@@ -1,7 +1,14 @@
+import { digest } from "@mosaik/primitives";
 import type { TicketHolder } from "@mosaik/transport";
 
 /** How long a refusal is remembered if newer keys or collateral could reverse it, in milliseconds. */
 export const retryRefusalMs = 30_000;
+
+/** How long a result is remembered after its last use, in milliseconds. That spans several renewals. */
+const unusedMsMax = 60_000;
+
+/** How many results a rule remembers. Beyond that, the least recently used ticket is verified again. */
+const resultsMax = 65_536;
 
 /** What the verification of a ticket has found, and until when that holds, in milliseconds since 1970. */
 interface Verification<Value> {
@@ -13,22 +20,22 @@ type Verify<Value> = (ticket: string, holder: TicketHolder, now: number) => Prom
 
 /**
  * Remembers the results of `verify`, so that the renewal of an answer costs no signature and no request. Errors are
- * not remembered.
- *
- * The results belong to the array in which a peer has shown its tickets. They are thus freed with it, and a peer that
- * connects again is verified again, with the keys and the revocation lists of that time.
+ * not remembered. A peer that was away for a minute is verified again, with the keys and revocation lists of that time.
  */
 export function verifyOnce<Value>(verify: Verify<Verification<Value>>): Verify<Value> {
-  type Remembered = Verification<Value> & { readonly of: string; readonly since: number };
-  const shown = new WeakMap<readonly string[], Map<string, Remembered>>();
+  /** In the order of their last use. */
+  const results = new Map<string, Verification<Value> & { since: number; usedAt: number }>();
   return async (ticket, holder, now) => {
-    const results = shown.get(holder.tickets) ?? new Map<string, Remembered>();
-    shown.set(holder.tickets, results);
-    const of = `${holder.networkId} ${holder.peer}`;
-    const known = results.get(ticket);
-    if (known?.of === of && known.since <= now && now < known.until) return known.value;
-    const verified = await verify(ticket, holder, now);
-    results.set(ticket, { ...verified, of, since: now });
-    return verified.value;
+    for (const [key, { usedAt }] of results) {
+      if (Math.abs(now - usedAt) <= unusedMsMax && results.size < resultsMax) break;
+      results.delete(key);
+    }
+    const key = digest("mosaik/verified-ticket", `${holder.networkId} ${holder.peer} ${ticket}`);
+    const known = results.get(key);
+    const isKnown = known !== undefined && known.since <= now && now < known.until;
+    const result = isKnown ? known : { ...(await verify(ticket, holder, now)), since: now };
+    results.delete(key);
+    results.set(key, { ...result, usedAt: now });
+    return result.value;
   };
 }

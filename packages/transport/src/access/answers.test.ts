@@ -43,6 +43,13 @@ describe("the decision about a peer", () => {
     expect(reports).toHaveLength(1);
   });
 
+  it("does not wait for one of several rules once another has refused", async () => {
+    const rule = Object.assign(() => true, {
+      parts: [() => new Promise<never>(() => {}), () => false],
+    });
+    expect(await decide(rule).gate.decide(peer(), { rule })).toBe(false);
+  });
+
   it("ends at its time, unless a renewed ticket has extended it", async () => {
     for (const isAsync of [false, true]) {
       const until = ({ version }: Entry) => ({ until: new Date((version.sequence + 1) * 10_000) });
@@ -184,6 +191,32 @@ describe("the renewal of an answer", () => {
     clock.resume();
     await world.run(1_000);
     expect(state).toMatchObject({ asked: 2, interruptions: 0 });
+  });
+
+  it("is awaited by a new link if it is overdue", async () => {
+    const { world, gate, right, reviews } = await allowed(async () => false);
+    reviews[Symbol.dispose]();
+    await world.run(20_000);
+    expect(await gate.decide(peer(), right, "new")).toBe(false);
+  });
+
+  it("causes no review if it only confirms the answer", async () => {
+    const { world, gate } = await allowed(async () => true);
+    await world.run(1);
+    let reviews = 0;
+    gate.onReview(() => reviews++);
+    await world.run(60_000);
+    expect(reviews).toBe(120);
+  });
+
+  it("keeps its pace if its answers are over when they arrive", async () => {
+    const { world, clock, state } = await allowed(hang);
+    state.rule = async (_, now) => {
+      await new Promise<void>((resolve) => void clock.after(20, resolve));
+      return { until: new Date(now + 10) };
+    };
+    await world.run(61_000);
+    expect(state.asked).toBe(5);
   });
 
   it("gives way to a first question if the answer was not used", async () => {

@@ -58,6 +58,8 @@ interface Evaluation {
   readonly at: Moment;
   /** The reading of {@link RenewalWatch.awakeMs} at that time. */
   readonly awakeMs: number;
+  /** True if it was due before the last review, which means that the peer was not in use. */
+  readonly isLate: boolean;
   /** Resolves when the rule has answered or failed, and is `undefined` from then on. */
   pending: Promise<void> | undefined;
 }
@@ -85,7 +87,7 @@ interface AnswersInit {
   readonly watch: RenewalWatch;
   /** True if answers are remembered although nobody uses them. */
   readonly keepsUnused: boolean;
-  /** Called after each asynchronous answer. */
+  /** Called after an asynchronous answer, unless that has only confirmed a yes or a no. */
   readonly answered: () => void;
 }
 
@@ -111,9 +113,13 @@ export class Answers {
     const kind = known === undefined ? "first" : dueEvaluation(known, question, now);
     if (kind === undefined) return known?.answer ?? noAnswer;
 
-    const latest = { kind, at: now, awakeMs: this.#init.watch.awakeMs, pending: undefined };
+    const { awakeMs } = this.#init.watch;
+    const isLate =
+      awakeMs - (known?.latest.awakeMs ?? awakeMs) > renewals.everyMs + reviewIntervalMs;
+    const latest = { kind, at: now, awakeMs, isLate, pending: undefined };
     const standing = known ?? this.#add(question, latest);
-    standing.question = nextQuestion(standing, question);
+    if (!standing.isAsynchronous || compareVersions(question, standing.question) >= 0)
+      standing.question = question;
     standing.latest = latest;
     standing.isShownAgain = false;
     this.#evaluate(standing, log, throws);
@@ -130,6 +136,8 @@ export class Answers {
     const standing = this.#standings.get(peer);
     if (standing === undefined) return false;
     if (link !== "new" && standing.links?.has(link)) return true;
+    // A peer that was away must not get in ahead of a no that is overdue.
+    if (standing.latest.isLate && standing.latest.pending !== undefined) return false;
     return elapsedMs(standing.answerAt, this.#now()) <= renewals.newLinkMs;
   }
 
@@ -149,6 +157,16 @@ export class Answers {
     const latest = this.#standings.get(peer)?.latest;
     const isFirst = latest?.kind === "first" || (link !== undefined && !this.covers(peer, link));
     return isFirst ? latest?.pending : undefined;
+  }
+
+  /** True if the rule refuses a peer, and no question is open that could change that. */
+  hasRefused(peer: PeerId, link?: object | "new"): boolean {
+    const standing = this.#standings.get(peer);
+    if (standing === undefined || this.pending(peer, link) !== undefined) return false;
+    return (
+      this.#init.clock.now() >= standing.answer.until ||
+      (link !== undefined && !this.covers(peer, link))
+    );
   }
 
   /** Lets the rule be asked about a peer that shows its tickets, even if they have not changed. */
@@ -219,10 +237,15 @@ export class Answers {
     const settle = (apply: () => void): void => {
       if (evaluation.pending === undefined) return; // it has timed out
       timer.cancel();
+      const now = this.#init.clock.now();
+      const wasAllowed = now < standing.answer.until;
       apply();
+      const isAllowed = now < standing.answer.until;
       evaluation.pending = undefined;
       resolve();
-      this.#init.answered();
+      // A review looks at all peers, so one for each renewal would cost the square of their number.
+      const wasAwaited = evaluation.kind === "first" || evaluation.isLate;
+      if (wasAwaited || isAllowed !== wasAllowed) this.#init.answered();
     };
     // If the peer changes during a renewal, a first question overtakes it. The renewal's answer then counts only
     // until that question is answered, and its failure does not count at all.
@@ -256,6 +279,7 @@ export class Answers {
     const message = "a rule about peers has failed, so the peer is refused";
     standing.answer = this.#refuse(log, message, facts);
     standing.answerAt = standing.latest.at;
+    if (isVerdict(error)) this.#init.watch.answered(standing);
   }
 
   #read({ peer, tickets }: Question, decision: unknown, log: ErrorLogger): Answer {
@@ -265,6 +289,8 @@ export class Answers {
         "a rule about peers answered neither true, false nor `until` with a valid Date: the peer is refused";
       return this.#refuse(log, message, { peer, answer: typeof decision });
     }
+    // An answer that is over when it arrives is a no. Otherwise the rule would be asked again without a pause.
+    if (until <= this.#init.clock.now()) return { tickets, until: 0, grants: [] };
     try {
       return { tickets, until, grants: grantsOf(decision as PeerDecision) }; // it has an end
     } catch (error) {
@@ -316,21 +342,15 @@ function renewalDelayMs({ answer, latest }: Standing): number {
   return Math.max(delayMs, renewals.soonestMs);
 }
 
-/** True if the last answer stands although the latest evaluation has failed. */
-function outlastsFailure({ latest, answer, isAsynchronous }: Standing, error: unknown): boolean {
-  // This is how a verifier of evidence says no, with its reason.
-  if (isMosaikError(error, "VERIFICATION_FAILED")) return false;
-  return isAsynchronous && latest.kind === "renewal" && answer !== noAnswer;
+/** A verifier of evidence says no by throwing its reason. */
+function isVerdict(error: unknown): boolean {
+  return isMosaikError(error, "VERIFICATION_FAILED");
 }
 
-/** Until a peer shows its tickets again, its rule gets the same array, by which our rules remember what they have verified. */
-function nextQuestion(standing: Standing, question: Question): Question {
-  const { question: last, isAsynchronous, isShownAgain } = standing;
-  if (!isAsynchronous || isShownAgain) return question;
-  if (compareVersions(question, last) < 0) return last;
-  return areEqual(question.tickets, last.tickets)
-    ? { ...question, tickets: last.tickets }
-    : question;
+/** True if the last answer stands although the latest evaluation has failed. */
+function outlastsFailure({ latest, answer, isAsynchronous }: Standing, error: unknown): boolean {
+  if (isVerdict(error)) return false;
+  return isAsynchronous && latest.kind === "renewal" && answer !== noAnswer;
 }
 
 function elapsedMs(from: Moment, to: Moment): number {

@@ -193,9 +193,9 @@ export class NodeGate implements Gate {
     { rule, grant }: Right<Peer>,
     link?: object | "new",
   ): Promise<void> | undefined {
-    const open = partsOf(rule).flatMap(
-      (part) => this.#answers.get(part)?.pending(peer, link) ?? [],
-    );
+    const parts = partsOf(rule).flatMap((part) => this.#answers.get(part) ?? []);
+    const isRefused = parts.some((part) => part.hasRefused(peer, link));
+    const open = isRefused ? [] : parts.flatMap((part) => part.pending(peer, link) ?? []);
     if (open.length > 1) return Promise.all(open).then(() => {});
     const { admit } = this.#init;
     return open[0] ?? (grant && admit && this.#answers.get(admit)?.pending(peer));
