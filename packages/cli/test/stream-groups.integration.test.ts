@@ -38,3 +38,20 @@ test("the commands show the backlog and the losses of consumer groups", async ()
     expect.objectContaining({ title: "The consumer group archive of orders loses items" }),
   );
 });
+
+test("each consumer of a node has a row, even if it has no subscription", async () => {
+  await using node = await createNode({
+    network: "rows",
+    listen: ["127.0.0.1:0"],
+    log: silentLogger,
+  });
+  node.streams.produce(Orders, { maxConsumers: 2 });
+  await node.streams.consume(Orders).when.subscribed();
+  await node.streams.consume(Orders).when.subscribed();
+  const third = node.streams.consume(Orders);
+  await expect.poll(() => third.refusals.size, { timeout: 30_000 }).toBe(1);
+  const join = ["--network", "rows", "--seed", node.addresses[0] ?? ""];
+  const { out } = await invoke(["streams", "show", "orders", ...join, "--json"]);
+  const states = JSON.parse(out).subscriptions.map(({ state }: { state: string }) => state);
+  expect(states.sort()).toEqual(["refused: no-capacity", "subscribed", "subscribed"]);
+});

@@ -45,10 +45,22 @@ const produced = v.object({
       bytesPerSecondEach: v.optional(count),
     }),
   ),
-  /** The consumers by peer. The `waiting…` fields describe each consumer's send queue. */
+  /**
+   * The subscriptions by a number that is unique in this run, because a peer may have several. The
+   * `waiting…` fields describe each consumer's send queue.
+   */
   consumers: v.record(
     text,
-    v.object({ ...figures, ...choices, waitingItems: count, waitingBytes: count }),
+    v.object({
+      peer: text,
+      ...figures,
+      ...choices,
+      waitingItems: count,
+      waitingBytes: count,
+      /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
+      group: v.optional(text),
+      unacknowledged: v.optional(count),
+    }),
   ),
   /**
    * The items dropped for slow consumers and groups, including those that have left: in total, and
@@ -61,8 +73,8 @@ const produced = v.object({
   refused: v.record(text, v.object({ at: v.number(), reason: text })),
   /**
    * The consumer groups. This is a list because peers choose the names, and some names, such as
-   * `constructor`, cannot be keys. `members` holds the number of unacknowledged items of each
-   * member, by peer.
+   * `constructor`, cannot be keys. `members` holds the number of unacknowledged items of all
+   * members on a node, by peer.
    */
   groups: v.optional(
     v.array(
@@ -99,7 +111,13 @@ const consumed = v.object({
   /** Subscriptions by peer. `offline` marks a producer that does not count towards `best`. */
   producers: v.record(
     text,
-    v.object({ ...figures, unreadable: count, offline: v.optional(v.boolean()) }),
+    v.object({
+      ...figures,
+      /** Its key in the producer's `consumers`. */
+      subscription: v.optional(text),
+      unreadable: count,
+      offline: v.optional(v.boolean()),
+    }),
   ),
   /** The producers in the catalog that it is not subscribed to, by peer, each with the reason. */
   refusals: v.record(text, text),

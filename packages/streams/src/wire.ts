@@ -92,6 +92,8 @@ const Accepted = v.object({
   kind: v.literal("accepted"),
   /** Id of this run of the producer, see `newIncarnation`. */
   incarnation: bytes(8, 8),
+  /** The number of the subscription in this run, by which diagnostics match the reports of its two ends. */
+  subscription: v.optional(count(0)),
   /** Sequence of the first item that the subscription gets. */
   sequence: count(0),
   /**

@@ -189,10 +189,10 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
       online: true,
       sequence: 200,
       lag: { policy: "drop-oldest", itemsMax: 8 },
-      consumers: { [hub.peer]: { waitingItems: 8 } },
+      consumers: { 1: { peer: hub.peer, waitingItems: 8 } },
       refused: { [stranger.peer]: { reason: "not-allowed" } },
     });
-    const { items, dropped, waitingItems } = produced[Text.id]?.consumers[hub.peer] ?? {};
+    const { items, dropped, waitingItems } = produced[Text.id]?.consumers[1] ?? {};
     expect((items ?? 0) + (dropped ?? 0) + (waitingItems ?? 0)).toBe(200);
     const {
       mosaik_stream_items_produced_total: counted,

@@ -3,7 +3,7 @@ import type { ObservedStream } from "mosaik/internal";
 /** Consumers that share a stream, as its producers report them. */
 export interface ConsumerGroup {
   readonly name: string;
-  /** Items that are at each member, which has not acknowledged them, by peer. */
+  /** The unacknowledged items of the members on each node, by peer. */
   readonly members: ReadonlyMap<string, number>;
   /** Items that wait for a member. */
   readonly waitingItems: number;

@@ -200,7 +200,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
           ...subscriptions.toSorted((a, b) => troubleOf(b) - troubleOf(a)),
           ...stream.passiveSubscriptions,
         ]}
-        keyOf={({ producer, consumer }) => `${producer} ${consumer}`}
+        keyOf={({ producer, id }) => `${producer} ${id}`}
       />
       {groups.length > 0 && (
         <DataTable
@@ -224,7 +224,9 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
           caption="Refused"
           columns={refusalColumns}
           rows={refusals}
-          keyOf={({ producer, consumer, by }) => `${producer} ${consumer} ${by}`}
+          keyOf={({ producer, consumer, consumerId = "" }) =>
+            `${producer} ${consumer} ${consumerId}`
+          }
         />
       )}
       <Sample stream={stream} onPick={pick} />

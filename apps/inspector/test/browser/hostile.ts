@@ -111,7 +111,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           incarnation: short,
           sequence: 1,
           lag: { policy: short, itemsMax: 1, bytesMax: 1 },
-          consumers: { [other]: { ...figures, waitingItems: 1, waitingBytes: 1 } },
+          consumers: { 1: { peer: other, ...figures, waitingItems: 1, waitingBytes: 1 } },
           lost: { total: 0, lastHour: 0 },
           refusedSends: 1,
           refused: { [short]: { at: 1, reason: short } },

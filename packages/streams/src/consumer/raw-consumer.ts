@@ -349,9 +349,10 @@ export class RawConsumer {
   /** Returns the state of the consumer for diagnostics. */
   describe(): ConsumedStream {
     const { id: stream, name, codec, version, sensitive = false } = this.definition;
-    const producers = this.#established().map(({ peer, figures, unreadable }) => {
+    const producers = this.#established().map(({ peer, number, figures, unreadable }) => {
       const offline = this.#subscriptions.get(peer)?.isUnavailable;
-      return [peer, { ...figures, unreadable, ...(offline && { offline }) }] as const;
+      const id = number !== undefined && { subscription: String(number) };
+      return [peer, { ...figures, ...id, unreadable, ...(offline && { offline }) }] as const;
     });
     const { filter, lag, passive } = this.#consumer.request;
     return {

@@ -21,6 +21,8 @@ export interface QueuedBacklog {
 
 /** The producer's end of a subscription: sends the items of its queue over its link. */
 export class OutgoingStream implements LinkListener<StreamMessage> {
+  /** Identifies the subscription within the run of its producer. */
+  readonly number: number;
   readonly queue: OutgoingQueue;
   readonly backlog: QueuedBacklog | undefined;
   /** True if the consumer has ever returned credit. */
@@ -69,6 +71,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
   #state: "open" | "finishing" | "finished" = "open";
 
   constructor(init: {
+    readonly number: number;
     readonly link: StreamLink;
     readonly queue: OutgoingQueue;
     readonly backlog: QueuedBacklog | undefined;
@@ -94,6 +97,7 @@ export class OutgoingStream implements LinkListener<StreamMessage> {
     this.backlog = init.backlog;
     this.#unsent = init.backlog;
     this.version = init.version;
+    this.number = init.number;
     this.info = init.info;
     this.#clock = init.clock;
     this.#since = init.clock.monotonic();

@@ -253,7 +253,12 @@ export function describeSubscriptions(
     const { items: waitingItems, bytes: waitingBytes } = queue.waiting;
     const filter = selection?.filter;
     const choices = { ...(filter && { filter }), ...(lag && { lag: formatLagChoice(lag) }) };
-    return [info.peer, { ...figuresOf(stream), ...choices, waitingItems, waitingBytes }] as const;
+    const member = "group" in stream && {
+      group: stream.group,
+      unacknowledged: stream.unacknowledged,
+    };
+    const figures = { ...figuresOf(stream), waitingItems, waitingBytes };
+    return [stream.number, { peer: info.peer, ...member, ...choices, ...figures }] as const;
   });
   return Object.fromEntries(consumers);
 }

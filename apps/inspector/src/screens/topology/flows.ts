@@ -189,10 +189,14 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
       flows.push({ from: stream, to: channel, verb: "" });
       for (const peer of group.members.keys()) consume(channel, peer, group.name);
     }
+    const direct = new Set(
+      consumers.filter(({ group }) => group === undefined).map(({ peer }) => peer),
+    );
     for (const peer of new Set([...byConsumer.keys(), ...consumers.map(({ peer }) => peer)])) {
       const own = byConsumer.get(peer);
       // A consumer without producers is still waiting for items.
-      if (own === undefined || own.some(({ group }) => group === undefined)) consume(stream, peer);
+      if (own === undefined || direct.has(peer) || own.some(({ group }) => group === undefined))
+        consume(stream, peer);
     }
     return flows;
   });

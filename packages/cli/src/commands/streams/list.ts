@@ -135,11 +135,12 @@ function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
     ...stream.producers.flatMap(groupRows),
     ...[...stream.subscriptions, ...stream.passiveSubscriptions].map(subscriptionRow),
   ];
-  // A pair of nodes has one row. The producer's word counts before the consumer's.
+  // A producer has one row for each consumer of a node. The producer's word counts before the consumer's.
   const addRefusals = (side: ObservedRefusal["by"]): void => {
     for (const { producer, consumer, reason, by } of stream.refusals) {
-      const hasRow = rows.some((row) => row.producer === producer && row.consumer === consumer);
-      if (by !== side || hasRow) continue;
+      const shown = rows.filter((row) => row.producer === producer && row.consumer === consumer);
+      const consumers = stream.consumers.filter(({ peer }) => peer === consumer);
+      if (by !== side || shown.length >= Math.max(1, consumers.length)) continue;
       rows.push({ producer, consumer, state: by === "producer" ? `refused: ${reason}` : reason });
     }
   };

@@ -33,7 +33,9 @@ const gone = (name: string, at = now - 40_000, offers: Record<string, string[]> 
 /** A node that produces a stream with an id like its name. */
 function producer(name: string, stream: string, load?: object, lag?: object): ObservedNode {
   const consumers =
-    load === undefined ? {} : { "reader-1": { items: 0, dropped: 0, waitingBytes: 0, ...load } };
+    load === undefined
+      ? {}
+      : { 1: { peer: "reader-1", items: 0, dropped: 0, waitingBytes: 0, ...load } };
   const produced = { [stream]: producedStream(stream, { consumers, ...(lag && { lag }) }) };
   const streams = { produced, consumed: {} };
   return node(name, { offers: { "stream.producer": [stream] }, streams });
@@ -345,6 +347,23 @@ test("a slow consumer of several producers is one problem, with its rates", () =
   ]);
 });
 
+test("a consumer that keeps up hides neither a slow nor a refused consumer on its node", () => {
+  const idle = { peer: "reader-1", dropped: 0, waitingItems: 0, waitingBytes: 0 };
+  const consumers = { 1: { ...idle, waitingItems: 32, dropped: 9 }, 2: idle };
+  const produced = { readings: producedStream("readings", { consumers }) };
+  const sensor = { ...producer("sensor-1", "readings"), streams: { produced, consumed: {} } };
+  const consumed = {
+    7: consumedStream("readings", { producers: { "sensor-1": { subscription: "1" } } }),
+    8: consumedStream("readings", { producers: { "sensor-1": { subscription: "2" } } }),
+    9: consumedStream("readings", { refusals: { "sensor-1": "no-capacity" } }),
+  };
+  const reader = node("reader-1", { streams: { produced: {}, consumed } });
+  expect(assess([sensor, reader]).problems).toMatchObject([
+    { title: "a consumer on reader-1 receives nothing from readings" },
+    { evidence: "32 of at most 32 items are queued, 9 were dropped" },
+  ]);
+});
+
 test("a consumer for which its producer waits is slow, also if the bytes of its queue are the limit", () => {
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
   const problemsAt = (waitingItems: number, policy: string) => {
@@ -387,7 +406,9 @@ test.each(["latest", "latest by symbol", "latest every 100 ms"])(
 
 test("a consumer with latestBy loses keys if its queue is full and its producer has lost items", () => {
   const titlesWith = (waitingItems: number, lastHour: number) => {
-    const consumers = { "reader-1": { lag: "latest by symbol", waitingItems, waitingBytes: 0 } };
+    const consumers = {
+      1: { peer: "reader-1", lag: "latest by symbol", waitingItems, waitingBytes: 0 },
+    };
     const readings = producedStream("readings", { consumers, lost: { total: 9, lastHour } });
     const sensor = node("sensor-1", {
       offers: { "stream.producer": ["readings"] },

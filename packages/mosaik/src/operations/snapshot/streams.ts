@@ -24,21 +24,22 @@ export interface ObservedProducer extends ProducedStream {
   readonly itemsPerSecond: number | undefined;
 }
 
-type ReportedSubscription = ProducedStream["consumers"][string];
+type ReportedSubscription = Omit<ProducedStream["consumers"][string], "peer">;
 
 /** A subscription, as its producer reports it. */
 export interface ObservedSubscription extends ReportedSubscription {
+  /** Tells it from the other subscriptions of its producer. */
+  readonly id: string;
   readonly producer: string;
   readonly consumer: string;
+  /** Tells its consumer from the others on the same node, if that node has reported it. */
+  readonly consumerId: string | undefined;
   /** The lag policy that applies: the one that the consumer chose, or else the producer's. */
   readonly policy: string;
   /** The items that the consumer has skipped because it cannot read them. They are not in `dropped`, which shows lag. */
   readonly unreadable: number;
   /** How many items fit into the send queue. */
   readonly waitingMax: number;
-  /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
-  readonly group: string | undefined;
-  readonly unacknowledged: number | undefined;
   readonly itemsPerSecond: number | undefined;
   readonly bytesPerSecond: number | undefined;
   readonly droppedPerSecond: number | undefined;
@@ -48,6 +49,8 @@ export interface ObservedSubscription extends ReportedSubscription {
 export interface ObservedRefusal {
   readonly producer: string;
   readonly consumer: string;
+  /** Tells the consumer from the others on its node. A producer does not know it. */
+  readonly consumerId?: string;
   readonly reason: string;
   /** The side that reports it. */
   readonly by: "producer" | "consumer";
@@ -70,8 +73,8 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
     }
   }
   for (const node of nodes) {
-    for (const consumed of Object.values(node.streams?.consumed ?? {})) {
-      if (!consumed.passive) addConsumer(draftOf(consumed), node, consumed);
+    for (const [id, consumed] of Object.entries(node.streams?.consumed ?? {})) {
+      if (!consumed.passive) addConsumer(draftOf(consumed), node, id, consumed);
     }
   }
   return [...streams.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -122,19 +125,22 @@ function addProducer(
   const elapsedMs = earlier?.streams?.elapsedMs;
   const itemsPerSecond = perSecond(produced.sequence, before?.sequence, elapsedMs);
   stream.producers.push({ ...produced, peer, itemsPerSecond });
-  for (const [consumer, reported] of Object.entries(produced.consumers)) {
-    const was = before?.consumers[consumer];
-    const group = produced.groups?.find(({ members }) => Object.hasOwn(members, consumer));
+  for (const [id, { peer: consumer, ...reported }] of Object.entries(produced.consumers)) {
+    const was = before?.consumers[id];
+    const [consumerId, consumed] =
+      Object.entries(byPeer.get(consumer)?.streams?.consumed ?? {}).find(
+        ([, one]) => one.stream === stream.id && one.producers[peer]?.subscription === id,
+      ) ?? [];
     const subscriptions = reported.passive ? stream.passiveSubscriptions : stream.subscriptions;
     subscriptions.push({
       ...reported,
+      id,
       producer: peer,
       consumer,
+      consumerId,
       policy: reported.lag ?? produced.lag.policy,
-      unreadable: unreadableAt(byPeer.get(consumer), stream.id, peer),
+      unreadable: consumed?.producers[peer]?.unreadable ?? 0,
       waitingMax: queueCapacity(produced.lag, reported),
-      group: group?.name,
-      unacknowledged: group?.members[consumer],
       itemsPerSecond: perSecond(reported.items, was?.items, elapsedMs),
       bytesPerSecond: perSecond(reported.bytes, was?.bytes, elapsedMs),
       droppedPerSecond: perSecond(reported.dropped, was?.dropped, elapsedMs),
@@ -145,21 +151,15 @@ function addProducer(
   }
 }
 
-/** The number of a producer's items that the consumers of a node have skipped. */
-function unreadableAt(node: NodeWithStreams | undefined, stream: string, producer: string): number {
-  return Object.values(node?.streams?.consumed ?? {})
-    .filter((consumed) => consumed.stream === stream)
-    .reduce((sum, { producers }) => sum + (producers[producer]?.unreadable ?? 0), 0);
-}
-
 function addConsumer(
   stream: StreamDraft,
   { peer }: NodeWithStreams,
+  consumerId: string,
   consumed: ConsumedStream,
 ): void {
   stream.consumers.push({ ...consumed, peer });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
-    stream.refusals.push({ producer, consumer: peer, reason, by: "consumer" });
+    stream.refusals.push({ producer, consumer: peer, consumerId, reason, by: "consumer" });
   }
 }
 

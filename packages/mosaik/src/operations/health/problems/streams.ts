@@ -95,21 +95,25 @@ function refusedByAll(
 ): FoundProblem[] {
   const known = new Map(snapshot.nodes.map((node) => [node.peer, node]));
   return [...Map.groupBy(consumers, ({ peer }) => peer)].flatMap(([peer, own]) => {
-    const consumer = known.get(peer) ?? { peer };
-    if (own.some((one) => Object.keys(one.producers).length > 0)) return [];
     const others = producers.filter((producer) => producer !== peer);
-    const causes = others.map((producer) =>
-      explainNoSubscription(consumer, known.get(producer) ?? { peer: producer }, id).at(0),
-    );
-    const [first] = causes;
-    if (first === undefined || causes.includes(undefined)) return [];
+    // Each consumer is judged alone, because another consumer on its node may be served.
+    const [first] = own.flatMap((one) => {
+      if (Object.keys(one.producers).length > 0) return [];
+      const alone = { peer, streams: { produced: {}, consumed: { one } } };
+      const causes = others.map((producer) =>
+        explainNoSubscription(alone, known.get(producer) ?? { peer: producer }, id).at(0),
+      );
+      return causes.includes(undefined) ? [] : causes;
+    });
+    if (first === undefined) return [];
+    const node = snapshot.nameOf(peer);
     return [
       found({
-        id: `refused ${id} ${consumer.peer}`,
+        id: `refused ${id} ${peer}`,
         severity: "error",
         graceMs: meetingMs,
         subject: { kind: "stream", id },
-        title: `${snapshot.nameOf(consumer.peer)} receives nothing from ${name}`,
+        title: `${own.length === 1 ? node : `a consumer on ${node}`} receives nothing from ${name}`,
         evidence: `no subscription to ${countOf(others.length, "producer")}: ${first.text}`,
         remedy: first.remedy,
       }),
@@ -145,7 +149,7 @@ function lostKeys(
       causedBy: [consumer],
       subject: { kind: "stream", id },
       title: `${snapshot.nameOf(consumer)} loses keys of ${name}`,
-      evidence: `more keys wait than fit into its queue at ${listOf(own.map(({ producer }) => snapshot.nameOf(producer)).sort())}`,
+      evidence: `more keys wait than fit into its queue at ${listOf([...new Set(own.map(({ producer }) => snapshot.nameOf(producer)))].sort())}`,
       remedy: "increase lag.maxItems or lag.maxBytes of the producer, so that all keys fit",
     }),
   );
@@ -159,7 +163,7 @@ export function isFallingBehind(subscription: ObservedSubscription): boolean {
   return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
 }
 
-/** A consumer with the figures of all its subscriptions to one stream. */
+/** A node with the figures of all subscriptions of its slow consumers to one stream. */
 interface ConsumerSum {
   readonly consumer: string;
   readonly stream: string;
@@ -183,18 +187,19 @@ function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
 /** The consumers of a stream that fall behind at least one of its producers. */
 function slowSums({ id, name, subscriptions }: ObservedStream): ConsumerSum[] {
   const queued = subscriptions.filter((subscription) => !skipsItems(subscription));
-  return [...Map.groupBy(queued, ({ consumer }) => consumer)]
-    .filter(([, own]) => own.some(isFallingBehind))
-    .map(([consumer, own]) => ({
-      consumer,
-      stream: id,
-      name,
-      waiting: own.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
-      room: own.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
-      dropped: own.reduce((sum, { dropped }) => sum + dropped, 0),
-      read: sumOf(own.map(({ itemsPerSecond }) => itemsPerSecond)),
-      lost: sumOf(own.map(({ droppedPerSecond }) => droppedPerSecond)),
-    }));
+  // A consumer that keeps up must not dilute the figures of a slow consumer on the same node.
+  const byConsumer = Map.groupBy(queued, (one) => `${one.consumer} ${one.consumerId}`);
+  const slow = [...byConsumer.values()].filter((own) => own.some(isFallingBehind)).flat();
+  return [...Map.groupBy(slow, ({ consumer }) => consumer)].map(([consumer, own]) => ({
+    consumer,
+    stream: id,
+    name,
+    waiting: own.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
+    room: own.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
+    dropped: own.reduce((sum, { dropped }) => sum + dropped, 0),
+    read: sumOf(own.map(({ itemsPerSecond }) => itemsPerSecond)),
+    lost: sumOf(own.map(({ droppedPerSecond }) => droppedPerSecond)),
+  }));
 }
 
 function tooSlow(
