@@ -7,7 +7,7 @@ import {
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
-import { catchStreamErrors, detached } from "@mosaik/primitives/internal";
+import { catchStreamErrors, interrupt } from "@mosaik/primitives/internal";
 import {
   type Caller,
   type CallFunction,
@@ -133,8 +133,7 @@ export class RunningCall implements CallContext {
   get signal(): AbortSignal {
     if (this.#abort === undefined) {
       this.#abort = new AbortController();
-      if (this.#endReason !== undefined) this.#abort.abort(this.#endReason);
-      else if (this.latestEnd !== Number.POSITIVE_INFINITY) {
+      if (this.latestEnd !== Number.POSITIVE_INFINITY) {
         const ms = Math.max(0, this.latestEnd - this.#clock.monotonic());
         this.#timer = this.#clock.after(ms, () => this.abort("its deadline passed"));
       }
@@ -173,7 +172,8 @@ export class RunningCall implements CallContext {
     this.#timer?.cancel();
     if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
     const error = this.#endReason;
-    detached(() => this.#abort?.abort(error)); // runs the handler's listeners
+    this.#abort ??= new AbortController();
+    interrupt(this.#abort, error);
     this.input?.end({ error });
     this.onAbort?.();
   }

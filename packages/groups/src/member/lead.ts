@@ -1,5 +1,12 @@
 import { MosaikError } from "@mosaik/primitives";
-import { backoffMs, detached, onAbort, sleep, waitAtMost } from "@mosaik/primitives/internal";
+import {
+  backoffMs,
+  detached,
+  interrupt,
+  onAbort,
+  sleep,
+  waitAtMost,
+} from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { leadBackoff, leadStopMs } from "../config.ts";
 import type { Group, GroupLeadership } from "../groups.ts";
@@ -55,18 +62,22 @@ async function leadTerm<Value>(
   throws.beginTerm();
   for (let failures = 1; !leadership.signal.aborted; failures++) {
     const attempt = new AbortController();
-    using _ending = onAbort(leadership.signal, (reason) => attempt.abort(reason));
+    using _ending = onAbort(leadership.signal, (cause) =>
+      // The cause may be an error of the application, whose rejections must not be ignored.
+      interrupt(attempt, new MosaikError("CLOSED", "the leadership has ended", { cause })),
+    );
     let givesWay = false;
     try {
       const value = await detached(() => run({ signal: attempt.signal, token: term }));
       // A function that returns because the leadership has ended has not finished its work.
       return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
     } catch (error) {
-      if (!isAbortOf(attempt.signal, error))
+      if (!isAbortOf(attempt.signal, error) && !isAbortOf(signal, error))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
       if (!leadership.signal.aborted) givesWay = throws.record(error) === "give-way";
     } finally {
-      attempt.abort(); // what the run has left behind must not overlap with the next run
+      // What the run has left behind must not overlap with the next run.
+      interrupt(attempt, new MosaikError("CLOSED", "the function has ended"));
     }
     if (!leadership.signal.aborted) onFailure?.();
     if (givesWay) {

@@ -27,12 +27,12 @@ import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
 import type { Ed25519 } from "../keys.ts";
 import type { ProcessFacts } from "../node-name.ts";
 import type { Random } from "../random.ts";
-import { setIgnoreRejections } from "../rejections.ts";
+import { setRejectionFilter } from "../rejections.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { generateStruct } from "./generated-struct.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
-import { ignoreRejections } from "./unhandled-rejections.ts";
+import { filterRejections } from "./unhandled-rejections.ts";
 
 /** @internal */
 export { countRead } from "./reads.ts";
@@ -87,7 +87,7 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
 
 setDetach(createDetach());
 setAsyncVariables(createStorage);
-setIgnoreRejections(ignoreRejections);
+setRejectionFilter(filterRejections);
 setStructCompiler(generateStruct);
 
 /**

@@ -1,16 +1,19 @@
-const ignored = new WeakSet<object>();
+import { isIgnoredRejection } from "../rejections.ts";
 
-/** Keeps the rejections with a reason from ending the process. */
-export function ignoreRejections(reason: object): void {
-  ignored.add(reason);
+/** Keeps the ignored rejections from ending the process. */
+export function filterRejections(): void {
   // With any listener, Node leaves all rejections to that listener.
   if (process.listenerCount("unhandledRejection") === 0)
     process.on("unhandledRejection", onRejection);
 }
 
 function onRejection(reason: unknown): void {
-  if (ignored.has(Object(reason))) return;
-  process.off("unhandledRejection", onRejection);
-  // Without this listener, Node treats the rejection as its command line says.
-  if (process.listenerCount("unhandledRejection") === 0) void Promise.reject(reason);
+  if (isIgnoredRejection(reason) || process.listenerCount("unhandledRejection") > 1) return;
+  // Node reports rejections in batches. An ignored rejection later in this batch must not be blamed instead.
+  queueMicrotask(() => {
+    // Without this listener, Node treats the rejection as its command line says.
+    process.off("unhandledRejection", onRejection);
+    void Promise.reject(reason);
+    setImmediate(filterRejections); // in case the process lives on
+  });
 }

@@ -1,5 +1,5 @@
 import { type Clock, isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import { detached, encodeHex } from "@mosaik/primitives/internal";
+import { encodeHex, interrupt } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
 import {
@@ -334,7 +334,7 @@ class HeldLease implements Lease {
     // The write leaves in a later turn, so the holder has been told before anyone else can get the lease.
     const operation = reason.code === "LEASE_LOST" ? abandonLease : releaseLease;
     this.#releasing = this.#giveBack(this, call(leasesCollection, operation, this.id));
-    detached(() => this.#controller.abort(reason));
+    interrupt(this.#controller, reason);
     return this.#releasing;
   }
 }

@@ -3,6 +3,7 @@ import {
   backoffMs,
   detached,
   inspectable,
+  interrupt,
   onAbort,
   sleep,
   waitAtMost,
@@ -189,17 +190,19 @@ export class Campaigns {
         log.warn(message, { name });
         void lease.release();
       });
-      // The listeners of the function must not run in the async context of whoever stops the campaign.
-      detached(() => term.abort(reason));
+      interrupt(term, reason);
     };
-    const listeners = [onAbort(stopped, end), onAbort(lease.signal, end)];
+    // The cause may be an error of the application, whose rejections must not be ignored.
+    const stop = (cause: unknown): void =>
+      end(new MosaikError("CLOSED", `this node has left the ${this.#noun} "${name}"`, { cause }));
+    const listeners = [onAbort(stopped, stop), onAbort(lease.signal, end)];
     return {
       signal: term.signal,
       [Symbol.dispose]: () => {
         for (const listener of listeners) listener[Symbol.dispose]();
         patience?.cancel();
         // Work that the function has left running must stop before the next node starts.
-        detached(() => term.abort(new MosaikError("CLOSED", "the function has ended")));
+        interrupt(term, new MosaikError("CLOSED", "the function has ended"));
       },
     };
   }

@@ -1,5 +1,5 @@
 import { isMosaikError, MosaikError, type Span, type Timer } from "@mosaik/primitives";
-import { checkType, detached, inspectable } from "@mosaik/primitives/internal";
+import { checkType, detached, inspectable, interrupt } from "@mosaik/primitives/internal";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
 import {
   runTransaction,
@@ -286,7 +286,7 @@ export class Run<Value> {
   abort(reason: unknown): void {
     const wasSuspended = this.#awaitsResume;
     if (!this.#end({ error: reason })) return;
-    if (wasSuspended) return detached(() => this.#controller.abort(reason));
+    if (wasSuspended) return interrupt(this.#controller, reason);
     this.#listener.emit({ kind: "aborted", ...this.#eventFields, reason });
     this.#abortHandler(reason);
   }
@@ -344,7 +344,7 @@ export class Run<Value> {
 
   #abortHandler(reason: unknown): void {
     this.#listener.outlived(this.#token, this.#id);
-    detached(() => this.#controller.abort(reason));
+    interrupt(this.#controller, reason);
   }
 
   // Suspension

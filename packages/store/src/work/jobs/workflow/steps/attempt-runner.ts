@@ -1,5 +1,5 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { detached, inSpan } from "@mosaik/primitives/internal";
+import { inSpan } from "@mosaik/primitives/internal";
 import { callAs, currentCaller } from "../../../../client/run-scope.ts";
 import {
   runTransaction,
@@ -72,7 +72,7 @@ export class AttemptRunner {
   }
 
   abort(reason: unknown): void {
-    for (const attempt of this.#running) detached(() => attempt.abort(reason));
+    for (const attempt of this.#running) attempt.abort(reason);
   }
 
   async #callInSpan(attempt: StepAttempt): Promise<unknown> {

@@ -1,4 +1,5 @@
 import type { Clock } from "@mosaik/primitives";
+import { interrupt } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
 import { lateWrite, RunWrites } from "../../worker/run-writes.ts";
 import type { SeenRecord } from "../outcomes.ts";
@@ -62,7 +63,7 @@ export class StepAttempt implements OuterAttempt {
 
   abort(reason: unknown): void {
     this.#controller ??= new AbortController();
-    this.#controller.abort(reason);
+    interrupt(this.#controller, reason);
   }
 
   throwIfAborted(): void {
