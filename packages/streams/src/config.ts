@@ -81,8 +81,9 @@ export const retryTimings: RetryTimings = {
 export const closeTimeoutMsDefault = 2_000;
 
 /**
- * How long a producer that closes without its node waits for its required groups, in milliseconds. It
- * equals a node's default deadline, and outlasts the hold on the keys of a worker that has crashed.
+ * How long a producer that closes without its node waits for its required groups to finish their next
+ * item, in milliseconds. It equals a node's default deadline, and outlasts the hold
+ * on the keys of a worker that has crashed.
  */
 export const requiredGroupsCloseMs = 25_000;
 

@@ -285,6 +285,23 @@ describe("a closing producer", () => {
     }),
   );
 
+  it("gives up 25 seconds after the last item that a slow worker has finished", () =>
+    inCluster(async (cluster) => {
+      const { producer, startWorker, losses, timeOf } = await rig(cluster);
+      await startWorker((item) => (item < 3 ? cluster.sleep(20_000) : forever()));
+      await sendAll(producer, 4);
+      expect(await timeOf(producer.close())).toBeCloseTo(85_000, -3);
+      expect(losses()).toEqual([{ group: "ledger", items: 1 }]);
+    }));
+
+  it("does not take a withdrawn item for progress", () =>
+    inCluster(async (cluster) => {
+      const { producer, timeOf } = await rig(cluster);
+      await sendAll(producer, 1);
+      void cluster.sleep(10_000).then(sendHandled(producer, 1).abort);
+      expect(await timeOf(producer.close())).toBe(25_000);
+    }));
+
   it("goes on beyond 25 seconds while items move, and still accepts workers", () =>
     inCluster(async (cluster) => {
       const { producer, startWorker, losses } = await rig(cluster);

@@ -4,6 +4,7 @@ import {
   checkType,
   Deadline,
   detached,
+  ignoreRejectionsWith,
   type OptionNames,
   waitAtMost,
 } from "@mosaik/primitives/internal";
@@ -45,6 +46,13 @@ export interface Lifecycle {
   ): Disposable;
   /** Shortens a wait for peers, in milliseconds, to what the deadline of a closing node leaves for it. */
   limitMs(ms: number): number;
+  /**
+   * Records that the shutdown has failed, so that `closeOnSignals` exits with 1. The caller logs the reason. It does
+   * nothing unless the node is closing.
+   *
+   * @internal
+   */
+  failShutdown(): void;
 }
 
 interface Work {
@@ -71,8 +79,7 @@ export function closeTimeoutOf(owner: string, options: CloseOptions | undefined)
 /** The graceful shutdown of a node: the order of its steps, and their shares of the one deadline. */
 export class NodeLifecycle implements Lifecycle {
   readonly hasHotReloads: boolean;
-  /** True once a function of `beforeClose()` has thrown or rejected. */
-  hasFailedHook = false;
+  readonly #onFailedShutdown: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #hooks = new Set<{ readonly run: CloseHook; readonly name: string | undefined }>();
@@ -80,7 +87,13 @@ export class NodeLifecycle implements Lifecycle {
   #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
   #isFinishing = false;
 
-  constructor(init: { clock: Clock; log: Logger; hasHotReloads?: boolean | undefined }) {
+  constructor(init: {
+    clock: Clock;
+    log: Logger;
+    hasHotReloads?: boolean | undefined;
+    onFailedShutdown?: (() => void) | undefined;
+  }) {
+    this.#onFailedShutdown = init.onFailedShutdown;
     this.#clock = init.clock;
     this.#log = init.log;
     this.hasHotReloads = init.hasHotReloads ?? false;
@@ -134,6 +147,10 @@ export class NodeLifecycle implements Lifecycle {
     return Math.min(ms, this.#leftMs("peers"));
   }
 
+  failShutdown(): void {
+    if (this.isClosing) this.#onFailedShutdown?.();
+  }
+
   /** Runs the hooks, finishes the work and then calls `leave`, which closes the services and the connections. */
   async close(timeoutMs: number, leave: () => Promise<void>): Promise<void> {
     this.#deadline = { startMs: this.#clock.monotonic(), timeoutMs };
@@ -154,14 +171,18 @@ export class NodeLifecycle implements Lifecycle {
 
   async #runHooks(): Promise<void> {
     const withinMs = this.#leftMs("hooks");
-    const reason = () => new MosaikError("TIMEOUT", "the closing node cannot wait any longer");
+    const reason = (): MosaikError => {
+      const error = new MosaikError("TIMEOUT", "the closing node cannot wait any longer");
+      ignoreRejectionsWith(error);
+      return error;
+    };
     using deadline = new Deadline(this.#clock, withinMs, { reason });
     const running = [...this.#hooks].map(async ({ run }) => {
       try {
         await detached(() => run(deadline.signal));
       } catch (error) {
         if (deadline.signal.aborted) return; // the warning below tells of it
-        this.hasFailedHook = true;
+        this.failShutdown();
         this.#log.error("a function of beforeClose() failed", { error });
       }
     });

@@ -21,6 +21,7 @@ import {
   checkType,
   detached,
   hideOptions,
+  interrupt,
   isId,
   isNameTag,
   NodeMeter,
@@ -187,11 +188,10 @@ export interface ComposeNodeOptions<M = object> {
 
 /** What `createNode` and `sharedNode` add to the options of a node. */
 interface NodeWiring {
-  /**
-   * Called after the node has closed, to release what it used. `hasFailedHook` is true
-   * if a `beforeClose()` hook has failed. Default: none.
-   */
-  readonly onClosed?: (outcome: { readonly hasFailedHook: boolean }) => void | Promise<void>;
+  /** Called after the node has closed, to release what it used. Default: none. */
+  readonly onClosed?: () => void | Promise<void>;
+  /** Called for each failure of the shutdown that `close()` only logs. Default: none. */
+  readonly onFailedShutdown?: () => void;
   /**
    * If true, a handler or worker that is started a second time replaces the first. `sharedNode()`
    * sets it. Default: false.
@@ -503,7 +503,7 @@ export function composeWiredNode<const M extends ServiceFactories>(
 
 async function startNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
-  { onClosed, hasHotReloads }: NodeWiring,
+  { onClosed, hasHotReloads, onFailedShutdown }: NodeWiring,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
   if (fault !== undefined) throw new MosaikError("INCOMPATIBLE", fault, { detail: "runtime" });
@@ -518,7 +518,7 @@ async function startNode<const M extends ServiceFactories>(
   const order = buildOrder(services, reservedNames);
   const { seeds, secrets, readKey: invitedKey } = resolveSeeds(init);
   const cleanup = new Cleanup();
-  cleanup.add(() => onClosed?.({ hasFailedHook: lifecycle.hasFailedHook }));
+  cleanup.add(() => onClosed?.());
   cleanup.add(() => init.identity?.close());
   const stop = new AbortController();
   const clock = system?.clock ?? systemClock;
@@ -527,7 +527,12 @@ async function startNode<const M extends ServiceFactories>(
   const givenLog = init.log === undefined ? undefined : adaptLogger(init.log);
   const names = new PeerNames();
   const log = givenLog === undefined ? silentLogger : detachedLogger(givenLog, names);
-  const lifecycle = new NodeLifecycle({ clock, log: log.child("node"), hasHotReloads });
+  const lifecycle = new NodeLifecycle({
+    clock,
+    log: log.child("node"),
+    hasHotReloads,
+    onFailedShutdown,
+  });
   const identity: Identity = crypto.identity(
     init.identity?.secretKey ?? init.secretKey ?? random.bytes(32),
   );
@@ -594,7 +599,7 @@ async function startNode<const M extends ServiceFactories>(
     options: connectionTuning,
     signal: stop.signal,
   });
-  cleanup.add(() => stop.abort(new MosaikError("CLOSED", "the node was closed")));
+  cleanup.add(() => interrupt(stop, new MosaikError("CLOSED", "the node was closed")));
   cleanup.add(() => connections.close(lifecycle.limitMs(Number.POSITIVE_INFINITY)));
   const host = systemHost(clock);
   if (clock === systemClock) {
@@ -680,7 +685,7 @@ async function startNode<const M extends ServiceFactories>(
     const mustWait = !lifecycle.isCalledByWork;
     if (!closing.signal.aborted) {
       detached(() => {
-        closing.abort(new MosaikError("CLOSED", "the node was closed"));
+        interrupt(closing, new MosaikError("CLOSED", "the node was closed"));
         closed.resolve(lifecycle.close(timeoutMs, () => cleanup.close()));
       });
     }

@@ -11,8 +11,8 @@ export interface SignalledNode {
   /** True if the application has not chosen `timeoutMs`. */
   readonly hasDefaultTimeout: boolean;
   readonly beforeExit: (() => unknown) | undefined;
-  /** True if a function of `beforeClose()` has failed, which `close()` only logs. */
-  readonly hasFailedHook: () => boolean;
+  /** True if a function of `beforeClose()` has failed or a required group has lost items, which `close()` only logs. */
+  readonly hasFailedShutdown: () => boolean;
   readonly log: Logger;
 }
 
@@ -125,5 +125,5 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
     if (await waitAtMost(systemClock, beforeExitMs, Promise.resolve(beforeExit?.()))) return;
     throw new Error(`it has not finished after ${beforeExitMs} ms`);
   });
-  return isClean && !all.some((node) => node.hasFailedHook());
+  return isClean && !all.some((node) => node.hasFailedShutdown());
 }

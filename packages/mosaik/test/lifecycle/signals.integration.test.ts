@@ -2,6 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test, vi } from "vitest";
 
 /** A data node and its client in one process, which also has a timer that would keep it alive for ever. */
@@ -110,6 +111,29 @@ test("a failure of a function of beforeClose gives the exit code 1, after the wh
   expect(await exit).toEqual([1, null]);
   expect(output.stdout).toMatch(/job done\nflushed\n$/);
 }, 60_000);
+
+test.each([
+  ["queued", "is lost", 1],
+  ["handled", "goes back to its sender", 0],
+])(
+  "an item that was sent until %s and %s at the deadline gives the exit code %i",
+  async (until, _, code) => {
+    const source = `
+    import { createNode, defineStream } from "mosaik";
+    const node = await createNode({ network: "signals", listen: ["127.0.0.1:0"], mdns: false, closeOnSignals: { timeoutMs: 200 } });
+    const producer = node.streams.produce(defineStream("entries"), { requiredGroups: ["ledger"] });
+    await producer.when.online();
+    producer.send(1, { until: "${until}", signal: new AbortController().signal }).catch(() => {});
+    process.kill(process.pid, "SIGTERM");
+  `;
+    const args = ["--conditions=mosaik-source", "--input-type=module", "--eval", source];
+    const child = spawn(process.execPath, args, { cwd: import.meta.dirname });
+    onTestFinished(() => void child.kill("SIGKILL"));
+    const [log, exit] = await Promise.all([text(child.stderr), once(child, "close")]);
+    expect([exit, log.includes("data loss")]).toEqual([[code, null], code === 1]);
+  },
+  60_000,
+);
 
 test("a slow shutdown with the default deadline warns of docker stop, and goes on", async () => {
   const { child, output } = await start("hanging");

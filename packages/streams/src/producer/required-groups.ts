@@ -32,6 +32,7 @@ export class RequiredGroups {
   #isNodeLeaving = false;
   /** Ends the current wait of {@link drain}. */
   #wake: (() => void) | undefined;
+  #finishedBeforeWait = 0;
 
   constructor(context: ServiceContext, groups: readonly LiveGroup[]) {
     this.all = groups;
@@ -84,13 +85,20 @@ export class RequiredGroups {
   review(): void {
     const refusal = this.#refusal();
     if (refusal !== undefined) this.#rejectSends(refusal);
-    if (this.#wake !== undefined && this.isDrained) this.#wake();
+    if (this.#wake === undefined) return;
+    // A finished item renews the time of a producer, but not the deadline of a node.
+    const isRenewed =
+      !this.#context.lifecycle.isClosing && this.#finished > this.#finishedBeforeWait;
+    if (isRenewed || this.isDrained) this.#wake();
   }
 
-  /** Waits until the groups have handled their items, or until a closing producer has no more time. */
+  /** Waits until the groups have handled their items, until they stop finishing any, or until the node's deadline. */
   async drain(): Promise<void> {
     const { lifecycle } = this.#context;
-    if (!lifecycle.isClosing) await this.#wait(requiredGroupsCloseMs);
+    while (!lifecycle.isClosing && !this.isDrained) {
+      const wasWoken = await this.#wait(requiredGroupsCloseMs);
+      if (!wasWoken) break;
+    }
     // If the node has begun to close meanwhile, its deadline replaces that of the producer.
     while (lifecycle.isClosing && !this.isDrained) {
       const leftMs = lifecycle.limitMs(Number.POSITIVE_INFINITY);
@@ -104,11 +112,17 @@ export class RequiredGroups {
     this.#work[Symbol.dispose]();
     this.#rejectSends("the producer has closed");
     this.lostFrom = Math.min(...this.all.map(({ queue }) => queue.position));
+    if (!this.isDrained) this.#context.lifecycle.failShutdown();
+  }
+
+  get #finished(): number {
+    return this.all.reduce((sum, { queue }) => sum + queue.finished, 0);
   }
 
   #wait(ms: number): Promise<boolean> {
     const woken = Promise.withResolvers<void>();
     this.#wake = woken.resolve;
+    this.#finishedBeforeWait = this.#finished;
     return waitAtMost(this.#context.clock, ms, woken.promise);
   }
 

@@ -1,5 +1,5 @@
 import { isMosaikError, type LogFacts } from "@mosaik/primitives";
-import { sleep } from "@mosaik/primitives/internal";
+import { isIgnoredRejection, sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import {
   defineStream,
@@ -47,6 +47,7 @@ export class App implements Program {
       this.#trace(`${group} begins ${nameOf(copy)}`);
       model.arrived(group, copy, attempt, process);
       try {
+        if (copy.takesMs !== undefined) await sleep(process.clock, copy.takesMs);
         await this.#useDatabase();
         await passOn?.(copy, signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
@@ -87,6 +88,10 @@ export class App implements Program {
       const isShutdown = this.#process.isClosing && isMosaikError(error, "CLOSED");
       if (this.#process.isAlive && !isShutdown && error !== signal.reason)
         this.#sim.violation(`the send of ${nameOf(copy)} has failed: ${error}`);
+      if (outer?.aborted && error === outer.reason && !isIgnoredRejection(error))
+        this.#sim.violation(
+          `the aborted send of ${nameOf(copy)} would end the process if it were not awaited yet`,
+        );
       throw error;
     }
   }

@@ -10,6 +10,8 @@ export interface Item {
 /** An item as one call of `send()` has sent it. Each stage and each retry makes a new copy. */
 export interface Copy extends Item {
   readonly id: number;
+  /** How long a handler needs for this copy, in milliseconds, if it is slow. */
+  readonly takesMs?: number;
 }
 
 interface Send {

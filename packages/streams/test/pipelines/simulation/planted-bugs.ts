@@ -22,4 +22,23 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /its send had rejected/,
     seed: 2,
   },
+  {
+    name: "abort-ends-the-stage",
+    bug: "the abort of a handler ends the process if the handler has not awaited its send yet",
+    patches: [
+      {
+        from: 'interrupt(this.#controller, new MosaikError("CLOSED", message));',
+        to: 'this.#controller.abort(new MosaikError("CLOSED", message));',
+      },
+    ],
+    violation: /would end the process/,
+    seed: 2,
+  },
+  {
+    name: "close-ignores-progress",
+    bug: "a closing producer gives up after 25 seconds although its workers finish items",
+    patches: [{ from: "if (isRenewed || this.isDrained)", to: "if (this.isDrained)" }],
+    violation: /reports a loss/,
+    seed: 5,
+  },
 ];

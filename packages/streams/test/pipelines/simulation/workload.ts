@@ -124,7 +124,7 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     await this.sim.inflict(this.#dice.pick(["pause", "isolate", "reset"]), { victim });
   }
 
-  /** The source closes with one more item while its workers are away, and must wait for their successors. */
+  /** The source closes with more items while its workers are away, and must wait for their successors. */
   async #closeSource(): Promise<void> {
     const { sim, plan, model } = this;
     const { producer, process } = this.#source;
@@ -133,11 +133,18 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     const first = plan.stages.filter(({ input }) => input === 0);
     const machines = this.#machinesOf(first.flatMap(({ hosts }) => hosts));
     await Promise.all(machines.map((machine) => machine.stop()));
-    await producer.send(model.copy(model.nextItem(0), 0));
-    const closing = this.#dice.chance(0.5) ? producer.close() : process.node.close();
+    // Without its node, a producer also waits for slow items that take longer than any deadline together.
+    const isAlone = this.#dice.chance(0.5);
+    const items = isAlone ? Math.min(3, plan.lags[0]?.maxItems ?? 3) : 1;
+    for (let sent = 0; sent < items; sent++)
+      await producer.send({
+        ...model.copy(model.nextItem(0), 0),
+        ...(isAlone && { takesMs: 10_000 }),
+      });
+    const closing = isAlone ? producer.close() : process.node.close();
     await sim.sleep(this.#dice.between(0, 5_000));
     await Promise.all([closing, ...machines.map((machine) => machine.start())]);
-    if (model.outstanding > 0) sim.violation("the source has closed before its item was handled");
+    if (model.outstanding > 0) sim.violation("the source has closed before its items were handled");
   }
 
   #machinesOf(hosts: readonly number[]): Machine[] {
