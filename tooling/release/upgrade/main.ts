@@ -20,9 +20,8 @@ import { shortPlan, upgrade, wholePlan } from "./upgrade.ts";
  * `--sources`: run both from their sources, instead of building, packing and installing what is published.
  * `--short`: from their sources, until most data nodes have the later release, and one step back.
  *
- * It also fails if a clean restart stops a stream for longer than the restart takes, or all writes for longer than an
- * election timeout and the time for which a busy machine let the processes wait. That is why it is not part of the
- * tests: data nodes elect a new leader after half a second of silence, which a machine full of tests causes.
+ * It prints the pauses of each restart. It fails if a stream stops for longer than the restart takes, or if a clean restart
+ * stops all writes for more than three seconds. That is why it is not part of the tests, which must pass on a busy machine.
  */
 const { values } = parseArgs({
   options: {

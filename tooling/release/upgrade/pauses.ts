@@ -1,10 +1,6 @@
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import type { Cluster } from "../../../packages/mosaik/test/soak/cluster.ts";
 import type { Line } from "../../../packages/mosaik/test/soak/messages.ts";
 import type { Model } from "../../../packages/mosaik/test/soak/workloads/workload.ts";
-
-/** How often the test measures whether the machine is stalling its processes, in milliseconds. */
-const tickMs = 10;
 
 /** The longest pauses of what should never pause for long, in milliseconds. */
 export interface Pauses {
@@ -12,8 +8,6 @@ export interface Pauses {
   readonly writesMs: number;
   /** Between two items of one producer at one consumer. */
   readonly itemsMs: number;
-  /** The longest stall of this mostly idle process. The others may have been stalled for as long. */
-  readonly stallMs: number;
 }
 
 /** Measures the pauses in the pulses of clients and data nodes, and checks that their state machine loses no command. */
@@ -74,17 +68,11 @@ export class PauseMeter implements Model {
   async during(action: () => Promise<void>): Promise<Pauses> {
     await this.#expectFlow();
     this.#longestMs = { writes: 0, commands: 0, items: 0 };
-    const delays = monitorEventLoopDelay({ resolution: tickMs });
-    delays.enable();
-    try {
-      await action();
-      await this.#expectFlow(); // a pause shows only when it ends
-    } finally {
-      delays.disable();
-    }
+    await action();
+    await this.#expectFlow(); // a pause shows only when it ends
     const { writes, commands, items: itemsMs } = this.#longestMs;
     const writesMs = Math.max(writes, commands);
-    return { writesMs, itemsMs, stallMs: Math.round(delays.max / 1e6 - tickMs) };
+    return { writesMs, itemsMs };
   }
 
   #expectFlow(): Promise<void> {

@@ -8,11 +8,11 @@ import { expectDifferences } from "./differences.ts";
 import { next } from "./next-release.ts";
 import { PauseMeter, type Pauses } from "./pauses.ts";
 
-/** One election timeout of `lanTimings`, ms: the longest time without a write that a clean stop may cause. */
-const electionMs = 450;
-
-/** Processes that a write passes, one after the other: each may wait for a busy machine. */
-const processesPerWrite = 3;
+/**
+ * The longest time without a write during a clean restart, in milliseconds. The test's own load causes pauses as long as
+ * an election, so it cannot see a missed handover. Tests in virtual time check the handover exactly.
+ */
+const writePauseMsMax = 3_000;
 
 /** A process is ended, and starts again with the later release or the earlier one. */
 interface Restart {
@@ -64,8 +64,6 @@ interface Step extends Pauses {
 interface UpgradeReport {
   readonly from: string;
   readonly to: string;
-  /** The longest time without a write while no process was stopped: what the machine costs. */
-  readonly steadyMs: number;
   readonly steps: readonly Step[];
   /** How often the workloads have done each thing. */
   readonly counts: Readonly<Record<string, number>>;
@@ -79,7 +77,6 @@ interface UpgradeReport {
 export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
   const { from, to, plan, loadMs } = options;
   const steps: Step[] = [];
-  let steadyMs = 0;
   const story: SoakStory = {
     ...storm,
     dataNodes: 3,
@@ -98,14 +95,14 @@ export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
       await cluster.setWriting(true);
       if (set !== undefined) await new Mover(cluster, node).move(set);
       if (to === next) await expectDifferences(scene, meter);
-      steadyMs = (await meter.during(() => sleep(loadMs))).writesMs;
+      await sleep(loadMs);
       for (const planned of plan) steps.push(await restart(scene, meter, planned, options));
       await scene.audit();
     },
   };
   const { violations, counts } = await runSoak(story, { release: from, seed: 1 });
-  const longPauses = steps.flatMap((step) => longPausesOf(step, steadyMs));
-  return { from: from.name, to: to.name, steadyMs, steps, counts, violations, longPauses };
+  const longPauses = steps.flatMap(longPausesOf);
+  return { from: from.name, to: to.name, steps, counts, violations, longPauses };
 }
 
 async function restart(
@@ -135,23 +132,19 @@ async function restart(
   const step = `${host.name} ${how === "kill" ? "crashes" : "closes"} and starts as ${host.release.name}`;
   scene.note(
     step,
-    `ready after ${restartMs} ms, ${pauses.writesMs} ms without a write, ${pauses.itemsMs} ms without an item of a stream, ${pauses.stallMs} ms stalled`,
+    `ready after ${restartMs} ms, ${pauses.writesMs} ms without a write, ${pauses.itemsMs} ms without an item of a stream`,
   );
   return { step, how, restartMs, ...pauses };
 }
 
-function longPausesOf(
-  { step, how, writesMs, itemsMs, restartMs, stallMs }: Step,
-  steadyMs: number,
-): string[] {
-  const writesMsMax = electionMs + steadyMs + processesPerWrite * stallMs;
+function longPausesOf({ step, how, writesMs, itemsMs, restartMs }: Step): string[] {
   return [
     ...(itemsMs > restartMs
       ? [`${step}: a stream stopped for ${itemsMs} ms, longer than the restart`]
       : []),
     // A leader that crashes hands over to nobody, and an election may take several rounds.
-    ...(how === "close" && writesMs > writesMsMax
-      ? [`${step}: no write for ${writesMs} ms, at most ${writesMsMax} ms were expected`]
+    ...(how === "close" && writesMs > writePauseMsMax
+      ? [`${step}: no write for ${writesMs} ms, at most ${writePauseMsMax} ms were expected`]
       : []),
   ];
 }
