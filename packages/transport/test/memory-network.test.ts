@@ -191,6 +191,39 @@ describe("a node that is frozen", () => {
     expect(seen.toSorted()).toEqual(["far 1", "near 2"]);
     expect((await world.settle(rig.dial(a, b))).peer).toBe(b.transport.peer);
   });
+
+  it("has its earlier bytes delivered, but not those that it writes while it is frozen", async () => {
+    const { world, network, b, near, far } = await pairIn([5, 5]);
+    const seen: string[] = [];
+    near.listen(note(seen, "near "));
+    far.write(Uint8Array.of(1));
+    network.freeze(b.transport.peer);
+    far.write(Uint8Array.of(2));
+    network.freeze(b.transport.peer);
+    await world.run(1000);
+    expect(seen).toEqual(["near 1"]);
+    network.thaw(b.transport.peer);
+    await world.run(1);
+    network.freeze(b.transport.peer);
+    far.write(Uint8Array.of(3));
+    await world.run(1000);
+    expect(seen).toEqual(["near 1", "near 2"]);
+  });
+
+  it("has its earlier bytes delivered when a partition ends", async () => {
+    const { world, network, b, near, far } = await pairIn([5, 5]);
+    const seen: string[] = [];
+    near.listen(note(seen, "near "));
+    network.partition([b.transport.peer]);
+    far.write(Uint8Array.of(1));
+    network.freeze(b.transport.peer);
+    far.write(Uint8Array.of(2));
+    await world.run(1000);
+    expect(seen).toEqual([]);
+    network.heal();
+    await world.run(1000);
+    expect(seen).toEqual(["near 1"]);
+  });
 });
 
 describe("the conditions of a memory network", () => {

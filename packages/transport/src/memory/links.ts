@@ -62,7 +62,7 @@ export class Links {
   /** Resumes the pipes that are no longer blocked. */
   release(): void {
     for (const pipe of [...this.#held]) {
-      if (this.faults.blocks(pipe.from, pipe.to)) continue;
+      if (pipe.isBlocked) continue;
       this.#held.delete(pipe);
       pipe.resume();
     }
@@ -70,6 +70,14 @@ export class Links {
 }
 
 const nothing = new Uint8Array(0);
+
+interface FrameInFlight {
+  readonly frame: MemoryFrame;
+  /** When it arrives, unless a fault holds it. */
+  readonly at: number;
+  /** The freeze of its sender during which it was written, if any. */
+  readonly freeze: symbol | undefined;
+}
 
 /**
  * One direction of a connection. Frames arrive in order, each after its latency, and frames that
@@ -81,7 +89,7 @@ export class Pipe {
   readonly to: PeerId;
   readonly #links: Links;
   readonly #receive: (frame: MemoryFrame) => void;
-  #queue: { readonly frame: MemoryFrame; readonly at: number }[] = [];
+  #queue: FrameInFlight[] = [];
   #wake: Timer | "soon" | "held" | undefined;
   #delivered = false;
   #sentAt = Number.NEGATIVE_INFINITY;
@@ -101,10 +109,22 @@ export class Pipe {
     return this.#delivered;
   }
 
+  /** True while a fault holds the next frame. */
+  get isBlocked(): boolean {
+    return this.#links.faults.blocks(this.from, this.to) || this.#awaitsThaw;
+  }
+
+  /** A frozen process sends nothing, but its operating system still delivers what it has sent before. */
+  get #awaitsThaw(): boolean {
+    const freeze = this.#queue[0]?.freeze;
+    return freeze !== undefined && freeze === this.#links.faults.freezeOf(this.from);
+  }
+
   /** Sends a frame. It arrives in a later turn of the event loop, however short the latency. */
   send(frame: MemoryFrame): void {
+    const freeze = this.#links.faults.freezeOf(this.from);
     for (const part of this.#partsOf(frame))
-      this.#queue.push({ frame: part, at: this.#arrival(part) });
+      this.#queue.push({ frame: part, at: this.#arrival(part), freeze });
     this.#links.record(frame, this.from, this.to);
     this.#schedule();
   }
@@ -123,7 +143,7 @@ export class Pipe {
   /** Resumes after a fault; held frames arrive together, after the latency. */
   resume(): void {
     const at = this.#links.clock.monotonic() + this.#links.latencyMs(this.from, this.to);
-    this.#queue = this.#queue.map((item) => (item.at < at ? { frame: item.frame, at } : item));
+    this.#queue = this.#queue.map((item) => (item.at < at ? { ...item, at } : item));
     this.#arrivesAt = Math.max(this.#arrivesAt, at);
     this.#wake = undefined;
     this.#schedule();
@@ -165,7 +185,7 @@ export class Pipe {
   /** Delivers the frames that are due, even if a receiver throws. */
   #arrive(): void {
     this.#wake = undefined;
-    if (this.#queue.length > 0 && this.#links.faults.blocks(this.from, this.to)) {
+    if (this.#queue.length > 0 && this.isBlocked) {
       this.#wake = "held";
       this.#links.hold(this);
       return;
@@ -181,7 +201,7 @@ export class Pipe {
 
   #isDue(now: number): boolean {
     const [first] = this.#queue;
-    return first !== undefined && first.at <= now;
+    return first !== undefined && first.at <= now && !this.#awaitsThaw;
   }
 
   #deliverFirst(): void {
@@ -197,11 +217,11 @@ type LinkPredicate = (from: PeerId, to: PeerId) => boolean;
 /** The faults of a network: which peers cannot reach which others. */
 class Faults {
   readonly #rules = new Set<LinkPredicate>();
-  readonly #frozen = new Set<PeerId>();
+  readonly #frozen = new Map<PeerId, symbol>();
 
   /** True while bytes of `from` do not reach `to`. */
   blocks(from: PeerId, to: PeerId): boolean {
-    if (this.#frozen.has(from) || this.#frozen.has(to)) return true;
+    if (this.#frozen.has(to)) return true;
     for (const rule of this.#rules) if (rule(from, to)) return true;
     return false;
   }
@@ -233,9 +253,14 @@ class Faults {
     this.#rules.clear();
   }
 
-  /** Separates a peer from all others. */
+  /** Identifies the present freeze of a peer. It is `undefined` if the peer is running. */
+  freezeOf(peer: PeerId): symbol | undefined {
+    return this.#frozen.get(peer);
+  }
+
+  /** Holds the bytes for a peer, and the bytes that it writes from now on. */
   freeze(peer: PeerId): void {
-    this.#frozen.add(peer);
+    if (!this.#frozen.has(peer)) this.#frozen.set(peer, Symbol("freeze"));
   }
 
   /** Reconnects a frozen peer. */

@@ -45,8 +45,8 @@ export interface MemoryNetwork {
   kill(peer: PeerId): void;
   /**
    * Stops a node as SIGSTOP would. It neither sends nor receives, and its connections stay open.
-   * Its timers keep running unless you also pause its clock, with `clock.pause()` in a simulated
-   * world.
+   * What it has sent before still arrives. Its timers keep running unless you also pause its clock,
+   * with `clock.pause()` in a simulated world.
    */
   freeze(peer: PeerId): void;
   /** Lets a frozen node send and receive again. */
