@@ -3,82 +3,24 @@
 // Retries leave a broken worker, and neither they nor trials hold up a healthy worker.
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { defineQueue, RetryLaterError } from "../../src/index.ts";
 import {
-  defineQueue,
-  type JobRun,
-  type QueueOptions,
-  RetryLaterError,
-  silentLogger,
-} from "../../src/index.ts";
-import { createTestCluster, type TestNode } from "../../src/testing.ts";
+  type Handler,
+  hourMs,
+  kinds,
+  refuse,
+  refuseBad,
+  start,
+  thrice,
+  twice,
+} from "./retry-scene.ts";
 
-const hourMs = 3_600_000;
 const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
-
-type Handler = (job: string, run: JobRun, node: TestNode) => unknown;
-
-function refuse(): never {
-  throw new Error("connect ECONNREFUSED");
-}
-
-async function start(seed: number, options: Partial<QueueOptions<string, unknown>> = {}) {
-  const Jobs = defineQueue<string>("jobs", { schema: z.string(), ...options });
-  const cluster = await createTestCluster({
-    seed,
-    dataNodes: 1,
-    latencyMs: [1, 3],
-    log: silentLogger,
-  });
-  const queue = await (await cluster.addNode()).open(Jobs);
-  const addWorker = async (handler: Handler, concurrency = 1, definition = Jobs) => {
-    const node = await cluster.addNode();
-    const runs: string[] = [];
-    const worker = (await node.open(definition)).work(
-      (job, run) => {
-        runs.push(job);
-        return handler(job, run, node);
-      },
-      { concurrency },
-    );
-    await cluster.advance(100);
-    return { node, worker, runs };
-  };
-  return {
-    queue,
-    addWorker,
-    /** Starts a healthy worker, and fills it with a long job. It must be the first worker. */
-    async addBusyWorker(forMs: number) {
-      const busy = await addWorker((job, { signal }, node) =>
-        node.sleep(job === "long" ? forMs : 50, signal),
-      );
-      await queue.add("long");
-      return busy;
-    },
-    add: (count: number, value: string) =>
-      queue.addMany(Array.from({ length: count }, () => ({ value }))),
-    async pass(seconds: number): Promise<void> {
-      for (let left = seconds; left > 0; left--) await cluster.advance(1_000 * Math.min(left, 1));
-    },
-    [Symbol.asyncDispose]: () => cluster.close(),
-  };
-}
-
-const kinds: readonly { kind: string; wrap(handler: Handler): Handler }[] = [
-  { kind: "job", wrap: (handler) => handler },
-  {
-    kind: "step",
-    wrap: (handler) => (job, run, node) => run.step("send", () => handler(job, run, node)),
-  },
-];
-
-const twice = { retry: { attempts: 2 } };
-const thrice = { retry: { attempts: 3 } };
-const refuseBad: Handler = (job) => job.startsWith("bad") && refuse();
 
 describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test.each(seeds)("goes to an idle worker (seed %i)", async (seed) => {
     await using scene = await start(seed);
-    await scene.addWorker(wrap(refuse), 5);
+    await scene.addFailingWorker(wrap(refuse), 5);
     await scene.addWorker(
       wrap(() => {}),
       5,
@@ -90,7 +32,7 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
 
   test.each(seeds)("does not die on a quiet queue (seed %i)", async (seed) => {
     await using scene = await start(seed, thrice);
-    await scene.addWorker(wrap(refuse));
+    await scene.addFailingWorker(wrap(refuse));
     await scene.addWorker(wrap((_job, _run, node) => node.sleep(5_000)));
     await scene.add(2, "mail");
     await scene.pass(11);
@@ -122,12 +64,12 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
     { attempts: 2, totalTimeoutMs: 21_000, waitSeconds: 10 },
     { attempts: 2, totalTimeoutMs: undefined, waitSeconds: 300 },
   ])(
-    "waits $waitSeconds s after a passing error beside a job of an hour, with $attempts attempts",
+    "waits $waitSeconds s after its worker's third failure beside a job of an hour, with $attempts attempts",
     async ({ attempts, totalTimeoutMs, waitSeconds }) => {
       await using scene = await start(1, { retry: { attempts } });
       await scene.addBusyWorker(hourMs);
       let calls = 0;
-      await scene.addWorker(wrap(() => ++calls === 1 && refuse()));
+      await scene.addFailingWorker(wrap(() => ++calls === 1 && refuse()));
       await scene.queue.add("mail", { totalTimeoutMs });
       await scene.pass(waitSeconds + 0.5);
       expect(calls).toBe(1);
@@ -142,7 +84,7 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
       await using scene = await start(seed, twice);
       const { queue } = scene;
       const busy = await scene.addBusyWorker(5_000);
-      const other = await scene.addWorker(
+      const other = await scene.addFailingWorker(
         wrap((job, run, node) => (job === "slow" ? node.sleep(5_000) : refuseBad(job, run, node))),
       );
       await queue.add("bad of ann", { key: "ann", priority: 1 });
@@ -169,7 +111,7 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test("does not hold up a key that may run several jobs", async () => {
     await using scene = await start(1, { ...twice, perKey: { concurrency: 10 } });
     await scene.addBusyWorker(hourMs);
-    await scene.addWorker(wrap(refuseBad));
+    await scene.addFailingWorker(wrap(refuseBad));
     await scene.queue.add("bad", { key: "ann" });
     await scene.pass(2);
     await scene.queue.add("good", { key: "ann" });
@@ -178,21 +120,21 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   });
 
   test("does not wait for a worker that has declined it", async () => {
-    await using scene = await start(1, thrice);
+    await using scene = await start(1, { retry: { attempts: 4 } });
     const Older = defineQueue<string>("jobs", { schema: z.string().startsWith("long") });
     await scene.addWorker((_job, { signal }, node) => node.sleep(hourMs, signal), 1, Older);
     await scene.add(1, "mail");
     await scene.add(1, "long");
     await scene.pass(1);
     await scene.addWorker(wrap(refuse));
-    await scene.pass(5);
+    await scene.pass(9);
     expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
   });
 
   test("stops waiting when it is promoted", async () => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
-    await scene.addWorker(wrap(refuse));
+    await scene.addFailingWorker(wrap(refuse));
     const { id } = await scene.queue.add("mail");
     await scene.pass(2);
     expect(await scene.queue.promote(id)).toBe(true);
@@ -203,7 +145,7 @@ describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test("stops waiting when the other worker begins to close", async () => {
     await using scene = await start(1, twice);
     const busy = await scene.addBusyWorker(8_000);
-    await scene.addWorker(wrap(refuse));
+    await scene.addFailingWorker(wrap(refuse));
     await scene.add(1, "mail");
     await scene.pass(2);
     expect(await scene.queue.counts()).toMatchObject({ waiting: 1 });
@@ -219,12 +161,13 @@ test.each([undefined, "ann"])(
     await using scene = await start(1, twice);
     const handler: Handler = (job, run, node) =>
       job === "bad" ? run.step("send", refuse) : node.sleep(1_000);
-    await scene.addWorker(handler);
-    await scene.addWorker(handler);
+    await scene.addFailingWorker(handler);
     await scene.queue.add("bad", { key });
+    const other = await scene.addWorker(handler);
     await scene.queue.addMany(Array.from({ length: 20 }, () => ({ value: "urgent", priority: 1 })));
     await scene.pass(4);
     expect(await scene.queue.counts()).toMatchObject({ failed: 1 });
+    expect(other.runs).toContain("bad");
   },
 );
 
@@ -232,7 +175,7 @@ describe("a last attempt that waits", () => {
   test("is replaced at once", async () => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
-    const { runs } = await scene.addWorker(refuseBad);
+    const { runs } = await scene.addFailingWorker(refuseBad);
     await scene.queue.add("bad", { id: "mail" });
     await scene.pass(2);
     await scene.queue.add("good", { id: "mail", replace: true });
@@ -247,7 +190,7 @@ describe("a last attempt that waits", () => {
       throw new RetryLaterError("not ready", { delayMs: 3_000 });
     });
     await scene.queue.add("long", { id: "first" });
-    await scene.addWorker((_job, run, node) =>
+    await scene.addFailingWorker((_job, run, node) =>
       run.attempt > 1 ? undefined : node.sleep(10).then(refuse),
     );
     await scene.add(1, "mail");
@@ -263,27 +206,29 @@ describe("a last attempt that waits", () => {
   test.each(["with", "without"])("holds up nothing, even as one of 600 %s keys", async (keys) => {
     await using scene = await start(1, twice);
     await scene.addBusyWorker(hourMs);
-    await scene.addWorker(refuseBad, 20);
-    // The good jobs between the bad jobs keep the circuit closed.
+    // With an asynchronous handler, good and bad jobs end in the order in which they start.
+    await scene.addWorker(async (job, run, node) => refuseBad(job, run, node), 20);
+    // The good jobs between the bad jobs keep the circuit closed. The first two failures after each do not wait.
     await scene.queue.addMany(
-      Array.from({ length: 800 }, (_, n) => ({
-        value: n % 4 === 0 ? "good" : "bad",
+      Array.from({ length: 750 }, (_, n) => ({
+        value: n % 15 === 0 ? "good" : "bad",
         key: keys === "with" ? `${n}` : undefined,
       })),
     );
     await scene.pass(4);
     await scene.add(1, "good");
+    await scene.add(2, "bad");
     const hurried = await scene.queue.add("bad", { totalTimeoutMs: 7_000 });
     await scene.pass(5);
-    expect(await scene.queue.counts()).toMatchObject({ completed: 201, waiting: 600 });
+    expect(await scene.queue.counts()).toMatchObject({ completed: 51, waiting: 600 });
     expect(await scene.queue.get(hurried.id)).toMatchObject({ failures: 2 });
   });
 
   test("uses nothing of the queue's limits, and can be cancelled", async () => {
-    const limits = { globalConcurrency: 2, rate: { jobs: 3, perMs: hourMs } };
+    const limits = { globalConcurrency: 2, rate: { jobs: 5, perMs: hourMs } };
     await using scene = await start(1, { ...twice, ...limits });
     await scene.addBusyWorker(hourMs);
-    const { runs } = await scene.addWorker(refuseBad);
+    const { runs } = await scene.addFailingWorker(refuseBad);
     const { id } = await scene.queue.add("bad", { totalTimeoutMs: 9_000 });
     await scene.pass(2);
     await scene.add(2, "good");
@@ -296,7 +241,7 @@ describe("a last attempt that waits", () => {
   test("does not make a long job look as if it hung", async () => {
     await using scene = await start(1, { retry: { attempts: 2, backoffMs: 200_000 } });
     const { node } = await scene.addBusyWorker(hourMs);
-    await scene.addWorker(refuse);
+    await scene.addFailingWorker(refuse);
     await scene.add(1, "mail");
     await scene.pass(400);
     expect(await scene.queue.counts()).toMatchObject({ waiting: 1 });
@@ -313,7 +258,11 @@ test.each(seeds)(
       await using _lock = job === "locked" ? await node.lock("account") : undefined;
       await run.step("charge", refuse);
     }, 3);
-    for (const job of ["sleeping", "locked", "failing"]) await scene.add(1, job);
+    // The sleep is a success, so the failures have to follow it.
+    await scene.add(1, "sleeping");
+    await scene.pass(0.1);
+    await scene.failTwice();
+    for (const job of ["locked", "failing"]) await scene.add(1, job);
     const { runs } = await scene.addWorker((_job, run) => run.step("charge", () => {}), 3);
     await scene.pass(5);
     expect(runs).toEqual(["failing"]);

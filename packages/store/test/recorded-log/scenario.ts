@@ -198,7 +198,10 @@ async function useWorkflows(node: Client, cluster: Cluster): Promise<void> {
   await orders.restart("order");
 }
 
-/** Beside a busy worker, the last attempts of a job and a step wait in vain. A circuit then opens, and a trial closes it. */
+/**
+ * Beside a busy worker, the last attempts of a job and a step run at once, and after more failures they wait in vain. A
+ * circuit then opens, and a trial closes it.
+ */
 async function failBesideBusyWorker(node: Client, cluster: Cluster): Promise<void> {
   const retry = { attempts: 2, backoffMs: 10 };
   const queue = await node.open(defineQueue("retries", { schema, retry }));
@@ -213,10 +216,12 @@ async function failBesideBusyWorker(node: Client, cluster: Cluster): Promise<voi
     },
     { concurrency: 16 },
   );
-  await queue.addMany([1, 2].map((value) => ({ value, totalTimeoutMs: 600 })));
-  await cluster.sleep(600);
+  for (const waitMs of [100, 600]) {
+    await queue.addMany([1, 2].map((value) => ({ value, totalTimeoutMs: 600 })));
+    await cluster.sleep(waitMs);
+  }
   const bad = { value: 1, retry: { attempts: 1 } };
-  await queue.addMany(Array.from({ length: 14 }, () => bad));
+  await queue.addMany(Array.from({ length: 12 }, () => bad));
   await cluster.sleep(200);
   await queue.addMany([bad, { value: 0 }]);
   await cluster.sleep(2_500);

@@ -81,7 +81,7 @@ export interface Parking<Value> {
 export interface JobRunListener<Value> {
   /** Identifies the worker in the {@link RunScope}. */
   readonly worker: object;
-  readonly circuit: Pick<WorkerCircuit, "succeeded" | "passed" | "failed">;
+  readonly circuit: Pick<WorkerCircuit, "succeeded" | "passed" | "failed" | "isFailing">;
   mayPark(reason: ParkReason): boolean;
   /** Retains a run until `graceMs` after the end of its short sleep, if the worker can. */
   retain(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void;
@@ -517,6 +517,7 @@ export class Run<Value> {
       postponementFor: (thrown) => this.#postponementFor(thrown),
       attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
+      isWorkerFailing: () => circuit.isFailing,
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
     });
@@ -655,6 +656,8 @@ export class Run<Value> {
         ? this.#workflow.describeFinalFailure(thrown)
         : describeFailure(thrown);
     if (severity !== "transient") this.#progress?.settle(this.#workflow?.stepLog);
+    const { circuit } = this.#listener;
+    if (severity === "transient") circuit.failed(thrown, this.#assignment.failures > 0);
     const report: Report = {
       kind: "failed",
       id: this.#key,
@@ -663,12 +666,11 @@ export class Run<Value> {
       progress: this.#progress?.latest,
       retryInMs: retryInMs ?? null,
       isRetryLast: lastAttempt(this.#retryBudget) === this.#assignment.attempt + 1,
+      isWorkerFailing: circuit.isFailing,
       pauseMs,
       skipsCompensation: severity === "final-without-compensation",
       isInterrupted: this.#isFinalCrash(thrown) || undefined,
     };
-    if (severity === "transient")
-      this.#listener.circuit.failed(thrown, this.#assignment.failures > 0);
     this.#listener.report(report, thrown);
     this.#init.meter.counter(queueMetrics.failures, this.#init.queue.name).add();
     this.#logFailure(thrown, severity, retryInMs);

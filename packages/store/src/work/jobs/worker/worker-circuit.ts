@@ -7,6 +7,9 @@ import { describeQueue } from "../problems.ts";
 /** How many names of steps a worker remembers. Names may contain ids, and forgetting them costs one undeserved success each. */
 const workingStepsMax = 256;
 
+/** After this many failures in a row, retries avoid the worker. Fewer are probably a passing error. */
+const failuresToAvoidWorker = 3;
+
 /** What a {@link WorkerCircuit} tells its worker. */
 interface CircuitHost {
   opened(): void;
@@ -29,6 +32,8 @@ export class WorkerCircuit {
   #trialTimer: Timer | undefined;
   /** The names of the steps whose latest attempts have succeeded. `undefined` stands for the code outside of steps. */
   readonly #workingSteps = new Set<string | undefined>();
+  /** Unlike the count of the breaker, it includes failed retries. */
+  #failuresInRow = 0;
 
   constructor(context: ServiceContext, queue: string, host: CircuitHost) {
     this.#context = context;
@@ -44,6 +49,11 @@ export class WorkerCircuit {
 
   get isOpen(): boolean {
     return this.#breaker.isOpen;
+  }
+
+  /** Whether the retry of what has just failed should avoid this worker. */
+  get isFailing(): boolean {
+    return this.#failuresInRow >= failuresToAvoidWorker;
   }
 
   /** The `trialSlots` of a worker that holds this many jobs. */
@@ -83,6 +93,7 @@ export class WorkerCircuit {
 
   /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
   failed(error: unknown, isRetry: boolean, step?: string): void {
+    this.#failuresInRow++;
     this.#workingSteps.delete(step);
     if (isRetry) return this.#watch.failAgain(error);
     const { clock, log } = this.#context;
@@ -99,6 +110,7 @@ export class WorkerCircuit {
   reset(): void {
     if (this.#breaker.isOpen) this.#host.changed();
     this.#breaker.succeed();
+    this.#failuresInRow = 0;
   }
 
   close(): void {

@@ -12,7 +12,7 @@ interface Entry {
   readonly job: JobStatus;
   /** Whether it has started since it was added or retried. */
   readonly hasStarted: boolean;
-  /** Whether only its last attempt is left after a failure. It may then wait for another worker, while others pass it. */
+  /** Whether only its last attempt is left, and it may avoid a worker. It may then wait for another worker, while others pass it. */
   readonly mayWait: boolean;
   /** Whether it has kept its turn from before it was declined or has waited, or may be a trial, which needs no turn. */
   readonly keepsTurn?: boolean;
@@ -23,6 +23,9 @@ type Jobs = ReadonlyMap<number, Entry>;
 
 /** A job that has lost this many runs goes first as soon as a worker suits it, and takes no part in the turns. */
 const suspectLosses = 2;
+
+/** No retry avoids a worker before that worker has had this many failures. */
+const failuresToAvoidWorker = 3;
 
 /** The circuit of a worker cannot open before it has had this many failures. */
 const circuitFailures = 16;
@@ -56,7 +59,8 @@ export function* checkKeys(
       const hasStarted = after.get(serial)?.hasStarted ?? false;
       after.delete(serial);
       if (job === undefined || ["completed", "failed", "cancelled"].includes(job.state)) continue;
-      const mayWait = job.failures > 0 && job.failures + 1 === journal.additions[serial]?.attempts;
+      const isLast = job.failures > 0 && job.failures + 1 === journal.additions[serial]?.attempts;
+      const mayWait = isLast && mostFailuresOfWorker(journal, version) >= failuresToAvoidWorker;
       const entry = { serial, addedIn: addedIn.get(serial) ?? version, job, hasStarted, mayWait };
       // One write can decline a job and offer it to the next worker.
       const isSameAttempt = step.before?.state === "running" && step.before.attempt === job.attempt;
@@ -81,13 +85,18 @@ export function* checkKeys(
 }
 
 /** Whether a step is the first start of a job without a key, at a time when the circuit of a worker may be open. */
-function mayBeTrial({ after, version }: Step, { runs }: Journal): boolean {
+function mayBeTrial({ after, version }: Step, journal: Journal): boolean {
   if (after?.state !== "running" || after.key !== undefined || after.attempt > 1) return false;
+  return mostFailuresOfWorker(journal, version) >= circuitFailures;
+}
+
+/** The most failures that any one worker has had in the runs that were assigned before a version. */
+function mostFailuresOfWorker({ runs }: Journal, version: number): number {
   const failed = runs.filter(
     (run) => run.token < version && (run.outcome === "threw" || run.abortCode === "TIMEOUT"),
   );
   const byWorker = Map.groupBy(failed, ({ worker }) => worker);
-  return [...byWorker.values()].some(({ length }) => length >= circuitFailures);
+  return Math.max(0, ...[...byWorker.values()].map(({ length }) => length));
 }
 
 /** A successor has its place in the line from when it was added, although a watch shows it only when it takes over. */

@@ -23,6 +23,8 @@ export interface StepChange {
   readonly dueInMs?: number | undefined;
   /** It is set if a failed attempt will be retried, and says whether that retry will be the last attempt. */
   readonly isRetryLast?: boolean | undefined;
+  /** Whether the worker has failed so often in a row that the retry should run elsewhere. */
+  readonly isWorkerFailing?: boolean | undefined;
   /** How long the whole queue has to wait. */
   readonly pauseMs?: number | undefined;
   readonly output?: Uint8Array | undefined;
@@ -86,6 +88,7 @@ export const stepChangeLayout: Layout<StepChange> = layout.checked<StepChange>(
     postponements: layout.optional(counterLayout),
     dueInMs: layout.optional(durationLayout),
     isRetryLast: layout.optional(layout.flag),
+    isWorkerFailing: layout.optional(layout.flag),
     pauseMs: layout.optional(durationLayout),
     output: layout.optional(outputLayout),
     error: layout.optional(errorTextLayout),

@@ -345,6 +345,7 @@ export class StepWriter {
           hasBegun));
     if (!isNew) return "ignored";
     const isWaiting = state === "waiting";
+    const avoids = change.isWorkerFailing ? job.worker : null;
     const step: StepRecord = {
       kind,
       state,
@@ -355,7 +356,7 @@ export class StepWriter {
       dueAt: isWaiting && change.dueInMs !== undefined ? now + change.dueInMs : 0,
       attempts,
       postponements,
-      retry: isRetryLast === undefined ? undefined : { failedOn: job.worker, mayWait: isRetryLast },
+      retry: isRetryLast === undefined ? undefined : { avoids, mayWait: isRetryLast },
       generation: before?.generation ?? flow.generation,
       hasCompensation: change.hasCompensation === true,
       isInDoubt: change.isInDoubt === true,

@@ -135,7 +135,8 @@ export class AttemptRecorder {
     const dueInMs = later?.delayMs ?? backoffMs;
     log.warn("a step has failed, and will be retried", { ...facts, retryInMs: dueInMs });
     const isRetryLast = number + 1 === (step.settings.retry.attempts ?? retryDefaults.attempts);
-    return { ...failure, state: "waiting", dueInMs, isRetryLast };
+    const isWorkerFailing = this.#init.isWorkerFailing();
+    return { ...failure, state: "waiting", dueInMs, isRetryLast, isWorkerFailing };
   }
 
   /**

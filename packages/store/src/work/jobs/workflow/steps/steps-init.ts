@@ -30,6 +30,8 @@ export interface StepsInit {
   attemptSucceeded(step: string): void;
   /** An attempt has thrown or timed out. A postponement or a permanent error is an answer, and is not reported here. */
   attemptFailed(step: string, isRetry: boolean, thrown: unknown): void;
+  /** Whether the worker has failed so often in a row that a retry should run elsewhere. */
+  isWorkerFailing(): boolean;
   /** An attempt of a step has timed out. `returned` resolves when its function has returned or thrown. */
   timedOut(step: string, returned: Promise<void>): void;
 }

@@ -93,15 +93,15 @@ export const jobProgressLayout: Layout<JobProgress> = layout.struct({
 
 /** The attempt of a job or step that follows a failure. */
 export interface PendingRetry {
-  /** The worker on which the previous attempt has failed. */
-  readonly failedOn: number;
+  /** The worker of the previous attempt, if that worker had failed several times in a row. */
+  readonly avoids: number | null;
   /** Whether it is the last attempt, and has not used up its wait for another worker. */
   readonly mayWait: boolean;
 }
 
 /** The layout of a {@link PendingRetry}. */
 export const pendingRetryLayout: Layout<PendingRetry> = layout.struct({
-  failedOn: counterLayout,
+  avoids: layout.nullable(counterLayout),
   mayWait: layout.flag,
 });
 

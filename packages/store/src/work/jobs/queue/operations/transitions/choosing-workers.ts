@@ -45,9 +45,9 @@ export function workerForSuspect(
   const { now } = queue.context;
   // The workers of a busy queue are never idle, and the job must still end.
   const isPatient = rankOf(job) === ranks.lastRun && now < job.atMs + queueLimits.idleWorkerWaitMs;
-  // A suspect that is retried takes the worker on which it has failed only if no other suits.
-  const failedOn = job.retry?.failedOn;
-  const sorted = free.toSorted((a, b) => Number(a === failedOn) - Number(b === failedOn));
+  // A suspect that is retried takes the worker that it avoids only if no other suits.
+  const avoided = job.retry?.avoids;
+  const sorted = free.toSorted((a, b) => Number(a === avoided) - Number(b === avoided));
   const first = (suits: (worker: WorkerRecord) => boolean) => freeWorkerAmong(queue, sorted, suits);
   const idle = rankOf(job) === ranks.lastRun ? first(({ assigned }) => assigned === 0) : undefined;
   const found = idle ?? (isPatient ? undefined : first(({ suspectToken }) => suspectToken === 0));

@@ -40,6 +40,8 @@ export type Report = {
       readonly retryInMs: number | null;
       /** Whether the retry will be the last attempt. */
       readonly isRetryLast?: boolean | undefined;
+      /** Whether the worker has failed so often in a row that the retry should run elsewhere. */
+      readonly isWorkerFailing?: boolean | undefined;
       /** How long the whole queue has to wait. */
       readonly pauseMs?: number | undefined;
       /** Whether a dead letter keeps its steps in effect and its children running. */
@@ -78,6 +80,7 @@ export const reportLayout: Layout<Report> = layout.variant("kind", {
     error: errorTextLayout,
     retryInMs: layout.nullable(durationLayout),
     isRetryLast: layout.optional(layout.flag),
+    isWorkerFailing: layout.optional(layout.flag),
     pauseMs: layout.optional(durationLayout),
     skipsCompensation: layout.optional(layout.flag),
     isInterrupted: layout.optional(layout.flag),
@@ -234,11 +237,12 @@ function changeJob(queue: QueueWrite, stored: JobRecord, report: Report): void {
           : queue.dueIn(retryInMs);
       if (retryInMs !== null) noteRetry(queue.head, job, atMs);
       const failed = failAttempt(queue, job, { outcome: "failed", error, endedAtMs: atMs });
+      const avoids = report.isWorkerFailing ? job.worker : null;
       // The events of a consumer group go to whichever worker is free.
       const retry =
         retryInMs === null || queue.isSupplied
           ? null
-          : { failedOn: job.worker, mayWait: report.isRetryLast === true };
+          : { avoids, mayWait: report.isRetryLast === true };
       const after: JobRecord = {
         ...failed,
         retry,

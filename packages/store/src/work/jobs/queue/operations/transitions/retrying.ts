@@ -1,7 +1,8 @@
 /**
  * Where the retry of a job or step runs. A worker that throws at once is always free, and would use up all attempts.
  *
- * 1. A retry prefers a free, healthy worker other than the worker on which it has failed.
+ * 1. A retry prefers a free, healthy worker. It avoids the worker on which it has failed only if that worker asks for
+ *    it, after several failures in a row.
  * 2. If all such workers are busy, only a last attempt waits for them, and only for a limited time.
  * 3. A job that waits is set aside when its turn has come. It moves to a rank at the front of its priority, so it keeps
  *    its place, and a write passes any number of such jobs by looking at the first.
@@ -27,11 +28,13 @@ export function workerForRetry(
   const { workers } = queue;
   const { retry } = job;
   if (retry === null) return usual;
-  const hasOther = workers.hasHealthyWorker(retry.failedOn);
+  // After a passing error, a retry only stays away from open circuits.
+  if (retry.avoids === null && !workers.isAvoided(usual)) return usual;
+  const hasOther = workers.hasHealthyWorker(retry.avoids ?? undefined);
   // A last attempt is safer on the only healthy worker, although it has failed there, than as a trial.
   if (!hasOther && !(retry.mayWait && workers.isAvoided(usual))) return usual;
   const suits = (number: number): boolean =>
-    workers.isHealthy(number) && (number !== retry.failedOn || !hasOther);
+    workers.isHealthy(number) && (number !== retry.avoids || !hasOther);
   if (suits(usual)) return usual;
   return findFreeWorker(queue, suits) ?? (mayWait(queue, job) ? undefined : usual);
 }
