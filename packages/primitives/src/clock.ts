@@ -26,6 +26,12 @@ export interface Clock {
    * @internal
    */
   preventSkips?(ms: number): Disposable;
+  /**
+   * Lets virtual time wait for the work of another thread, as it does for a busy handler. Only the clocks of the test
+   * kit have this method.
+   * @internal
+   */
+  waitForThread?(work: Promise<unknown>): void;
 }
 
 /** Runs a function every `ms` milliseconds. Call the returned function to stop. */

@@ -5,12 +5,14 @@
  * @module
  */
 
+export type { GateWiring } from "./access/gate.ts";
 export { NodeGate } from "./access/gate.ts";
 export { checkGrants } from "./access/grants.ts";
 export { checkTicketLimits } from "./access/limits.ts";
 export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
 export { endOf } from "./access/rules.ts";
 export { fromBase64Url } from "./base64url.ts";
+export { decidingMsMax } from "./config.ts";
 export {
   decodeCoordinate,
   encodeCoordinate,

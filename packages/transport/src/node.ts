@@ -40,7 +40,7 @@ import {
   systemHost,
   systemRandom,
 } from "@mosaik/primitives/system";
-import type { ConfiguredGrants } from "./access/gate.ts";
+import type { ConfiguredGrants, GateWiring } from "./access/gate.ts";
 import { checkGrants } from "./access/grants.ts";
 import type { TicketRule } from "./access/rules.ts";
 import {
@@ -197,6 +197,8 @@ interface NodeWiring {
    * sets it. Default: false.
    */
   readonly hasHotReloads?: boolean;
+  /** Set for a test node. */
+  readonly gateWiring?: GateWiring | undefined;
 }
 
 /** The `tuning` option of {@link composeNode}. */
@@ -503,7 +505,7 @@ export function composeWiredNode<const M extends ServiceFactories>(
 
 async function startNode<const M extends ServiceFactories>(
   init: ComposeNodeOptions<M>,
-  { onClosed, hasHotReloads, onFailedShutdown }: NodeWiring,
+  { onClosed, hasHotReloads, onFailedShutdown, gateWiring }: NodeWiring,
 ): Promise<NodeWith<M>> {
   const fault = runtimeFault();
   if (fault !== undefined) throw new MosaikError("INCOMPATIBLE", fault, { detail: "runtime" });
@@ -590,6 +592,7 @@ async function startNode<const M extends ServiceFactories>(
     grants: init.grants,
     authorities: init.authorities ?? [],
     ownTickets,
+    gateWiring,
     ed25519: crypto,
     clock,
     random,

@@ -47,6 +47,8 @@ export const skipping = {
   leadMs: { soleDataNode: 1_000, cluster: 3_000 },
   /** That time grows by this many latencies: one round trip among the data nodes, and one from a client. */
   leadHops: 4,
+  /** Rules have this share of that time to extend the answers that a skip has outlasted. A review fits into the rest. */
+  renewalShare: 0.4,
   /** After a fault, every heartbeat is simulated for this long and for one lease, so that all nodes notice it. */
   afterFaultMs: 30_000,
   /** No time is skipped for this long after a command of the application's own machine, while its members compare hashes. */

@@ -30,10 +30,7 @@ interface AwaitedTask {
 }
 
 /** One call of a callback of the application. */
-interface CallbackRun {
-  readonly what: string;
-  readonly life: Life;
-  readonly callback: object;
+interface CallbackRun extends CallbackRunInit {
   /** Missing once it has ended, and if it is meant to last, as an elected function is. */
   work: RealWork | undefined;
   hasEnded: boolean;
@@ -45,10 +42,18 @@ interface CallbackRun {
 }
 
 /** How a callback is called. */
-interface CallbackRunInit extends Pick<CallbackRun, "what" | "life" | "callback"> {
+interface CallbackRunInit {
+  readonly what: string;
+  readonly life: Life;
+  readonly callback: object;
   readonly lasts: boolean;
-  /** A poll does not count as an action, or no time would ever be skipped. */
+  /** A poll and its calls do not count as actions, or no time would ever be skipped. */
   readonly isPoll?: boolean;
+  /**
+   * An `extension` may wait for the simulated clock, network or disk without a call that the driver sees. So it holds
+   * time only once it is known to do real work. A `thread` shows no signs of work, and always counts as busy.
+   */
+  readonly source?: "extension" | "thread";
 }
 
 /** Options of a {@link Driver}. */
@@ -77,6 +82,8 @@ export class Driver {
    * runs.
    */
   readonly #waiters = new WeakSet<object>();
+  /** The extensions that have done real work. A later run may wait for what an earlier run has started. */
+  readonly #realExtensions = new WeakSet<object>();
   /** Locks that were taken a moment ago, with their ticks since. Their holders may be doing real work. */
   readonly #freshLocks = new Map<{ readonly life: Life; readonly signal: AbortSignal }, number>();
   readonly #watch = new RealWorkWatch<CallbackRun>();
@@ -149,7 +156,7 @@ export class Driver {
   call(what: string, kind: CallKind, life: Life, result: Promise<unknown>): () => void {
     const run = this.#watch.current;
     let isAwaited = false;
-    this.acted();
+    if (!run?.isPoll || run.hasEnded) this.acted();
     return () => {
       if (isAwaited) return;
       isAwaited = true;
@@ -180,13 +187,12 @@ export class Driver {
   }
 
   /** Calls a callback of the application. Unless it is meant to last, time waits for the promise that it returns. */
-  run<Value>({ what, life, callback, lasts, isPoll }: CallbackRunInit, call: () => Value): Value {
+  run<Value>(init: CallbackRunInit, call: () => Value): Value {
+    const { lasts, isPoll } = init;
     if (this.#isClosed) return call();
     const work = lasts ? undefined : new RealWork();
     const run: CallbackRun = {
-      what,
-      life,
-      callback,
+      ...init,
       work,
       hasEnded: false,
       calls: 0,
@@ -194,6 +200,7 @@ export class Driver {
       quietTicks: 0,
     };
     const end = (): void => {
+      if (isPending && work?.hasLeftSimulation) this.#realExtensions.add(run.callback);
       run.hasEnded = true;
       run.work = undefined;
       this.#working.delete(run);
@@ -340,7 +347,7 @@ export class Driver {
     const skipMs = isHeld || isCallPending ? 0 : this.#skippableMs(leftMs);
     if (skipMs > 0) {
       if (this.#poll()) return world.elapsedMs;
-      this.timeline.skip(skipMs);
+      this.timeline.skip(skipMs, this.#init.leadMs());
       this.#noSkipBeforeMs = world.elapsedMs + this.#init.leadMs();
     }
     return world.elapsedMs + leftMs - skipMs;
@@ -364,7 +371,12 @@ export class Driver {
 
   #holders(): CallbackRun[] {
     if (this.#working.size === 0) return [];
-    return [...this.#working].filter(({ calls, life }) => calls === 0 && life.state === "running");
+    return [...this.#working].filter(({ calls, life, source, work, callback }) => {
+      if (calls > 0 || life.state !== "running") return false;
+      return (
+        source !== "extension" || work?.hasLeftSimulation || this.#realExtensions.has(callback)
+      );
+    });
   }
 
   /**
@@ -426,7 +438,8 @@ export class Driver {
     const { work, callback } = run;
     if (work === undefined) return;
     run.ticks++;
-    run.quietTicks = work.hasProgressed || work.hasTimer ? 0 : run.quietTicks + 1;
+    const isBusy = work.hasProgressed || work.hasTimer || run.source === "thread";
+    run.quietTicks = isBusy ? 0 : run.quietTicks + 1;
     work.hasProgressed = false;
     const isKnown = this.#waiters.has(callback);
     if (run.quietTicks < (isKnown ? 2 : ticksPerPatience)) return;

@@ -1,5 +1,7 @@
 import { isPromise } from "@mosaik/primitives/internal";
 import type { CallKind, Driver, Life } from "./driver.ts";
+import type { Extensions } from "./extensions.ts";
+import { isRealPromise, tagOf } from "./type-tags.ts";
 
 /** The methods that are not awaited like an ordinary call, by their own name or by their path. */
 const kinds: Readonly<Record<string, CallKind>> = {
@@ -35,9 +37,11 @@ type Method = (...args: unknown[]) => unknown;
 export class Handles {
   readonly #driver: Driver;
   readonly #life: Life;
+  readonly #extensions: Extensions;
   readonly #proxies = new WeakMap<object, object>();
 
-  constructor(driver: Driver, life: Life) {
+  constructor(driver: Driver, life: Life, extensions: Extensions) {
+    this.#extensions = extensions;
     this.#driver = driver;
     this.#life = life;
   }
@@ -146,9 +150,18 @@ export class Handles {
     const original = originals.get(arg);
     if (original !== undefined || !isPlain(arg)) return original ?? arg;
     const listeners = methodsOf(arg).filter(([name]) => /^on[A-Z]|^compensate$/.test(name));
-    if (listeners.length === 0) return arg;
-    const watched = listeners.map(([name, run]) => [name, this.#callback(run, name, what)]);
-    return { ...arg, ...Object.fromEntries(watched) };
+    const watched: [string, unknown][] = listeners.map(([name, run]) => [
+      name,
+      this.#callback(run, name, what),
+    ]);
+    if (
+      what === "node.groups.join()" &&
+      "storage" in arg &&
+      typeof arg.storage === "object" &&
+      arg.storage !== null
+    )
+      watched.push(["storage", this.#extensions.storage(arg.storage)]);
+    return watched.length === 0 ? arg : { ...arg, ...Object.fromEntries(watched) };
   }
 
   #callback(callback: Method, key: PropertyKey, call: string): Method {
@@ -198,16 +211,6 @@ class AwaitablePromise<Value> extends Promise<Value> {
     (derived as AwaitablePromise<Fulfilled | Rejected>).#onAwait = this.#onAwait;
     return derived;
   }
-}
-
-/** Unlike `instanceof`, this works across realms, as under jest. */
-function tagOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice(8, -1);
-}
-
-/** Unlike `isPromise`, this is false for other objects with a `then` method, such as conditions. */
-function isRealPromise(value: unknown): value is Promise<unknown> {
-  return tagOf(value) === "Promise";
 }
 
 function isPlain(value: object): boolean {

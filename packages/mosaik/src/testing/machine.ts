@@ -9,9 +9,11 @@ import type { MemoryNetwork } from "@mosaik/transport/memory";
 import type { Node } from "../node.ts";
 import { commitTurns } from "./config.ts";
 import type { Driver, Life } from "./driver.ts";
+import { Extensions } from "./extensions.ts";
 import { Handles } from "./handles.ts";
 import { NodeProcess } from "./node-process.ts";
 import type { ClusterSettings, OwnNodeOptions } from "./options.ts";
+import { simulatedGate } from "./rules.ts";
 import type { StateChecks } from "./state-checks.ts";
 import type { TestNode } from "./test-node.ts";
 import { checkDuration, type TestTime, testTime } from "./test-time.ts";
@@ -108,7 +110,15 @@ export class Machine {
     const { number, name, options, listen, skewMs } = this.init;
     const clock = driver.timeline.machineClock(skewMs);
     const dataNodes = Array.from({ length: settings.dataNodes }, (_, index) => index + 1);
-    const process = await NodeProcess.start({
+    let process: NodeProcess | undefined;
+    const life: Life = {
+      name,
+      get state() {
+        return process?.state ?? "running";
+      },
+    };
+    const extensions = new Extensions(driver, life);
+    process = await NodeProcess.start({
       name,
       network,
       clock,
@@ -122,9 +132,10 @@ export class Machine {
         tuning: { system: { clock, random: this.#random } },
         ...(this.isDataNode && { data: "memory", quotaBytes: settings.quotaBytes }),
       },
-      adapt: (services) => this.#simulated(services, clock),
+      adapt: (services) => this.#simulated(services, clock, extensions),
+      gateWiring: simulatedGate(driver, life, clock),
     });
-    this.#run = { process, handles: new Handles(driver, process) };
+    this.#run = { process, handles: new Handles(driver, process, extensions) };
   }
 
   /** Runs the application's `setup`. */
@@ -149,9 +160,9 @@ export class Machine {
   }
 
   /** Gives the services the simulated disk, and each the clock that suits it. */
-  #simulated(standard: ServiceFactories, machine: Clock): ServiceFactories {
+  #simulated(standard: ServiceFactories, machine: Clock, extensions: Extensions): ServiceFactories {
     const { driver, settings, stateChecks, viewChecks, servesEverySpace } = this.#surroundings;
-    const { space, hasDisk } = this.init;
+    const { space, hasDisk, options } = this.init;
     const founders = settings.dataNodes === 1 ? "this-node" : settings.dataNodes;
     const services: ServiceFactories = {
       ...standard,
@@ -162,7 +173,7 @@ export class Machine {
         onLeadFailure: () => driver.disturbed(),
         adaptMachine: (definition) => {
           if (!definition.isBuiltIn) driver.groupJoined();
-          return stateChecks.adapt(definition);
+          return extensions.machine(stateChecks.adapt(definition));
         },
         ...((hasDisk || this.isDataNode) && {
           storage: withDelay(memoryStorage(hasDisk ? { disk: this.#disk } : {}), machine),
@@ -183,8 +194,10 @@ export class Machine {
       const clock = leaseServices.includes(name)
         ? driver.timeline.leaseClock(machine)
         : driver.timeline.serviceClock(machine);
+      clock.waitForThread = (work) => extensions.thread(work);
+      const watched = options.services?.[name] ? extensions.service(name, factory) : factory;
       const create: typeof factory.create = (context, dependencies) =>
-        factory.create({ ...context, clock }, dependencies);
+        watched.create({ ...context, clock }, dependencies);
       return [name, { ...factory, create }];
     });
     return Object.fromEntries(entries);

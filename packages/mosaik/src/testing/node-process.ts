@@ -1,6 +1,7 @@
 import type { Logger } from "@mosaik/primitives";
 import type { VirtualClock } from "@mosaik/testing";
 import type { ServiceFactories } from "@mosaik/transport";
+import type { GateWiring } from "@mosaik/transport/internal";
 import type { MemoryNetwork } from "@mosaik/transport/memory";
 import { type AllOptions, type Node, startNode } from "../node.ts";
 import type { Life } from "./driver.ts";
@@ -15,6 +16,7 @@ export interface NodeProcessInit {
   readonly options: Omit<AllOptions, "log">;
   /** Replaces those of the node's services that need a simulated disk or another clock. */
   readonly adapt: (services: ServiceFactories) => ServiceFactories;
+  readonly gateWiring?: GateWiring;
 }
 
 /** One run of a node in a simulated network, which can be paused and killed like a real process. */
@@ -28,7 +30,10 @@ export class NodeProcess implements Life {
   static async start(init: NodeProcessInit): Promise<NodeProcess> {
     let started: NodeProcess | undefined;
     const log = whileTrue(init.log, () => started?.state !== "crashed");
-    const node = await startNode({ ...init.options, log }, { simulate: init.adapt });
+    const node = await startNode(
+      { ...init.options, log },
+      { simulate: init.adapt, gateWiring: init.gateWiring },
+    );
     // It has the standard services, as every node of `createNode` has.
     started = new NodeProcess(init, node as Node);
     return started;

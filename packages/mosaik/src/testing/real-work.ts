@@ -19,10 +19,15 @@ export function tellAuthor(text: string): void {
   console.warn(`mosaik/testing: ${text}`);
 }
 
+/** The asynchronous resources that never outlast a turn of the event loop by themselves. */
+const inertResources: readonly string[] = ["PROMISE", "Microtask", "TickObject"];
+
 /** What a callback of the application does outside the simulation. */
 export class RealWork {
   /** Whether it has started anything asynchronous since this was last reset. */
   hasProgressed = false;
+  /** Whether it has started anything but promises, such as a read of a file. */
+  hasLeftSimulation = false;
   #timers: (NodeJS.Timeout & { readonly _destroyed?: boolean })[] = [];
 
   /** Whether it waits for a real timer. A timer that is not referenced is a timeout rather than work. */
@@ -33,6 +38,7 @@ export class RealWork {
 
   started(type: string, resource: object): void {
     this.hasProgressed = true;
+    this.hasLeftSimulation ||= !inertResources.includes(type);
     if (type === "Timeout") this.#timers.push(resource as NodeJS.Timeout);
   }
 }

@@ -25,11 +25,14 @@ export interface TimelineInit {
 export class Timeline {
   readonly world: World;
   readonly #alarms = new Set<Alarm>();
+  /** Sets again the timers that count skipped time, but that a skip may pass over. */
+  readonly #afterSkip = new Set<() => void>();
   /** The periods that must be simulated. They end at times of the world. */
   readonly #busyPeriods = new Set<{ readonly untilMs: number }>();
   readonly #travelMs: number;
   readonly #skewMs: number;
   #skippedMs = 0;
+  #lastSkip = { ms: 0, renewedAtMs: 0 };
   /** The duration of the timer that is firing now, if one is. */
   #firingMs: number | undefined;
   #actedAtMs = Number.NEGATIVE_INFINITY;
@@ -46,6 +49,10 @@ export class Timeline {
   /** Milliseconds since the beginning, including the skipped ones. */
   get elapsedMs(): number {
     return this.world.elapsedMs + this.#skippedMs;
+  }
+
+  get skippedMs(): number {
+    return this.#skippedMs;
   }
 
   /** Milliseconds since 1970. */
@@ -81,9 +88,12 @@ export class Timeline {
     this.#actedAtMs = this.world.elapsedMs;
   }
 
-  skip(ms: number): void {
+  /** @param leadMs - How long nothing is due after the skip. */
+  skip(ms: number, leadMs: number): void {
+    this.#lastSkip = { ms, renewedAtMs: this.world.elapsedMs + leadMs * skipping.renewalShare };
     this.#skippedMs += ms;
     for (const alarm of this.#alarms) alarm.set();
+    for (const set of this.#afterSkip) set();
   }
 
   /** The clock of one run of a node. It knows nothing of skips, which suits the transport and discovery. */
@@ -115,6 +125,41 @@ export class Timeline {
       preventSkips: (ms) => this.#preventSkips(ms),
       after: (ms, run) =>
         this.#after(machine, ms, run, ms === this.#firingMs && ms <= skipping.choreMs),
+    };
+  }
+
+  /**
+   * For the gate. Its timers never shorten a skip, and those that were passed over fire right after it, so one renewal
+   * stands for all that were skipped. Its date follows a moment later, or an answer whose `until` the rule keeps
+   * extending would end before that renewal.
+   */
+  gateClock(machine: Clock): Clock {
+    const service = this.serviceClock(machine);
+    return {
+      ...service,
+      now: () => {
+        const { ms, renewedAtMs } = this.#lastSkip;
+        return service.now() - (this.world.elapsedMs < renewedAtMs ? ms : 0);
+      },
+      after: (ms, run) => {
+        const dueMs = this.elapsedMs + ms;
+        const fire = (): void => {
+          this.#afterSkip.delete(set);
+          run();
+        };
+        let timer = machine.after(ms, fire);
+        const set = (): void => {
+          timer.cancel();
+          timer = machine.after(Math.max(0, dueMs - this.elapsedMs), fire);
+        };
+        this.#afterSkip.add(set);
+        return {
+          cancel: () => {
+            this.#afterSkip.delete(set);
+            timer.cancel();
+          },
+        };
+      },
     };
   }
 

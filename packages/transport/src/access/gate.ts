@@ -126,9 +126,16 @@ export interface GateInit {
   readonly ticketClock?: TicketClock;
   /** Is told of rules that cannot renew their answers. */
   readonly problems?: ProblemReporter;
+  /** Returns the idle time that the test kit has skipped since the last call. Unlike a pause, it ages unused answers. */
+  readonly takeSkippedMs?: () => number;
+  /** Lets the test kit watch each rule. */
+  readonly adaptRule?: <Peer extends Applicant>(rule: Rule<Peer>) => Rule<Peer>;
   /** Default: nothing is ever revoked. */
   readonly revocations?: Pick<Revocations, "isBanned" | "withoutRevoked">;
 }
+
+/** The parts of a gate that the test kit replaces. */
+export type GateWiring = Pick<GateInit, "clock" | "adaptRule" | "takeSkippedMs">;
 
 /** What the ticket of an authority gives to an operator. */
 const operatorGrants = new GrantSet(["operate:node"]);
@@ -360,8 +367,9 @@ export class NodeGate implements Gate {
     const { clock, admit } = this.#init;
     if (rule.warning !== undefined) log.error(rule.warning, {});
     this.#startReviews();
+    const asked = rule as Rule<Question>; // it gets the applicant that came with it
     const answers = new Answers({
-      rule: rule as Rule<Question>, // it gets the applicant that came with it
+      rule: this.#init.adaptRule?.(asked) ?? asked,
       clock,
       watch: this.#watch,
       // Clients choose whom to dial by the grants of peers that are not connected, and cannot wait for those.
@@ -376,7 +384,7 @@ export class NodeGate implements Gate {
   #startReviews(): void {
     const { clock, admit, local } = this.#init;
     this.#stopReviews ??= every(clock, reviewIntervalMs, () => {
-      this.#watch.tick();
+      this.#watch.tick(this.#init.takeSkippedMs?.());
       // No connection keeps this node's own grants in use.
       if (admit && this.#answers.get(admit)?.has(local))
         this.#admissionOf({ peer: local }, clock.now());

@@ -13,6 +13,8 @@ export class RenewalWatch {
   readonly #problems: ProblemReporter | undefined;
   readonly #failing = new Set<Renewed>();
   #awakeMs = 0;
+  /** Skipped time counts against an answer only after a review has had the chance to renew it. */
+  #justSkippedMs = 0;
 
   constructor(problems: ProblemReporter | undefined) {
     this.#problems = problems;
@@ -25,7 +27,7 @@ export class RenewalWatch {
 
   /** True if an answer that was asked for at this reading of {@link awakeMs} has missed its renewal. */
   hasLapsed(askedAtMs: number): boolean {
-    return this.#awakeMs - askedAtMs >= renewals.lapseMs;
+    return this.#awakeMs - this.#justSkippedMs - askedAtMs >= renewals.lapseMs;
   }
 
   failed(answer: Renewed, facts: LogFacts): void {
@@ -40,8 +42,9 @@ export class RenewalWatch {
   }
 
   /** Call this with each periodic review. */
-  tick(): void {
-    this.#awakeMs += reviewIntervalMs;
+  tick(skippedMs = 0): void {
+    this.#justSkippedMs = skippedMs;
+    this.#awakeMs += reviewIntervalMs + skippedMs;
     for (const answer of this.#failing) {
       if (this.hasLapsed(answer.latest.awakeMs)) this.#remove(answer);
     }

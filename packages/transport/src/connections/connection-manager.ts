@@ -8,7 +8,7 @@ import {
   waitAtMost,
   waitOptions,
 } from "@mosaik/primitives/internal";
-import { type GateInit, NodeGate } from "../access/gate.ts";
+import { type GateInit, type GateWiring, NodeGate } from "../access/gate.ts";
 import { decodeRevocation, type RevocationOutcome, Revocations } from "../access/revocations.ts";
 import { TicketClock } from "../access/ticket-clock.ts";
 import {
@@ -147,6 +147,7 @@ export class ConnectionManager {
       ConstructorParameters<typeof Revocations>[0] & {
         /** The initial tickets of this node. */
         readonly ownTickets: readonly string[];
+        readonly gateWiring?: GateWiring | undefined;
       },
   ) {
     this.#transport = transport;
@@ -164,6 +165,7 @@ export class ConnectionManager {
       operators: environment,
       ticketClock,
       problems,
+      ...environment.gateWiring,
     });
     this.#gate = gate;
     gate.show(environment.local, this.#tickets);

@@ -63,7 +63,9 @@ export class ThreadPool {
     this.#idle.delete(thread);
     const listening = onAbort(run.signal, (reason) => thread.stop(reason));
     try {
-      const outcome = await thread.run(value, run);
+      const running = thread.run(value, run);
+      this.#init.context.clock.waitForThread?.(running);
+      const outcome = await running;
       if (outcome.kind === "returned") return outcome.value;
       const thrown = restoreThrown(outcome.thrown);
       if (outcome.kind === "threw") throw thrown;
@@ -79,7 +81,9 @@ export class ThreadPool {
     this.#closing.abort(new MosaikError("CLOSED", "the worker is closed"));
     this.#problems.clear(ThreadFailed);
     for (const thread of this.#alive) thread.stop(this.#closing.signal.reason);
-    await Promise.all(this.#keepers);
+    const ended = Promise.all(this.#keepers);
+    this.#init.context.clock.waitForThread?.(ended);
+    await ended;
   }
 
   /** Keeps one thread running until the pool is closed. It never rejects. */
@@ -100,17 +104,21 @@ export class ThreadPool {
 
   /** Starts a thread. It resolves if the thread ends during a job, and rejects if no job is to blame. */
   async #runThread(changed: () => void): Promise<void> {
-    const { startThread } = await this.#init.loadAdapter();
+    const { clock } = this.#init.context;
+    const { startThread } = await clock.load(this.#init.loadAdapter());
     this.#closing.signal.throwIfAborted();
     return new Promise((resolve, reject) => {
+      const loading = Promise.withResolvers<void>();
       const thread = startThread(this.#init, {
         loaded: () => {
+          loading.resolve();
           this.#problems.clear(ThreadFailed);
           this.#loaded.add(thread);
           this.#idle.add(thread);
           changed();
         },
         exited: (error) => {
+          loading.resolve();
           if (this.#loaded.has(thread) && !this.#idle.has(thread)) resolve();
           else reject(error);
           for (const threads of [this.#alive, this.#loaded, this.#idle]) threads.delete(thread);
@@ -118,6 +126,7 @@ export class ThreadPool {
         },
       });
       this.#alive.add(thread);
+      clock.waitForThread?.(loading.promise);
     });
   }
 
