@@ -1,4 +1,6 @@
+import { globSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { basename, join, sep } from "node:path";
 import { defineConfig, mergeConfig, type TestUserConfig } from "vitest/config";
 import shared from "./tooling/config/vitest.shared.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
@@ -23,6 +25,17 @@ const browser = "**/test/browser/**";
 /** The tests of a template belong to the projects that are made from it. */
 const templates = "tooling/templates/**";
 
+/** The files that are tagged "slow" as a whole. Vitest would load them, with their databases, only to skip their tests. */
+function slowFiles(): string[] {
+  const root = import.meta.dirname;
+  const exclude = (path: string): boolean => basename(path) === "node_modules";
+  return globSync(named(".test.ts"), { cwd: root, exclude })
+    .filter((file) => readFileSync(join(root, file), "utf8").includes("/** @module-tag slow */"))
+    .map((file) => file.replaceAll(sep, "/"));
+}
+
+const otherTier = process.argv.includes("--tags-filter=!slow") ? slowFiles() : [];
+
 const project = (test: TestUserConfig) =>
   mergeConfig(shared, {
     test: { ...test, exclude: [browser, templates, ...(test.exclude ?? [])] },
@@ -34,7 +47,7 @@ export default defineConfig({
       project({
         name: "unit",
         include: [named(".test.ts")],
-        exclude: [smoke, integration, nightly],
+        exclude: [smoke, integration, nightly, ...otherTier],
         setupFiles: ["tooling/scripts/guard.ts"],
         // Optimising the WebAssembly of PGlite takes longer than all the queries that it would speed up.
         execArgv: ["--liftoff-only"],

@@ -93,12 +93,9 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
       return [
         [bundle],
         [
-          vitest(
-            "unit and smoke tests",
-            "--project=unit",
-            "--project=smoke",
-            "--tags-filter=!slow",
-          ),
+          vitest("unit tests", "--project=unit", "--tags-filter=!slow"),
+          // These mostly wait, and would keep a worker of the unit tests idle.
+          vitest("smoke tests", "--project=smoke", "--tags-filter=!slow"),
         ],
       ];
     case "--check":
