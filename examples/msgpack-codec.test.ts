@@ -123,7 +123,9 @@ test.each([
   expect(msgpackCodec.encode(blocks)).toEqual(before);
 });
 
-test("missing or surplus bytes are refused, and the next item is unharmed", () => {
+test("missing or surplus bytes are refused, and the next item is unharmed", {
+  tags: "slow",
+}, () => {
   const value = { amount: maxUint256, at: new Date(1), rows: [{ hash }, { raw: Buffer.of(1) }] };
   const bytes = msgpackCodec.encode(value);
   const truncated = Array.from(bytes, (_, length) => bytes.subarray(0, length));
@@ -139,7 +141,7 @@ test("a decoder that has seen no earlier item reads each item", () => {
   expect(encoded.toReversed().map((bytes) => unpack(bytes))).toStrictEqual(blocks.toReversed());
 });
 
-test("a late consumer gets the recent blocks, with viem's type", async () => {
+test("a late consumer gets the recent blocks, with viem's type", { tags: "slow" }, async () => {
   const cluster = await setUpProducer();
   const consumer = (await cluster.addNode()).streams.consume(Blocks, { start: "first" });
   for (const block of blocks.slice(1)) {
@@ -149,7 +151,9 @@ test("a late consumer gets the recent blocks, with viem's type", async () => {
   }
 });
 
-test("a late recorder stores the blocks in a log with the default codec", async () => {
+test("a late recorder stores the blocks in a log with the default codec", {
+  tags: "slow",
+}, async () => {
   const cluster = await setUpProducer();
   const node = await cluster.addNode();
   const log = await node.open(defineEventLog("blocks", { schema }));

@@ -45,7 +45,9 @@ test("blocks that do not continue the log stay in the outbox until somebody sets
   expect(await log.status()).toMatchObject({ nextOffset: 3 });
 });
 
-test("an order that would not fit into an event is rejected, and full blocks are published", async () => {
+test("an order that would not fit into an event is rejected, and full blocks are published", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const order = { account: "€".repeat(100_000), nonce: 0, amount: 1, fee: 1 };
   expect(() => Chain.apply.submit(Chain.initial(), order)).toThrow("does not fit");
@@ -66,7 +68,9 @@ test("an order that would not fit into an event is rejected, and full blocks are
   expect(await (await node.open(Blocks)).status()).toMatchObject({ nextOffset: 3 });
 });
 
-test("more than 100 blocks a second reach the log at a round trip of 60 ms", async () => {
+test("more than 100 blocks a second reach the log at a round trip of 60 ms", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ latencyMs: [30, 30] });
   const options = { key: createGroupKey(), founders: 3 };
   const members: { node: Node; chain: ChainGroup }[] = [];

@@ -38,7 +38,7 @@ async function setUpBacklog() {
   return { cluster, source, payments, converter };
 }
 
-test("a crash of the converter loses no payment", async () => {
+test("a crash of the converter loses no payment", { tags: "slow" }, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const payments = startSource(await cluster.addNode());
@@ -59,7 +59,9 @@ test("a crash of the converter loses no payment", async () => {
   expect([...booked]).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("a deploy of the converter neither loses nor repeats a payment", async () => {
+test("a deploy of the converter neither loses nor repeats a payment", {
+  tags: "slow",
+}, async () => {
   const { cluster, payments, converter } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await untilPartlyBooked(cluster, booked);
@@ -68,14 +70,16 @@ test("a deploy of the converter neither loses nor repeats a payment", async () =
   expect(booked).toEqual(ids);
 });
 
-test("a source that closes first waits until its backlog is booked", async () => {
+test("a source that closes first waits until its backlog is booked", { tags: "slow" }, async () => {
   const { cluster, source } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await source.close();
   expect(booked).toEqual(ids);
 });
 
-test("a test cluster closes while payments wait for a missing ledger", async () => {
+test("a test cluster closes while payments wait for a missing ledger", {
+  tags: "slow",
+}, async () => {
   const { cluster } = await setUpBacklog();
   await cluster.advance(5_000);
   await expect(cluster.close()).resolves.toBeUndefined();
@@ -97,7 +101,7 @@ test("a node with all three stages books its backlog if it flushes before it clo
   expect(booked).toEqual(ids);
 });
 
-test("a crash of a source that reads an event log loses no payment", async () => {
+test("a crash of a source that reads an event log loses no payment", { tags: "slow" }, async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const log = await (await cluster.addNode()).open(PaymentLog);
@@ -114,7 +118,9 @@ test("a crash of a source that reads an event log loses no payment", async () =>
   expect([...new Set(booked)]).toEqual(ids);
 });
 
-test("the second of two redundant sources completes what the first has begun", async () => {
+test("the second of two redundant sources completes what the first has begun", {
+  tags: "slow",
+}, async () => {
   const { cluster, source } = await setUpBacklog();
   const second = startSource(await cluster.addNode());
   for (const id of ids) await second.send(paymentOf(id));

@@ -5,6 +5,7 @@ import { follow, ingest, Payments, Sequencer } from "./sequencer.ts";
 
 test.each([1, 2])(
   "a reader gets each payment once and in order while leaders change (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     await using cluster = await createTestCluster({ dataNodes: 1, seed, latencyMs: [5, 30] });
     const options = { key: createGroupKey(), founders: 3, timings: lanTimings };
@@ -70,7 +71,9 @@ test("a block is rejected if an earlier run has added one at its height", () => 
   expect(() => Sequencer.apply.add(state, emptyBlock(1))).toThrow("does not continue");
 });
 
-test("a reader that is too far behind gets an error instead of a gap", async () => {
+test("a reader that is too far behind gets an error instead of a gap", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const group = await node.groups.join(Sequencer, { key: createGroupKey(), founders: [node.peer] });
   await Promise.all(Array.from({ length: 301 }, (_, n) => group.execute("add", emptyBlock(n + 1))));

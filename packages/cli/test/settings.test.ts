@@ -44,7 +44,7 @@ describe("sources of settings", () => {
     }
   });
 
-  test("a secret is hidden, and only one of its options counts", async () => {
+  test("a secret is hidden, and only one of its options counts", { tags: "slow" }, async () => {
     const env = { MOSAIK_SECRET: "from the environment" };
     const shown = await settings(["--secret-file", "x"], { cwd, env });
     expect(shown).toMatchObject({ secretFile: ["x", "command line"] });
@@ -115,7 +115,7 @@ describe("sources of settings", () => {
     expect(out + err).not.toContain("hush");
   });
 
-  test("a secret in an invite works, with a warning", async () => {
+  test("a secret in an invite works, with a warning", { tags: "slow" }, async () => {
     writeFileSync(join(cwd, "secret"), "hush hush hush hush");
     const make = ["tickets", "invite", "-n", "weather", "-s", "192.0.2.1:1"];
     const plain = (await invoke(make, { cwd })).out.trim();

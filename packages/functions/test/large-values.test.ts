@@ -30,7 +30,7 @@ it("callAll sends a large value to a handler whose link opens after another has 
     expect(results.map((result) => result.ok && isFile(result.value, 7))).toEqual([true, true]);
   }));
 
-it("large streamed items arrive intact, beyond the window of the call", () =>
+it("large streamed items arrive intact, beyond the window of the call", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const Pipe = defineFunction("pipe", { input: itemsOf(File), output: itemsOf(File) });
     const [caller, shop] = [await cluster.node(), await cluster.node()];
@@ -41,7 +41,8 @@ it("large streamed items arrive intact, beyond the window of the call", () =>
     const received = [];
     for await (const file of await caller.functions.call(Pipe, files())) received.push(file);
     expect([received.length, received.every(isFile)]).toEqual([100, true]);
-  }));
+  }),
+);
 
 it("the bytes that a caller gave to the raw codec stay its own", () =>
   inCluster(async (cluster) => {

@@ -178,7 +178,7 @@ describe("a call that did not run", () => {
       expect(error.message).toContain('no node serves "charge" version 1');
     }));
 
-  it("is not lost when its handler closes: a rolling restart fails no call", () =>
+  it("is not lost when its handler closes: a rolling restart fails no call", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [caller, ...handlers] = await start(cluster, 3);
       const serve = (node: Node) =>
@@ -201,7 +201,8 @@ describe("a call that did not run", () => {
       isOver = true;
       await Promise.all(callers);
       expect(answers.length).toBeGreaterThan(1_000);
-    }));
+    }),
+  );
 });
 
 describe("a handler that fails", () => {

@@ -205,7 +205,7 @@ describe("once a call has expired before it could start", () => {
 const seeds = Array.from({ length: 20 }, (_, index) => index + 1).slice(0, inject("seedsMax"));
 
 describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", (seed) => {
-  it("takes uploads that need most of their timeout", () =>
+  it("takes uploads that need most of their timeout", { tags: "slow" }, () =>
     inCluster(
       async (cluster) => {
         const Upload = defineFunction<Uint8Array, void>("upload");
@@ -222,9 +222,10 @@ describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", 
         expect(server.status.value.problems).toEqual([]);
       },
       { seed, latencyMs: [10, 30], bytesPerSecond: 125_000 },
-    ));
+    ),
+  );
 
-  it("serves a distant caller whose round trip needs most of its timeout", () =>
+  it("serves a distant caller whose round trip needs most of its timeout", { tags: "slow" }, () =>
     inCluster(
       async (cluster) => {
         const { call, callInPause, offer, problems } = await start(cluster, waiting);
@@ -237,7 +238,8 @@ describe.each(seeds)("ten seconds after a timeout, an idle function (seed %i)", 
         expect(problems()).toEqual([]);
       },
       { seed, latencyMs: [140, 160] },
-    ));
+    ),
+  );
 });
 
 /** Calls per second. */
@@ -250,40 +252,44 @@ describe.each([
   ["a pool with maxConcurrent", 1, pooled, { maxConcurrent: 2 * capacity }],
   ["a pool with maxConcurrent", 20, pooled, { maxConcurrent: 2 * capacity }],
 ])("%s, called by %i nodes that try three times,", (_, nodes, handler, options) => {
-  it("recovers from a spike, and keeps working in a lasting overload, which it reports", () =>
-    inCluster(async (cluster) => {
-      const { call, addCaller, offer, problems, served } = await start(cluster, handler, options);
-      const callers = [call];
-      while (callers.length < nodes) callers.push(await addCaller());
-      let [begun, answered] = [0, 0];
-      const request = async (): Promise<boolean> => {
-        const caller = callers[begun++ % nodes] ?? call;
-        for (const backoffMs of [500, 1_000, 0]) {
-          if ((await caller(workMs)) === "ok") {
-            answered++;
-            return true;
+  it(
+    "recovers from a spike, and keeps working in a lasting overload, which it reports",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { call, addCaller, offer, problems, served } = await start(cluster, handler, options);
+        const callers = [call];
+        while (callers.length < nodes) callers.push(await addCaller());
+        let [begun, answered] = [0, 0];
+        const request = async (): Promise<boolean> => {
+          const caller = callers[begun++ % nodes] ?? call;
+          for (const backoffMs of [500, 1_000, 0]) {
+            if ((await caller(workMs)) === "ok") {
+              answered++;
+              return true;
+            }
+            await cluster.sleep(backoffMs);
           }
-          await cluster.sleep(backoffMs);
-        }
-        return false;
-      };
-      await offer(3 * capacity, 15, request);
-      await offer(0.7 * capacity, 30, request);
-      const { outcomes: after } = await offer(0.7 * capacity, 10, request);
-      await offer(0.7 * capacity, 32, request);
-      const successes = (await Promise.all(after)).filter(Boolean);
-      expect(successes.length / after.length).toBeGreaterThanOrEqual(0.9);
-      expect(problems()).toEqual([]);
+          return false;
+        };
+        await offer(3 * capacity, 15, request);
+        await offer(0.7 * capacity, 30, request);
+        const { outcomes: after } = await offer(0.7 * capacity, 10, request);
+        await offer(0.7 * capacity, 32, request);
+        const successes = (await Promise.all(after)).filter(Boolean);
+        expect(successes.length / after.length).toBeGreaterThanOrEqual(0.9);
+        expect(problems()).toEqual([]);
 
-      await offer(3 * capacity, 60, request);
-      answered = 0;
-      await offer(3 * capacity, 60, request);
-      expect(answered / 60 / capacity).toBeGreaterThanOrEqual(0.7);
-      const overload = { name: "overload.lasting", facts: { subject: "function work" } };
-      expect(problems()).toMatchObject([overload]);
-      await served.close();
-      expect(problems()).toEqual([]);
-    }));
+        await offer(3 * capacity, 60, request);
+        answered = 0;
+        await offer(3 * capacity, 60, request);
+        expect(answered / 60 / capacity).toBeGreaterThanOrEqual(0.7);
+        const overload = { name: "overload.lasting", facts: { subject: "function work" } };
+        expect(problems()).toMatchObject([overload]);
+        await served.close();
+        expect(problems()).toEqual([]);
+      }),
+  );
 });
 
 it("a pool whose calls keep timing out is told to set maxConcurrent", () =>

@@ -60,7 +60,7 @@ describe("of four servers", () => {
     ["always fails", 0.005, broken],
     ["hangs", 0.005, never],
     ["is 20 times slower", 0.04, (cluster: Cluster) => cluster.sleep(1_000)],
-  ])("one that %s gets less than %f of the calls", (_, share, handle) =>
+  ])("one that %s gets less than %f of the calls", { tags: "slow" }, (_, share, handle) =>
     inCluster(async (cluster) => {
       const { servers, load } = await start(cluster);
       servers[0].handle = () => handle(cluster);
@@ -68,32 +68,35 @@ describe("of four servers", () => {
     }),
   );
 
-  it("one that holds all idle subscriptions keeps its share of other calls", () =>
+  it("one that holds all idle subscriptions keeps its share of other calls", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { caller, servers, load } = await start(cluster);
       serveNews(servers[0]);
       for (let left = 100; left > 0; left--) await caller.functions.call(News);
       expect((await load(2_000)).shares[0]).toBeGreaterThan(0.15);
-    }));
+    }),
+  );
 
-  it("each gets its share of the subscriptions to one function", () =>
+  it("each gets its share of the subscriptions to one function", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { caller, servers } = await start(cluster);
       const served = servers.map(serveNews);
       await caller.functions.when.available(News, { atLeast: 4 });
       for (let left = 100; left > 0; left--) await caller.functions.call(News);
       for (const { running } of served) expect(running).toBeGreaterThan(15);
-    }));
+    }),
+  );
 
-  it("one that has answered a ping late keeps its share", () =>
+  it("one that has answered a ping late keeps its share", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { servers, load } = await start(cluster);
       await cluster.block(servers[0].node, 4_500);
       await load(500);
       expect((await load(5_000)).shares[0]).toBeGreaterThan(0.15);
-    }));
+    }),
+  );
 
-  it("one that has become distant gets fewer calls", () => {
+  it("one that has become distant gets fewer calls", { tags: "slow" }, () => {
     let distant: string | undefined;
     return inCluster(
       async (cluster) => {
@@ -106,17 +109,21 @@ describe("of four servers", () => {
     );
   });
 
-  it("all get calls again as soon as an outage that they have shared is over", () =>
-    inCluster(async (cluster) => {
-      const { servers, healthy, load } = await start(cluster);
-      for (const server of servers) server.handle = broken;
-      await load(17_000);
-      // The others recover a moment later, so that no call which is already running closes their circuits.
-      servers[0].handle = healthy;
-      await load(200);
-      for (const server of servers) server.handle = healthy;
-      expect(Math.min(...(await load(5_000)).shares)).toBeGreaterThan(0.1);
-    }));
+  it(
+    "all get calls again as soon as an outage that they have shared is over",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { servers, healthy, load } = await start(cluster);
+        for (const server of servers) server.handle = broken;
+        await load(17_000);
+        // The others recover a moment later, so that no call which is already running closes their circuits.
+        servers[0].handle = healthy;
+        await load(200);
+        for (const server of servers) server.handle = healthy;
+        expect(Math.min(...(await load(5_000)).shares)).toBeGreaterThan(0.1);
+      }),
+  );
 });
 
 describe("with `shardBy`", () => {
@@ -134,22 +141,27 @@ describe("with `shardBy`", () => {
       expect((await load(500)).shares[0]).toBeGreaterThan(0.15);
     }));
 
-  it("a handler that fails for all keys loses them", () =>
+  it("a handler that fails for all keys loses them", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { servers, load } = await start(cluster, Profile);
       servers[0].handle = broken;
       expect((await load(5_000)).shares[0]).toBeLessThan(0.01);
-    }));
+    }),
+  );
 
-  it("no call waits for a handler that is cut off, and its keys return with its link", () =>
-    inCluster(async (cluster) => {
-      const { caller, servers, load } = await start(cluster, Profile);
-      {
-        using _ = cluster.memory.stall(caller.peer, servers[0].node.peer);
+  it(
+    "no call waits for a handler that is cut off, and its keys return with its link",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { caller, servers, load } = await start(cluster, Profile);
+        {
+          using _ = cluster.memory.stall(caller.peer, servers[0].node.peer);
+          await load(10_000);
+          expect((await load(20_000)).failed).toBe(0);
+        }
         await load(10_000);
-        expect((await load(20_000)).failed).toBe(0);
-      }
-      await load(10_000);
-      expect((await load(1_000)).shares[0]).toBeGreaterThan(0.15);
-    }));
+        expect((await load(1_000)).shares[0]).toBeGreaterThan(0.15);
+      }),
+  );
 });

@@ -34,7 +34,7 @@ async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
 }
 
 describe("streamed values", () => {
-  it("arrive in order in both directions, however many", () =>
+  it("arrive in order in both directions, however many", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { caller, server } = await start(cluster);
       server.functions.serve(Count, numbers);
@@ -51,7 +51,8 @@ describe("streamed values", () => {
       expect(counted.every((number, index) => number === index)).toBe(true);
       expect(await caller.functions.call(Sum, numbers(1_000))).toBe(499_500);
       expect(await collect(await caller.functions.call(Double, numbers(4)))).toEqual([0, 2, 4, 6]);
-    }));
+    }),
+  );
 
   it("are produced no faster than they are read", { tags: "slow" }, () =>
     inCluster(async (cluster) => {

@@ -19,6 +19,7 @@ test.each([-3_600_000, -60_000, 60_000, 3_600_000])(
 
 test.each([-3_600_000, 3_600_000])(
   "a node whose clock is %d ms ahead begins no second instance of a group, and joins it later",
+  { tags: "slow" },
   (skewMs) =>
     inCluster(async (cluster) => {
       const right = await cluster.node();

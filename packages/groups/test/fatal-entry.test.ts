@@ -97,7 +97,7 @@ test.each([1, 2, 3])(
     ),
 );
 
-test("a majority that survives an entry goes on without the halted member", () =>
+test("a majority that survives an entry goes on without the halted member", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const members = await startNotes(cluster, 3);
     const leader = members.filter(({ group }) => group.status.value.role === "leader");
@@ -109,28 +109,33 @@ test("a majority that survives an entry goes on without the halted member", () =
     await write(other, ["later"]);
     expect(await other.notes()).toEqual(["fatal", "later"]);
     expect(await at(leader, 0).notes("weak")).toEqual([]);
-  }));
+  }),
+);
 
-test("the others count a halted voter as absent, and one of them can continue the log", () =>
-  inCluster(async (cluster) => {
-    const members = await startNotes(cluster, 3);
-    const [halted, lost, survivor] = [at(members, 0), at(members, 1), at(members, 2)];
-    await poison(cluster, [halted], 1, survivor);
-    const { status, id } = survivor.group;
-    const present = () => status.value.members.filter(({ bonded }) => bonded).length;
-    await cluster.until(() => status.value.bonds.length === 2 && present() === 2);
-    expect(status.value.settled).toBe(false);
+test(
+  "the others count a halted voter as absent, and one of them can continue the log",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const members = await startNotes(cluster, 3);
+      const [halted, lost, survivor] = [at(members, 0), at(members, 1), at(members, 2)];
+      await poison(cluster, [halted], 1, survivor);
+      const { status, id } = survivor.group;
+      const present = () => status.value.members.filter(({ bonded }) => bonded).length;
+      await cluster.until(() => status.value.bonds.length === 2 && present() === 2);
+      expect(status.value.settled).toBe(false);
 
-    await write(survivor, ["later"]);
-    halted.fatalNote = undefined;
-    lost.kill();
-    await cluster.until(() => status.value.leader === undefined);
-    await (await survivor.inspect()).act(RecoverAction, { group: id });
-    await whenSettled(cluster, [halted, survivor]);
-    expect(await halted.notes()).toEqual(["fatal", "later"]);
-  }));
+      await write(survivor, ["later"]);
+      halted.fatalNote = undefined;
+      lost.kill();
+      await cluster.until(() => status.value.leader === undefined);
+      await (await survivor.inspect()).act(RecoverAction, { group: id });
+      await whenSettled(cluster, [halted, survivor]);
+      expect(await halted.notes()).toEqual(["fatal", "later"]);
+    }),
+);
 
-test("kills that hit another entry of each replay halt nothing", () =>
+test("kills that hit another entry of each replay halt nothing", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const member = at(await startNotes(cluster, 1), 0);
     await write(member, numbered(5));
@@ -143,22 +148,27 @@ test("kills that hit another entry of each replay halt nothing", () =>
     member.fatalNote = undefined;
     await member.start();
     expect(await member.notes()).toEqual(numbered(5));
-  }));
+  }),
+);
 
-test("a death within a block counts against no entry, and the fatal entry of a long log is found", () =>
-  inCluster(async (cluster) => {
-    const member = at(await startNotes(cluster, 1), 0);
-    for (const note of numbered(300)) await member.group.execute("add", note);
-    member.kill();
-    for (const note of ["298", "299", "20", "20", "20"]) {
-      member.fatalNote = note;
+test(
+  "a death within a block counts against no entry, and the fatal entry of a long log is found",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const member = at(await startNotes(cluster, 1), 0);
+      for (const note of numbered(300)) await member.group.execute("add", note);
+      member.kill();
+      for (const note of ["298", "299", "20", "20", "20"]) {
+        member.fatalNote = note;
+        await member.start();
+        await cluster.until(() => member.isKilled);
+      }
       await member.start();
-      await cluster.until(() => member.isKilled);
-    }
-    await member.start();
-    await cluster.until(() => isHalted(member));
-    expect(await member.notes("weak")).toEqual(numbered(20));
-  }));
+      await cluster.until(() => isHalted(member));
+      expect(await member.notes("weak")).toEqual(numbered(20));
+    }),
+);
 
 test("a member that is online notes nothing", () =>
   inCluster(async (cluster) => {

@@ -79,7 +79,7 @@ describe("a storage that fails", () => {
 });
 
 describe("a machine that is not deterministic", () => {
-  it("is detected, and its member stops; the majority continues", () =>
+  it("is detected, and its member stops; the majority continues", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       let made = 0;
@@ -105,7 +105,8 @@ describe("a machine that is not deterministic", () => {
       expect(at(members, 0).status.value.reason).toMatch(/the majority disagrees with its results/);
       await cluster.until(() => sound.status.value.online, 10_000);
       expect(await sound.execute("echo", 5)).toBe(5);
-    }));
+    }),
+  );
 });
 
 describe("two instances of one group", () => {
@@ -173,36 +174,40 @@ describe("two instances of one group", () => {
       ),
   );
 
-  it("merge with the commands of an observer in its order, although it moves before the others", () =>
-    inCluster(async (cluster) => {
-      const start = async (participation: "normal" | "observer", knows?: Node) => {
-        const node = await cluster.node({ seededWith: "none" });
-        if (knows) node.discovery.addEntry(knows.discovery.signedEntry);
-        const options = { key: testKey(), storage: memoryStorage() };
-        const group = await node.groups.join(Registers, {
-          ...options,
-          participation,
-          timings: lanTimings,
-          founders: 1,
-        });
-        await cluster.within(11_000, group.when.online());
-        return { node, group };
-      };
-      const older = await start("normal");
-      const younger = await start("normal");
-      const observer = await start("observer", younger.node);
-      await observer.group.execute("write", { value: 1 });
-      const cut = cluster.memory.partition([younger.node.peer]);
-      observer.node.discovery.addEntry(older.node.discovery.signedEntry);
-      const instanceOf = ({ group }: typeof older): string => group.status.value.instance;
-      await cluster.until(() => instanceOf(observer) === instanceOf(older), 60_000);
-      await observer.group.execute("write", { value: 2 });
-      cut[Symbol.dispose]();
-      await cluster.until(() => older.group.status.value.members.length === 2, 60_000);
-      await younger.group.execute("swap", { value: 0, expected: -1 }); // after what it brings
-      const { value } = await older.group.query("read", undefined, { consistency: "strong" });
-      expect(value).toBe(2);
-    }));
+  it(
+    "merge with the commands of an observer in its order, although it moves before the others",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const start = async (participation: "normal" | "observer", knows?: Node) => {
+          const node = await cluster.node({ seededWith: "none" });
+          if (knows) node.discovery.addEntry(knows.discovery.signedEntry);
+          const options = { key: testKey(), storage: memoryStorage() };
+          const group = await node.groups.join(Registers, {
+            ...options,
+            participation,
+            timings: lanTimings,
+            founders: 1,
+          });
+          await cluster.within(11_000, group.when.online());
+          return { node, group };
+        };
+        const older = await start("normal");
+        const younger = await start("normal");
+        const observer = await start("observer", younger.node);
+        await observer.group.execute("write", { value: 1 });
+        const cut = cluster.memory.partition([younger.node.peer]);
+        observer.node.discovery.addEntry(older.node.discovery.signedEntry);
+        const instanceOf = ({ group }: typeof older): string => group.status.value.instance;
+        await cluster.until(() => instanceOf(observer) === instanceOf(older), 60_000);
+        await observer.group.execute("write", { value: 2 });
+        cut[Symbol.dispose]();
+        await cluster.until(() => older.group.status.value.members.length === 2, 60_000);
+        await younger.group.execute("swap", { value: 0, expected: -1 }); // after what it brings
+        const { value } = await older.group.query("read", undefined, { consistency: "strong" });
+        expect(value).toBe(2);
+      }),
+  );
 
   it("stay separate if they are durable: both continue, and both report the conflict", () =>
     inCluster(async (cluster) => {
@@ -338,25 +343,29 @@ describe("under partitions, stalls, lost connections and slow links", () => {
 });
 
 describe("a group under load", () => {
-  it("keeps every acknowledged command while it repeatedly loses its leader", () =>
-    inCluster(async (cluster) => {
-      const { members, nodes } = await cluster.group(3, {
-        tuning: { snapshotEntries: 200, snapshotTrailing: 20 },
-      });
-      let sum = 0;
-      for (let round = 0; round < 3; round++) {
-        const leader = leaderOf(members);
-        const others = followersOf(members);
-        const given = Promise.all(
-          Array.from({ length: 100 }, () => at(others, round % 2).execute("add", 1, ownEntry())),
-        );
-        await cluster.sleep(round * 3);
-        const cut = cluster.memory.partition([nodeOf(nodes, leader).peer]);
-        sum += (await given).length;
-        cut[Symbol.dispose]();
-        await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
-        const { value } = await leader.query("total", undefined, { consistency: "strong" });
-        expect(value).toBe(sum);
-      }
-    }));
+  it(
+    "keeps every acknowledged command while it repeatedly loses its leader",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members, nodes } = await cluster.group(3, {
+          tuning: { snapshotEntries: 200, snapshotTrailing: 20 },
+        });
+        let sum = 0;
+        for (let round = 0; round < 3; round++) {
+          const leader = leaderOf(members);
+          const others = followersOf(members);
+          const given = Promise.all(
+            Array.from({ length: 100 }, () => at(others, round % 2).execute("add", 1, ownEntry())),
+          );
+          await cluster.sleep(round * 3);
+          const cut = cluster.memory.partition([nodeOf(nodes, leader).peer]);
+          sum += (await given).length;
+          cut[Symbol.dispose]();
+          await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
+          const { value } = await leader.query("total", undefined, { consistency: "strong" });
+          expect(value).toBe(sum);
+        }
+      }),
+  );
 });

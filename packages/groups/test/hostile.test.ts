@@ -78,34 +78,38 @@ describe("a peer without the key", () => {
       ]);
     }));
 
-  it("is refused whatever its first message is, and disconnected if it sends none", () =>
-    withStranger(async (cluster, context, victim) => {
-      const peer = peerOfGroup(victim);
-      if (!peer) throw new Error("no member");
-      const frame = encodeFrame({ kind: "leave", wish: "removed", instance: noInstance });
-      const firsts: [string, (link: GroupLink) => void][] = [
-        ["protocol-violation", (link) => link.send({ kind: "proof", proof: new Uint8Array(32) })],
-        ["protocol-violation", (link) => link.send({ kind: "bonds", peers: [] })],
-        ["protocol-violation", (link) => link.sendData(frame)],
-        ["not-found", (link) => link.send({ ...hello, announced: new Uint8Array(32) })],
-        ["timeout", () => {}],
-        ["timeout", (link) => link.send(hello)],
-        [
-          "protocol-violation",
-          (link) => {
-            link.send(hello);
-            link.sendData(frame);
-          },
-        ],
-      ];
-      for (const [reason, begin] of firsts) {
-        const link = await context.open(GroupProtocol, peer);
-        const talk = listen(link);
-        begin(link);
-        await cluster.until(() => talk.closed !== undefined, 10_000);
-        expect(talk.closed).toBe(reason);
-      }
-    }));
+  it(
+    "is refused whatever its first message is, and disconnected if it sends none",
+    { tags: "slow" },
+    () =>
+      withStranger(async (cluster, context, victim) => {
+        const peer = peerOfGroup(victim);
+        if (!peer) throw new Error("no member");
+        const frame = encodeFrame({ kind: "leave", wish: "removed", instance: noInstance });
+        const firsts: [string, (link: GroupLink) => void][] = [
+          ["protocol-violation", (link) => link.send({ kind: "proof", proof: new Uint8Array(32) })],
+          ["protocol-violation", (link) => link.send({ kind: "bonds", peers: [] })],
+          ["protocol-violation", (link) => link.sendData(frame)],
+          ["not-found", (link) => link.send({ ...hello, announced: new Uint8Array(32) })],
+          ["timeout", () => {}],
+          ["timeout", (link) => link.send(hello)],
+          [
+            "protocol-violation",
+            (link) => {
+              link.send(hello);
+              link.sendData(frame);
+            },
+          ],
+        ];
+        for (const [reason, begin] of firsts) {
+          const link = await context.open(GroupProtocol, peer);
+          const talk = listen(link);
+          begin(link);
+          await cluster.until(() => talk.closed !== undefined, 10_000);
+          expect(talk.closed).toBe(reason);
+        }
+      }),
+  );
 });
 
 describe("a malicious member", () => {

@@ -64,7 +64,7 @@ describe.each(["disk", "memory"] as const)("the only named founder (%s)", (kind)
       expect(await second.group.execute("add", 1)).toBe(3);
     }));
 
-  it("grows to three voters, and then each member can be restarted in turn", () =>
+  it("grows to three voters, and then each member can be restarted in turn", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const first = await processOf(cluster, kind);
       const all = [first];
@@ -82,7 +82,8 @@ describe.each(["disk", "memory"] as const)("the only named founder (%s)", (kind)
       cluster.kill(first.node);
       expect(await at(all, 1).group.execute("add", 1)).toBe(4);
       expect(at(all, 1).group.status.value.instance).toBe(instance);
-    }));
+    }),
+  );
 });
 
 it("a founder that is given by a number still looks for an existing group first", () =>
@@ -92,18 +93,22 @@ it("a founder that is given by a number still looks for an existing group first"
     expect(group.status.value.instance).toBe("");
   }));
 
-it("a lone voter gives its spares a vote although it commits faster than they can confirm", () =>
-  inCluster(
-    async (cluster) => {
-      const first = await processOf(cluster, "disk");
-      let isBusy = true;
-      const load = (async () => {
-        for (; isBusy; await cluster.sleep(30)) await first.group.execute("add", 1);
-      })();
-      for (let count = 0; count < 2; count++) await processOf(cluster, "disk", first.node);
-      await cluster.until(() => votersOf(first.group) === 3, 10_000);
-      isBusy = false;
-      await load;
-    },
-    { latencyMs: [40, 40] },
-  ));
+it(
+  "a lone voter gives its spares a vote although it commits faster than they can confirm",
+  { tags: "slow" },
+  () =>
+    inCluster(
+      async (cluster) => {
+        const first = await processOf(cluster, "disk");
+        let isBusy = true;
+        const load = (async () => {
+          for (; isBusy; await cluster.sleep(30)) await first.group.execute("add", 1);
+        })();
+        for (let count = 0; count < 2; count++) await processOf(cluster, "disk", first.node);
+        await cluster.until(() => votersOf(first.group) === 3, 10_000);
+        isBusy = false;
+        await load;
+      },
+      { latencyMs: [40, 40] },
+    ),
+);

@@ -31,26 +31,29 @@ async function durableGroup(cluster: Cluster) {
 }
 
 describe("a group is bootstrapped once", () => {
-  it.each([1, 2, 3, 4, 5, 6])("where three members open it at one moment (seed %i)", (seed) =>
-    inCluster(
-      async (cluster) => {
-        const hub = await cluster.node();
-        const nodes = [hub];
-        for (let count = 0; count < 2; count++) nodes.push(await cluster.node());
-        const members = await Promise.all(
-          nodes.map((node) => cluster.join(node, { timings: groupTimings })),
-        );
-        await Promise.all(members.map((member) => member.when.online()));
-        await Promise.all(members.map((member, index) => member.execute("add", 10 ** index)));
-        await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
-        expect(instancesOf(members)).toHaveLength(1);
-        const answers = await Promise.all(
-          members.map((member) => member.query("total", undefined, { consistency: "strong" })),
-        );
-        expect(answers.map(({ value }) => value)).toEqual([111, 111, 111]);
-      },
-      { seed, latencyMs: [1, 400] },
-    ),
+  it.each([1, 2, 3, 4, 5, 6])(
+    "where three members open it at one moment (seed %i)",
+    { tags: "slow" },
+    (seed) =>
+      inCluster(
+        async (cluster) => {
+          const hub = await cluster.node();
+          const nodes = [hub];
+          for (let count = 0; count < 2; count++) nodes.push(await cluster.node());
+          const members = await Promise.all(
+            nodes.map((node) => cluster.join(node, { timings: groupTimings })),
+          );
+          await Promise.all(members.map((member) => member.when.online()));
+          await Promise.all(members.map((member, index) => member.execute("add", 10 ** index)));
+          await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
+          expect(instancesOf(members)).toHaveLength(1);
+          const answers = await Promise.all(
+            members.map((member) => member.query("total", undefined, { consistency: "strong" })),
+          );
+          expect(answers.map(({ value }) => value)).toEqual([111, 111, 111]);
+        },
+        { seed, latencyMs: [1, 400] },
+      ),
   );
 
   it("only after a node with more groups than its entry holds has said whether it is a member", () =>
@@ -152,6 +155,7 @@ describe("a group is bootstrapped once", () => {
 
   it.each([1, 2, 3, 4])(
     "and again, with a later term, if the member that began it in memory leaves at once (seed %i)",
+    { tags: "slow" },
     (seed) =>
       inCluster(
         async (cluster) => {
@@ -238,18 +242,24 @@ it(
 );
 
 describe("voters", () => {
-  it("members without a disk never vote in a group with disks, and nothing is lost when they leave", () =>
-    inCluster(async (cluster) => {
-      const { members } = await durableGroup(cluster);
-      const workers: Node[] = [];
-      for (let count = 0; count < 4; count++) workers.push(await cluster.node());
-      const guests = await Promise.all(workers.map((node) => cluster.join(node, { founders: 3 })));
-      await cluster.within(20_000, Promise.all(guests.map((guest) => guest.when.settled())));
-      expect(votersOf(at(members, 0))).toBe(3);
-      await Promise.all(workers.map((node) => node.close()));
-      expect(await timeToWrite(cluster, at(members, 0))).toBeLessThan(100);
-      await cluster.until(() => at(members, 0).status.value.members.length === 3);
-    }));
+  it(
+    "members without a disk never vote in a group with disks, and nothing is lost when they leave",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await durableGroup(cluster);
+        const workers: Node[] = [];
+        for (let count = 0; count < 4; count++) workers.push(await cluster.node());
+        const guests = await Promise.all(
+          workers.map((node) => cluster.join(node, { founders: 3 })),
+        );
+        await cluster.within(20_000, Promise.all(guests.map((guest) => guest.when.settled())));
+        expect(votersOf(at(members, 0))).toBe(3);
+        await Promise.all(workers.map((node) => node.close()));
+        expect(await timeToWrite(cluster, at(members, 0))).toBeLessThan(100);
+        await cluster.until(() => at(members, 0).status.value.members.length === 3);
+      }),
+  );
 
   it("the last member can still write after the others closed one by one", () =>
     inCluster(async (cluster) => {
@@ -335,7 +345,7 @@ describe("scaling in", () => {
       ),
   );
 
-  it("to zero does not wait, since no other member can take over a vote", () =>
+  it("to zero does not wait, since no other member can take over a vote", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { nodes, members } = await durableGroup(cluster);
       for (let count = 0; count < 2; count++) {
@@ -345,10 +355,11 @@ describe("scaling in", () => {
       }
       await cluster.until(() => members.every(({ status }) => status.value.settled), 20_000);
       await cluster.within(2_000, Promise.all(nodes.map((node) => node.close())));
-    }));
+    }),
+  );
 });
 
-it("`settled` does not change with each command", () =>
+it("`settled` does not change with each command", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { members } = await durableGroup(cluster);
     const seen = members.map(() => new Set<boolean>());
@@ -357,42 +368,47 @@ it("`settled` does not change with each command", () =>
     }
     for (let count = 0; count < 100; count++) await at(members, count % 3).execute("add", 1);
     expect(seen.map((values) => [...values])).toEqual([[true], [true], [true]]);
-  }));
+  }),
+);
 
 describe("a rolling restart of members in memory", () => {
   it.each([
     ["closed in good order", 100],
     ["killed", 5_000],
-  ] as const)("%s loses nothing, the next one waiting for `settled`", (how, longestMs) =>
-    inCluster(async (cluster) => {
-      const { nodes, members } = await cluster.group(3);
-      let total = 0;
-      for (let round = 0; round < 3; round++) {
-        const others = members.filter((_, index) => index !== round);
-        if (how === "killed") cluster.kill(at(nodes, round));
-        else await at(nodes, round).close();
-        expect(await timeToWrite(cluster, at(others, 0))).toBeLessThan(longestMs);
-        total++;
-        const node = await cluster.node();
-        const member = await cluster.join(node, { founders: 3 });
-        nodes[round] = node;
-        members[round] = member;
-        await cluster.within(60_000, member.when.settled());
-      }
-      const answer = await at(members, 0).query("total", undefined, { consistency: "strong" });
-      expect(answer.value).toBe(total);
-      expect(votersOf(at(members, 0))).toBe(3);
-    }),
+  ] as const)(
+    "%s loses nothing, the next one waiting for `settled`",
+    { tags: "slow" },
+    (how, longestMs) =>
+      inCluster(async (cluster) => {
+        const { nodes, members } = await cluster.group(3);
+        let total = 0;
+        for (let round = 0; round < 3; round++) {
+          const others = members.filter((_, index) => index !== round);
+          if (how === "killed") cluster.kill(at(nodes, round));
+          else await at(nodes, round).close();
+          expect(await timeToWrite(cluster, at(others, 0))).toBeLessThan(longestMs);
+          total++;
+          const node = await cluster.node();
+          const member = await cluster.join(node, { founders: 3 });
+          nodes[round] = node;
+          members[round] = member;
+          await cluster.within(60_000, member.when.settled());
+        }
+        const answer = await at(members, 0).query("total", undefined, { consistency: "strong" });
+        expect(answer.value).toBe(total);
+        expect(votersOf(at(members, 0))).toBe(3);
+      }),
   );
 
-  it("of all at once never lowers the term, which is a fencing token", () =>
+  it("of all at once never lowers the term, which is a fencing token", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const first = await cluster.group(3);
       const { term } = at(first.members, 0).status.value;
       await Promise.all(first.nodes.map((node) => node.close()));
       const second = await cluster.group(3);
       expect(at(second.members, 0).status.value.term).toBeGreaterThan(term);
-    }));
+    }),
+  );
 });
 
 it(

@@ -127,6 +127,7 @@ const totalsOf = async (members: readonly CounterGroup[]): Promise<number[]> => 
 
 test.each([1, 2, 3, 4, 5])(
   "after a split brain all members join the instance that an operator keeps (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const network = new InspectedNetwork(seed);
     const { world } = network;
@@ -176,6 +177,7 @@ test.each([1, 2, 3, 4, 5])(
 
 test.each([1, 2, 3, 4, 5])(
   "after a permanent loss of most voters, an operator continues the group (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const network = new InspectedNetwork(seed);
     await network.run(async () => {
@@ -353,7 +355,9 @@ test.each([
   },
 );
 
-test("commands that were on their way to a leader do not reach the state that it restores", async () => {
+test("commands that were on their way to a leader do not reach the state that it restores", {
+  tags: "slow",
+}, async () => {
   const network = new InspectedNetwork(1);
   await network.run(async () => {
     const { nodes, members } = await network.group();
@@ -377,7 +381,9 @@ test("commands that were on their way to a leader do not reach the state that it
   });
 });
 
-test("members that were away during two restores follow when they return, although they are a majority", async () => {
+test("members that were away during two restores follow when they return, although they are a majority", {
+  tags: "slow",
+}, async () => {
   const network = new InspectedNetwork(1);
   await network.run(async () => {
     const { keys, nodes, disks, members } = await network.group();

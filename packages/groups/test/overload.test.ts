@@ -85,14 +85,15 @@ describe("no command is refused", () => {
       expect(await burst(book, 4.9 * capacity)).toHaveLength(98);
     }));
 
-  it("in a closed loop whose commands end within half of the time limit", () =>
+  it("in a closed loop whose commands end within half of the time limit", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { book } = await start(cluster);
       const loop = async (): Promise<void> => {
         for (let id = 0; id < 6; id++) await book.execute("match", id);
       };
       await Promise.all(Array.from({ length: 4.5 * capacity }, loop));
-    }));
+    }),
+  );
 
   it("if its own caller blocks an idle group's process", () =>
     inCluster(async (cluster) => {
@@ -100,7 +101,7 @@ describe("no command is refused", () => {
       await Promise.all([book.execute("match", 1), cluster.block(member, 8_000)]);
     }));
 
-  it("after a pause of the leader, as for a snapshot", () =>
+  it("after a pause of the leader, as for a snapshot", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [member, web] = [await cluster.node(), await cluster.node()];
       await member.groups.join(defineBook(), { key: testKey(), founders: 1 });
@@ -114,14 +115,15 @@ describe("no command is refused", () => {
         burst(book, 300),
         cluster.sleep(4_000).then(() => burst(book, 300)),
       ]);
-    }));
+    }),
+  );
 
   it.each([
     ["an election", 0, 1],
     ["an election over distant links", 0, 150],
     ["most of the time limit without a leader", 7_000, 1],
     ["most of the time limit without a leader, over distant links", 6_500, 75],
-  ])("after %s", (_, awayMs, latencyMs) =>
+  ])("after %s", { tags: "slow" }, (_, awayMs, latencyMs) =>
     inCluster(
       async (cluster) => {
         const nodes = await cluster.nodes(3);

@@ -144,7 +144,7 @@ describe("a persistent machine", () => {
 });
 
 describe("a failure of a persistent machine's files", () => {
-  test("is no rejection, even if the machine turns it into one", () =>
+  test("is no rejection, even if the machine turns it into one", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3);
       const member = followerOf(members);
@@ -157,7 +157,8 @@ describe("a failure of a persistent machine's files", () => {
       await whenSettled(cluster, members);
       for (const each of members) expect(await each.notes()).toEqual(["kept"]);
       expect(member.wasRepaired).toBe(false);
-    }));
+    }),
+  );
 
   test("while the log is applied at the start stops the member, which then tries again", () =>
     inCluster(async (cluster) => {
@@ -218,18 +219,21 @@ describe("a failure of a persistent machine's files", () => {
     },
   };
 
-  test.each(Object.entries(damages))("is repaired from the others if %s", (_, damage) =>
-    inCluster(async (cluster) => {
-      const members = await startNotes(cluster, 3, { tuning: compacting });
-      const member = followerOf(members);
-      await write(member, numbered(12));
-      const former = member.group.me;
-      await damage(member, cluster);
-      await cluster.until(() => member.group.me !== former);
-      await whenSettled(cluster, members);
-      expect(member.wasRepaired).toBe(true);
-      expect(await member.notes()).toEqual(numbered(12));
-    }),
+  test.each(Object.entries(damages))(
+    "is repaired from the others if %s",
+    { tags: "slow" },
+    (_, damage) =>
+      inCluster(async (cluster) => {
+        const members = await startNotes(cluster, 3, { tuning: compacting });
+        const member = followerOf(members);
+        await write(member, numbered(12));
+        const former = member.group.me;
+        await damage(member, cluster);
+        await cluster.until(() => member.group.me !== former);
+        await whenSettled(cluster, members);
+        expect(member.wasRepaired).toBe(true);
+        expect(await member.notes()).toEqual(numbered(12));
+      }),
   );
 
   test("is not repaired if the damaged data cannot be set aside, and the log says so", () =>
@@ -244,7 +248,7 @@ describe("a failure of a persistent machine's files", () => {
       await cluster.until(() => member.lines.some((line) => line.includes("cannot be set aside")));
     }));
 
-  test("is repaired once a third member is back that was away for long", () =>
+  test("is repaired once a third member is back that was away for long", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3, { tuning: compacting });
       const [leader, away] = [leaderOf(members), followerOf(members)];
@@ -263,7 +267,8 @@ describe("a failure of a persistent machine's files", () => {
       await whenSettled(cluster, members);
       for (const each of members)
         expect(await each.notes()).toEqual([...numbered(12), "on two disks"]);
-    }));
+    }),
+  );
 
   test("that nothing reads is found by the daily verification", () =>
     inCluster(async (cluster) => {
@@ -333,7 +338,7 @@ describe("a power failure at any call to the disk", () => {
     }),
   );
 
-  test("leaves the old state or the whole snapshot while that is installed", () =>
+  test("leaves the old state or the whole snapshot while that is installed", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const options = { tuning: compacting, bytesPerChange: checkpointBytes };
       const members = await startNotes(cluster, 3, options);
@@ -356,9 +361,10 @@ describe("a power failure at any call to the disk", () => {
         counts.add(count);
       }
       expect([...counts]).toEqual([3, 20]);
-    }));
+    }),
+  );
 
-  test("loses nothing if a checkpoint is ahead of the member's own log", () =>
+  test("loses nothing if a checkpoint is ahead of the member's own log", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3, { bytesPerChange: checkpointBytes });
       const [leader, member] = [leaderOf(members), followerOf(members)];
@@ -377,7 +383,8 @@ describe("a power failure at any call to the disk", () => {
       await write(member, ["after"]);
       expect(await member.notes()).toEqual([...numbered(2), "ahead", "after"]);
       expect([member.calls.apply, member.calls.restore]).toEqual([1, 0]);
-    }));
+    }),
+  );
 });
 
 describe("the backup of a persistent machine", () => {
@@ -392,40 +399,44 @@ describe("the backup of a persistent machine", () => {
     return await collect(downloadSnapshot(inspection, member.group.id));
   }
 
-  test("has the state at the request, however long the copy takes, and restores all members", () =>
-    inCluster(async (cluster) => {
-      const members = await startNotes(cluster, 3, { bytesPerChange: checkpointBytes });
-      const member = followerOf(members);
-      await write(member, numbered(3));
-      member.onCall = ({ kind, file }) =>
-        kind === "write" && file?.startsWith("snapshot-")
-          ? cluster.sleep(3_500).then(() => "done")
-          : "done";
-      const backup = backUp(member);
-      await cluster.until(() => member.calls.snapshot === 1);
-      await write(member, ["too late"]);
-      const file = await backup;
-      expect(file.filter((part) => part.byteLength === 0)).toHaveLength(3);
-      member.onCall = () => "done";
-      await cluster.sleep(10);
-      expect(member.files("snapshot-")).toEqual([]);
+  test(
+    "has the state at the request, however long the copy takes, and restores all members",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const members = await startNotes(cluster, 3, { bytesPerChange: checkpointBytes });
+        const member = followerOf(members);
+        await write(member, numbered(3));
+        member.onCall = ({ kind, file }) =>
+          kind === "write" && file?.startsWith("snapshot-")
+            ? cluster.sleep(3_500).then(() => "done")
+            : "done";
+        const backup = backUp(member);
+        await cluster.until(() => member.calls.snapshot === 1);
+        await write(member, ["too late"]);
+        const file = await backup;
+        expect(file.filter((part) => part.byteLength === 0)).toHaveLength(3);
+        member.onCall = () => "done";
+        await cluster.sleep(10);
+        expect(member.files("snapshot-")).toEqual([]);
 
-      await using inspection = await member.inspect();
-      const instance = await uploadSnapshot(inspection, member.group.id, file);
-      await cluster.until(() =>
-        members.every(({ group }) => group.status.value.instance === instance),
-      );
-      await whenSettled(cluster, members);
-      await member.stop();
-      await member.start();
-      await write(member, ["after"]);
-      for (const each of members) {
-        expect(await each.notes()).toEqual([...numbered(3), "after"]);
-        expect(each.files("state-")).toHaveLength(1);
-      }
-    }));
+        await using inspection = await member.inspect();
+        const instance = await uploadSnapshot(inspection, member.group.id, file);
+        await cluster.until(() =>
+          members.every(({ group }) => group.status.value.instance === instance),
+        );
+        await whenSettled(cluster, members);
+        await member.stop();
+        await member.start();
+        await write(member, ["after"]);
+        for (const each of members) {
+          expect(await each.notes()).toEqual([...numbered(3), "after"]);
+          expect(each.files("state-")).toHaveLength(1);
+        }
+      }),
+  );
 
-  test("is loaded once by each member", () =>
+  test("is loaded once by each member", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3);
       const member = leaderOf(members);
@@ -437,9 +448,10 @@ describe("the backup of a persistent machine", () => {
       );
       await whenSettled(cluster, members);
       expect(members.map(({ calls }) => calls.restore)).toEqual([5, 5, 5]);
-    }));
+    }),
+  );
 
-  test("is restored into files whose later damage is repaired", () =>
+  test("is restored into files whose later damage is repaired", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = await startNotes(cluster, 3);
       const member = leaderOf(members);
@@ -455,30 +467,35 @@ describe("the backup of a persistent machine", () => {
       await cluster.until(() => member.wasRepaired);
       await whenSettled(cluster, members);
       expect(await member.notes()).toEqual(["saved", "later"]);
-    }));
+    }),
+  );
 
-  test("is copied with several writes at a time, and is whole whichever of them ends first", () =>
-    inCluster(async (cluster) => {
-      const member = at(await startNotes(cluster, 1), 0);
-      const notes = numbered(10).map((note) => note.padEnd(250_000));
-      await write(member, notes);
-      let writing = 0;
-      let most = 0;
-      member.onCall = async ({ kind, file }) => {
-        if (kind !== "write" || !file?.startsWith("snapshot-")) return "done" as const;
-        most = Math.max(most, ++writing);
-        await cluster.sleep(100 - 10 * writing);
-        writing--;
-        return "done" as const;
-      };
-      const file = await backUp(member);
-      expect(most).toBe(snapshotDiskChunks);
-      await using inspection = await member.inspect();
-      await uploadSnapshot(inspection, member.group.id, file);
-      expect((await member.notes()).join() === notes.join()).toBe(true);
-    }));
+  test(
+    "is copied with several writes at a time, and is whole whichever of them ends first",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const member = at(await startNotes(cluster, 1), 0);
+        const notes = numbered(10).map((note) => note.padEnd(250_000));
+        await write(member, notes);
+        let writing = 0;
+        let most = 0;
+        member.onCall = async ({ kind, file }) => {
+          if (kind !== "write" || !file?.startsWith("snapshot-")) return "done" as const;
+          most = Math.max(most, ++writing);
+          await cluster.sleep(100 - 10 * writing);
+          writing--;
+          return "done" as const;
+        };
+        const file = await backUp(member);
+        expect(most).toBe(snapshotDiskChunks);
+        await using inspection = await member.inspect();
+        await uploadSnapshot(inspection, member.group.id, file);
+        expect((await member.notes()).join() === notes.join()).toBe(true);
+      }),
+  );
 
-  test("is sent while it is copied, and fails if the rest of the copy does", () =>
+  test("is sent while it is copied, and fails if the rest of the copy does", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const member = at(await startNotes(cluster, 1), 0);
       await write(
@@ -497,7 +514,8 @@ describe("the backup of a persistent machine", () => {
           if (part.byteLength > 200_000) rest.reject(new Error("the disk has gone"));
       };
       await expect(download()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
-    }));
+    }),
+  );
 
   test("does not count against the limit on requests", () =>
     inCluster(
@@ -533,7 +551,7 @@ describe("the backup of a persistent machine", () => {
       expect(member.files("s")).toEqual(["state-1"]);
     }));
 
-  test("leaves no files behind if its download or its upload is abandoned", () =>
+  test("leaves no files behind if its download or its upload is abandoned", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const member = at(await startNotes(cluster, 1), 0);
       await write(member, numbered(3));
@@ -548,5 +566,6 @@ describe("the backup of a persistent machine", () => {
       expect(member.files("s")).toHaveLength(2); // the download may still continue
       await cluster.sleep(diagnosticsLimits.transferIdleMs);
       expect(member.files("s")).toEqual(["state-1"]);
-    }));
+    }),
+  );
 });

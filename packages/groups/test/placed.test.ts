@@ -53,24 +53,28 @@ describe("a placed group (R23)", () => {
       expect(votersOf(leader)).not.toContain(newcomer.peer);
     }));
 
-  it("keeps a dismissed voter until its successor votes, and does not take it back", () =>
-    inCluster(async (cluster) => {
-      const { leader, follower, newcomer } = await withOutsider(cluster);
-      let fewest = 3;
-      leader.status.subscribe(() => {
-        fewest = Math.min(fewest, votersOf(leader).length);
-      });
-      leader.place({ dismiss: follower.peer });
-      await cluster.sleep(5_000);
-      expect(votersOf(leader)).toContain(follower.peer);
-      leader.place({ dismiss: follower.peer, admit: newcomer.peer });
-      await cluster.until(() => !peersOf(leader).includes(follower.peer));
-      leader.place({});
-      await cluster.sleep(5_000);
-      expect([peersOf(leader).length, votersOf(leader).length, fewest]).toEqual([3, 3, 3]);
-    }));
+  it(
+    "keeps a dismissed voter until its successor votes, and does not take it back",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { leader, follower, newcomer } = await withOutsider(cluster);
+        let fewest = 3;
+        leader.status.subscribe(() => {
+          fewest = Math.min(fewest, votersOf(leader).length);
+        });
+        leader.place({ dismiss: follower.peer });
+        await cluster.sleep(5_000);
+        expect(votersOf(leader)).toContain(follower.peer);
+        leader.place({ dismiss: follower.peer, admit: newcomer.peer });
+        await cluster.until(() => !peersOf(leader).includes(follower.peer));
+        leader.place({});
+        await cluster.sleep(5_000);
+        expect([peersOf(leader).length, votersOf(leader).length, fewest]).toEqual([3, 3, 3]);
+      }),
+  );
 
-  it("lets a dismissed leader hand over once its successor votes", () =>
+  it("lets a dismissed leader hand over once its successor votes", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { leader, leading, newcomer } = await withOutsider(cluster);
       leader.place({ dismiss: leading.peer });
@@ -79,13 +83,20 @@ describe("a placed group (R23)", () => {
       leader.place({ dismiss: leading.peer, admit: newcomer.peer });
       await cluster.until(() => leader.status.value.role !== "leader");
       expect(votersOf(leader)).toContain(newcomer.peer);
-    }));
+    }),
+  );
 
-  it("is not bootstrapped with the help of a node that knows that it exists", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.nodes(3);
-      const members = await Promise.all(nodes.map((node, index) => joinPlaced(node, index === 2)));
-      await cluster.sleep(30_000);
-      expect(members.map(({ status }) => status.value.instance)).toEqual(["", "", ""]);
-    }));
+  it(
+    "is not bootstrapped with the help of a node that knows that it exists",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.nodes(3);
+        const members = await Promise.all(
+          nodes.map((node, index) => joinPlaced(node, index === 2)),
+        );
+        await cluster.sleep(30_000);
+        expect(members.map(({ status }) => status.value.instance)).toEqual(["", "", ""]);
+      }),
+  );
 });

@@ -26,23 +26,27 @@ describe("proposals", () => {
       }
     }));
 
-  it("are refused if they are too large or too many, and the others keep their order", () =>
-    inCluster(async (cluster) => {
-      const member = at(followersOf((await cluster.group(3)).members), 0);
-      await expect(
-        member.propose({ name: "fail", input: "x".repeat(600_000) }),
-      ).rejects.toMatchObject({
-        code: "TOO_LARGE",
-      });
-      const pending = Array.from({ length: commandsMax }, () =>
-        member.propose({ name: "add", input: 1 }),
-      );
-      await expect(member.propose({ name: "add", input: 1 })).rejects.toMatchObject({
-        code: "OVERLOADED",
-      });
-      expect(await Promise.all(pending)).toEqual(pending.map((_, index) => index + 1));
-      expect(await member.propose({ name: "add", input: 1 })).toBe(commandsMax + 1);
-    }));
+  it(
+    "are refused if they are too large or too many, and the others keep their order",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const member = at(followersOf((await cluster.group(3)).members), 0);
+        await expect(
+          member.propose({ name: "fail", input: "x".repeat(600_000) }),
+        ).rejects.toMatchObject({
+          code: "TOO_LARGE",
+        });
+        const pending = Array.from({ length: commandsMax }, () =>
+          member.propose({ name: "add", input: 1 }),
+        );
+        await expect(member.propose({ name: "add", input: 1 })).rejects.toMatchObject({
+          code: "OVERLOADED",
+        });
+        expect(await Promise.all(pending)).toEqual(pending.map((_, index) => index + 1));
+        expect(await member.propose({ name: "add", input: 1 })).toBe(commandsMax + 1);
+      }),
+  );
 
   it("end as soon as their leader is lost, and are not sent again", () =>
     inCluster(async (cluster) => {

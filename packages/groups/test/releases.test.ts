@@ -42,60 +42,68 @@ class Pauses {
   }
 }
 
-it("new features wait for the last member to be upgraded; if it goes back, it is told what to do", () =>
-  inCluster(async (cluster) => {
-    const storage = memoryStorage();
-    const secretKey = new Uint8Array(32).fill(7);
-    const startLast = async (service: ReturnType<typeof groups>) => {
-      const services = { discovery: discovery(), groups: service };
-      const node = await cluster.start(services, { secretKey, seededWith: "all" });
-      return { node, member: await cluster.join(node, { storage, founders: 3 }) };
-    };
-    const lines: string[] = [];
-    const next = () => ({ discovery: discovery(), groups: nextGroups() });
-    const nodes = [
-      await cluster.start(next(), { log: logInto(lines), seededWith: "all" }),
-      await cluster.start(next(), { seededWith: "all" }),
-    ];
-    const others = await Promise.all(nodes.map((node) => cluster.join(node, { founders: 3 })));
-    const versions = (): number[] => others.map(({ status }) => status.value.version);
+it(
+  "new features wait for the last member to be upgraded; if it goes back, it is told what to do",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const storage = memoryStorage();
+      const secretKey = new Uint8Array(32).fill(7);
+      const startLast = async (service: ReturnType<typeof groups>) => {
+        const services = { discovery: discovery(), groups: service };
+        const node = await cluster.start(services, { secretKey, seededWith: "all" });
+        return { node, member: await cluster.join(node, { storage, founders: 3 }) };
+      };
+      const lines: string[] = [];
+      const next = () => ({ discovery: discovery(), groups: nextGroups() });
+      const nodes = [
+        await cluster.start(next(), { log: logInto(lines), seededWith: "all" }),
+        await cluster.start(next(), { seededWith: "all" }),
+      ];
+      const others = await Promise.all(nodes.map((node) => cluster.join(node, { founders: 3 })));
+      const versions = (): number[] => others.map(({ status }) => status.value.version);
 
-    const former = await startLast(groups());
-    await cluster.until(() => others.every(({ status }) => status.value.settled), 60_000);
-    expect(await former.member.execute("add", 1)).toBe(1);
-    await cluster.sleep(10_000);
-    expect(versions()).toEqual([1, 1]);
+      const former = await startLast(groups());
+      await cluster.until(() => others.every(({ status }) => status.value.settled), 60_000);
+      expect(await former.member.execute("add", 1)).toBe(1);
+      await cluster.sleep(10_000);
+      expect(versions()).toEqual([1, 1]);
 
-    await former.node.close();
-    const upgraded = await startLast(nextGroups());
-    await cluster.until(() => versions().every((version) => version === 2), 60_000);
+      await former.node.close();
+      const upgraded = await startLast(nextGroups());
+      await cluster.until(() => versions().every((version) => version === 2), 60_000);
 
-    await upgraded.node.close();
-    const { status } = (await startLast(groups())).member;
-    await cluster.until(() => status.value.alarms.length > 0, 60_000);
-    expect(status.value.online).toBe(false);
-    expect(at(status.value.alarms, 0).reason).toBe(
-      "the group uses version 2 of its protocol, and this member knows 1: install the release of the others",
-    );
-    expect(await at(others, 0).execute("add", 1)).toBe(2);
-    await cluster.sleep(30_000);
-    expect(lines.filter((line) => line === refused)).toHaveLength(1);
-  }));
+      await upgraded.node.close();
+      const { status } = (await startLast(groups())).member;
+      await cluster.until(() => status.value.alarms.length > 0, 60_000);
+      expect(status.value.online).toBe(false);
+      expect(at(status.value.alarms, 0).reason).toBe(
+        "the group uses version 2 of its protocol, and this member knows 1: install the release of the others",
+      );
+      expect(await at(others, 0).execute("add", 1)).toBe(2);
+      await cluster.sleep(30_000);
+      expect(lines.filter((line) => line === refused)).toHaveLength(1);
+    }),
+);
 
-it("a member of a much later release, without a common protocol, is named by the others", () =>
-  inCluster(async (cluster) => {
-    const lines: string[] = [];
-    const services = { discovery: discovery(), groups: groupsOf(3, 2) };
-    const later = await cluster.start(services, { seededWith: "all" });
-    const node = await cluster.node({ log: logInto(lines) });
-    const members = [later, node].map((each) => cluster.join(each, { founders: 2 }));
-    const [, member] = await Promise.all(members);
-    await cluster.sleep(60_000);
-    expect(member?.status.value.reason).toBe(
-      `${later.peer} may be in the group already, and has not answered yet`,
-    );
-    expect(lines.filter((line) => line === refused)).toHaveLength(1);
-  }));
+it(
+  "a member of a much later release, without a common protocol, is named by the others",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const lines: string[] = [];
+      const services = { discovery: discovery(), groups: groupsOf(3, 2) };
+      const later = await cluster.start(services, { seededWith: "all" });
+      const node = await cluster.node({ log: logInto(lines) });
+      const members = [later, node].map((each) => cluster.join(each, { founders: 2 }));
+      const [, member] = await Promise.all(members);
+      await cluster.sleep(60_000);
+      expect(member?.status.value.reason).toBe(
+        `${later.peer} may be in the group already, and has not answered yet`,
+      );
+      expect(lines.filter((line) => line === refused)).toHaveLength(1);
+    }),
+);
 
 it(
   "a group is upgraded member by member, with one step back, and keeps working",

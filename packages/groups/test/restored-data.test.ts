@@ -104,30 +104,33 @@ it("a follower that restarts with its data is settled, although nothing is writt
   }));
 
 describe("a member whose folder was restored to an older state", () => {
-  it.each([1, 2, 3, 4, 5])("comes back as a new member, and nothing is lost (seed %i)", (seed) =>
-    inCluster(
-      async (cluster) => {
-        const members = new Members(cluster);
-        await members.begin();
-        await members.write(10);
-        const place = members.handles.indexOf(leaderOf(members.handles));
-        const backup = at(members.disks, place).fork();
-        await members.write(30);
-        const before = at(members.handles, place).me;
-        members.kill(place);
-        await members.electedWithout(place);
-        at(members.disks, place).restore(backup);
-        await members.start(place);
-        await members.settled();
-        expect(at(members.handles, place).status.value.members).toHaveLength(3);
-        expect(at(members.handles, place).me).not.toBe(before);
-        expect(await members.totals()).toEqual([40, 40, 40]);
-      },
-      { seed },
-    ),
+  it.each([1, 2, 3, 4, 5])(
+    "comes back as a new member, and nothing is lost (seed %i)",
+    { tags: "slow" },
+    (seed) =>
+      inCluster(
+        async (cluster) => {
+          const members = new Members(cluster);
+          await members.begin();
+          await members.write(10);
+          const place = members.handles.indexOf(leaderOf(members.handles));
+          const backup = at(members.disks, place).fork();
+          await members.write(30);
+          const before = at(members.handles, place).me;
+          members.kill(place);
+          await members.electedWithout(place);
+          at(members.disks, place).restore(backup);
+          await members.start(place);
+          await members.settled();
+          expect(at(members.handles, place).status.value.members).toHaveLength(3);
+          expect(at(members.handles, place).me).not.toBe(before);
+          expect(await members.totals()).toEqual([40, 40, 40]);
+        },
+        { seed },
+      ),
   );
 
-  it("loses nothing if it was the leader and is back at once", () =>
+  it("loses nothing if it was the leader and is back at once", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin();
@@ -139,9 +142,10 @@ describe("a member whose folder was restored to an older state", () => {
       await members.start(place);
       await members.settled();
       expect(await members.totals()).toEqual([30, 30, 30]);
-    }));
+    }),
+  );
 
-  it("has no vote while the leader is away, so that no command is lost", () =>
+  it("has no vote while the leader is away, so that no command is lost", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin();
@@ -167,69 +171,82 @@ describe("a member whose folder was restored to an older state", () => {
       await members.start(0);
       await members.settled();
       expect(await members.totals()).toEqual([23, 23, 23]);
-    }));
+    }),
+  );
 
-  it("never begins the group again after it has given its data up, also after another restart", () =>
-    inCluster(async (cluster) => {
-      const members = new Members(cluster, {}, 1);
-      await members.begin();
-      await members.write(3);
-      const backup = at(members.disks, 0).fork();
-      await members.write(9);
-      members.kill(0);
-      await members.electedWithout(0);
-      at(members.disks, 0).restore(backup);
-      await members.start(0);
-      const { id } = at(members.handles, 0);
-      const hasGivenUp = (): boolean => at(members.handles, 0).status.value.committed === 0;
-      await cluster.until(hasGivenUp, 20_000);
-      for (const place of [0, 1, 2]) members.kill(place);
-      await members.start(0, []);
-      await cluster.sleep(30_000);
-      expect(at(members.handles, 0).id).toBe(id);
-      expect(at(members.handles, 0).status.value.online).toBe(false);
-      await members.start(1);
-      await members.start(2);
-      await members.settled();
-      expect(await members.totals()).toEqual([12, 12, 12]);
-    }));
+  it(
+    "never begins the group again after it has given its data up, also after another restart",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const members = new Members(cluster, {}, 1);
+        await members.begin();
+        await members.write(3);
+        const backup = at(members.disks, 0).fork();
+        await members.write(9);
+        members.kill(0);
+        await members.electedWithout(0);
+        at(members.disks, 0).restore(backup);
+        await members.start(0);
+        const { id } = at(members.handles, 0);
+        const hasGivenUp = (): boolean => at(members.handles, 0).status.value.committed === 0;
+        await cluster.until(hasGivenUp, 20_000);
+        for (const place of [0, 1, 2]) members.kill(place);
+        await members.start(0, []);
+        await cluster.sleep(30_000);
+        expect(at(members.handles, 0).id).toBe(id);
+        expect(at(members.handles, 0).status.value.online).toBe(false);
+        await members.start(1);
+        await members.start(2);
+        await members.settled();
+        expect(await members.totals()).toEqual([12, 12, 12]);
+      }),
+  );
 
-  it("is found by its leader, also if the files look like the original ones", () =>
+  it(
+    "is found by its leader, also if the files look like the original ones",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const members = new Members(cluster);
+        await members.begin();
+        await members.write(3);
+        const leads = members.handles.indexOf(leaderOf(members.handles));
+        const place = (leads + 1) % 3;
+        const backup = at(members.disks, place).fork(); // a snapshot of the machine
+        await members.write(30);
+        members.kill(place);
+        backup.kill();
+        members.disks[place] = backup;
+        await members.start(place);
+        await members.settled();
+        expect(await members.totals()).toEqual([33, 33, 33]);
+      }),
+  );
+});
+
+it(
+  "a group whose folders were all restored or moved goes on with the longest log",
+  { tags: "slow" },
+  () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin();
-      await members.write(3);
-      const leads = members.handles.indexOf(leaderOf(members.handles));
-      const place = (leads + 1) % 3;
-      const backup = at(members.disks, place).fork(); // a snapshot of the machine
-      await members.write(30);
-      members.kill(place);
-      backup.kill();
-      members.disks[place] = backup;
-      await members.start(place);
+      await members.write(5);
+      const [old] = [at(members.disks, 0).fork()];
+      await members.write(9);
+      for (const place of [0, 1, 2]) {
+        members.kill(place);
+        at(members.disks, place).restore(place === 0 ? old : at(members.disks, place).fork());
+      }
+      await Promise.all([0, 1, 2].map((place) => members.start(place)));
       await members.settled();
-      expect(await members.totals()).toEqual([33, 33, 33]);
-    }));
-});
-
-it("a group whose folders were all restored or moved goes on with the longest log", () =>
-  inCluster(async (cluster) => {
-    const members = new Members(cluster);
-    await members.begin();
-    await members.write(5);
-    const [old] = [at(members.disks, 0).fork()];
-    await members.write(9);
-    for (const place of [0, 1, 2]) {
-      members.kill(place);
-      at(members.disks, place).restore(place === 0 ? old : at(members.disks, place).fork());
-    }
-    await Promise.all([0, 1, 2].map((place) => members.start(place)));
-    await members.settled();
-    expect(await members.totals()).toEqual([14, 14, 14]);
-    for (const place of [0, 1, 2]) members.kill(place);
-    await Promise.all([0, 1].map((place) => members.start(place))); // accepted: no copies any more
-    await cluster.until(() => at(members.handles, 0).status.value.online, 20_000);
-  }));
+      expect(await members.totals()).toEqual([14, 14, 14]);
+      for (const place of [0, 1, 2]) members.kill(place);
+      await Promise.all([0, 1].map((place) => members.start(place))); // accepted: no copies any more
+      await cluster.until(() => at(members.handles, 0).status.value.online, 20_000);
+    }),
+);
 
 it("a group of one goes on after its folder was moved", () =>
   inCluster(async (cluster) => {
@@ -253,7 +270,7 @@ describe("a member whose log is damaged", () => {
     disk.flip(id, segment.name, Math.floor(segment.bytes / 3));
   };
 
-  it("archives it, and gets the data from the others", () =>
+  it("archives it, and gets the data from the others", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster);
       await members.begin();
@@ -264,9 +281,10 @@ describe("a member whose log is damaged", () => {
       await members.settled();
       expect(await members.totals()).toEqual([30, 30, 30]);
       expect(at(members.handles, 0).status.value.members).toHaveLength(3);
-    }));
+    }),
+  );
 
-  it("also finds a damaged snapshot, and gets another one", () =>
+  it("also finds a damaged snapshot, and gets another one", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
       const members = new Members(cluster, tuning);
@@ -280,7 +298,8 @@ describe("a member whose log is damaged", () => {
       await members.start(1);
       await members.settled();
       expect(await members.totals()).toEqual([60, 60, 60]);
-    }));
+    }),
+  );
 
   it("never begins the group again without its data, also after another restart", () =>
     inCluster(async (cluster) => {
@@ -322,7 +341,7 @@ describe("a member whose log is damaged", () => {
 });
 
 describe("a member whose folder is removed while it runs", () => {
-  it("gets the data from the others", () =>
+  it("gets the data from the others", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster, {}, 1);
       await members.begin();
@@ -333,7 +352,8 @@ describe("a member whose folder is removed while it runs", () => {
       await members.write(9);
       await members.settled();
       expect(await members.totals()).toEqual([18, 18, 18]);
-    }));
+    }),
+  );
 
   it("never begins the group again without its data", () =>
     inCluster(async (cluster) => {
@@ -398,29 +418,34 @@ describe("another node with the key of a member, while a third member is away", 
     await node.close();
   }
 
-  it("does not stop the group if it has never joined it", () =>
+  it("does not stop the group if it has never joined it", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const members = new Members(cluster, { minVoters: 3 });
       await members.begin();
       await meet(members, false);
       expect(await at(members.handles, 1).execute("add", 1)).toBe(1);
-    }));
+    }),
+  );
 
-  it("makes the member wait for all voters if it has joined, even after a restart", () =>
-    inCluster(async (cluster) => {
-      const members = new Members(cluster, { minVoters: 3 });
-      await members.begin();
-      await members.write(3);
-      await meet(members, true);
-      members.kill(1);
-      await members.start(1);
-      await cluster.sleep(10_000);
-      expect(at(members.handles, 1).status.value).toMatchObject({
-        online: false,
-        reason: expect.stringContaining("its key was used twice"),
-      });
-      await members.start(2);
-      await members.settled();
-      expect(await members.totals()).toEqual([3, 3, 3]);
-    }));
+  it(
+    "makes the member wait for all voters if it has joined, even after a restart",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const members = new Members(cluster, { minVoters: 3 });
+        await members.begin();
+        await members.write(3);
+        await meet(members, true);
+        members.kill(1);
+        await members.start(1);
+        await cluster.sleep(10_000);
+        expect(at(members.handles, 1).status.value).toMatchObject({
+          online: false,
+          reason: expect.stringContaining("its key was used twice"),
+        });
+        await members.start(2);
+        await members.settled();
+        expect(await members.totals()).toEqual([3, 3, 3]);
+      }),
+  );
 });

@@ -37,25 +37,28 @@ describe("bonds", () => {
       expect(a.groups.joined.length).toBe(2);
     }));
 
-  it.each([1, 2, 3, 4])("are made once between any two, however they dial (seed %i)", (seed) =>
-    inCluster(
-      async (cluster) => {
-        const nodes = await cluster.nodes(4);
-        const joined = await Promise.all(nodes.map((node) => cluster.join(node)));
-        const all = (): boolean =>
-          joined.every(({ status: { value } }) => value.bonds.length === 3);
-        await cluster.until(all);
-        let lost = 0;
-        for (const { status } of joined) {
-          status.subscribe(({ bonds }) => {
-            if (bonds.length < 3) lost++;
-          });
-        }
-        await cluster.sleep(5_000);
-        expect(lost).toBe(0);
-      },
-      { seed },
-    ),
+  it.each([1, 2, 3, 4])(
+    "are made once between any two, however they dial (seed %i)",
+    { tags: "slow" },
+    (seed) =>
+      inCluster(
+        async (cluster) => {
+          const nodes = await cluster.nodes(4);
+          const joined = await Promise.all(nodes.map((node) => cluster.join(node)));
+          const all = (): boolean =>
+            joined.every(({ status: { value } }) => value.bonds.length === 3);
+          await cluster.until(all);
+          let lost = 0;
+          for (const { status } of joined) {
+            status.subscribe(({ bonds }) => {
+              if (bonds.length < 3) lost++;
+            });
+          }
+          await cluster.sleep(5_000);
+          expect(lost).toBe(0);
+        },
+        { seed },
+      ),
   );
 
   it("depend on the key and the machine's name, but not on the storage of the log", () =>
@@ -103,7 +106,7 @@ describe("bonds", () => {
       expect(bonds()).toEqual([1, 1, 0]);
     }));
 
-  it("end within a second after the admission of a peer has expired", () =>
+  it("end within a second after the admission of a peer has expired", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       const [first, , last] = nodes as [Node, Node, Node];
@@ -117,7 +120,8 @@ describe("bonds", () => {
       await cluster.until(() => bonds().every((count) => count === 2), 9_000);
       await cluster.sleep(until + 1_000 - first.clock.now());
       expect(bonds()).toEqual([1, 1, 0]);
-    }));
+    }),
+  );
 
   it("are restored after a loss, without a change in the catalog", () =>
     inCluster(async (cluster) => {
@@ -137,20 +141,24 @@ describe("bonds", () => {
 });
 
 describe("a bond", () => {
-  it("that falls silent is detected by both ends, and restored as soon as possible", () =>
-    inCluster(async (cluster) => {
-      const { nodes, members } = await cluster.group(3);
-      const [one, two] = members;
-      const [a, b] = nodes;
-      if (!one || !two || !a || !b) throw new Error("too few nodes");
-      const stall = cluster.memory.stall(a.peer, b.peer);
-      const isLost = (): boolean =>
-        !one.status.value.bonds.includes(b.peer) && !two.status.value.bonds.includes(a.peer);
-      await cluster.until(isLost, 10_000);
-      stall[Symbol.dispose]();
-      await cluster.within(15_000, one.when.bonded({ peers: [b.peer] }));
-      await cluster.within(1_000, two.when.bonded({ peers: [a.peer] }));
-    }));
+  it(
+    "that falls silent is detected by both ends, and restored as soon as possible",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { nodes, members } = await cluster.group(3);
+        const [one, two] = members;
+        const [a, b] = nodes;
+        if (!one || !two || !a || !b) throw new Error("too few nodes");
+        const stall = cluster.memory.stall(a.peer, b.peer);
+        const isLost = (): boolean =>
+          !one.status.value.bonds.includes(b.peer) && !two.status.value.bonds.includes(a.peer);
+        await cluster.until(isLost, 10_000);
+        stall[Symbol.dispose]();
+        await cluster.within(15_000, one.when.bonded({ peers: [b.peer] }));
+        await cluster.within(1_000, two.when.bonded({ peers: [a.peer] }));
+      }),
+  );
 
   it("of a member that stops or leaves ends at once, and its offer is withdrawn", () =>
     inCluster(async (cluster) => {
@@ -169,7 +177,7 @@ describe("a bond", () => {
       await cluster.until(() => !offering(c.peer), 5_000);
     }));
 
-  it("is known to all members, including those at neither end", () =>
+  it("is known to all members, including those at neither end", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { nodes, members } = await cluster.group(3);
       const topology = (member: CounterGroup): unknown =>
@@ -191,22 +199,27 @@ describe("a bond", () => {
         () => !bondsOf(b.peer).includes(c.peer) && !bondsOf(c.peer).includes(b.peer),
         10_000,
       );
-    }));
+    }),
+  );
 
-  it("come back to a leader that two partitions left alone, each when its partition is over", () =>
-    inCluster(async (cluster) => {
-      const { nodes, members } = await cluster.group(3);
-      const leader = leaderOf(members);
-      const [one, other] = followersOf(members).map((member) => nodeOf(nodes, member).peer);
-      if (!one || !other) throw new Error("too few nodes");
-      const cuts = [one, other].map((peer) => cluster.memory.partition([peer]));
-      await cluster.until(() => leader.status.value.bonds.length === 0, 20_000);
-      cuts[1]?.[Symbol.dispose]();
-      await cluster.until(() => leader.status.value.bonds.join() === other, 20_000);
-      cuts[0]?.[Symbol.dispose]();
-      await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
-      for (const { status } of members) expect(status.value.bonds.length).toBe(2);
-    }));
+  it(
+    "come back to a leader that two partitions left alone, each when its partition is over",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { nodes, members } = await cluster.group(3);
+        const leader = leaderOf(members);
+        const [one, other] = followersOf(members).map((member) => nodeOf(nodes, member).peer);
+        if (!one || !other) throw new Error("too few nodes");
+        const cuts = [one, other].map((peer) => cluster.memory.partition([peer]));
+        await cluster.until(() => leader.status.value.bonds.length === 0, 20_000);
+        cuts[1]?.[Symbol.dispose]();
+        await cluster.until(() => leader.status.value.bonds.join() === other, 20_000);
+        cuts[0]?.[Symbol.dispose]();
+        await cluster.until(() => members.every(({ status: { value } }) => value.online), 20_000);
+        for (const { status } of members) expect(status.value.bonds.length).toBe(2);
+      }),
+  );
 });
 
 describe("joining", () => {
@@ -228,18 +241,22 @@ describe("joining", () => {
       expect(node.groups.joined).toEqual([one.id]);
     }));
 
-  it("fails a sent command with UNKNOWN_OUTCOME when its handle closes, and an unsent one with CLOSED", () =>
-    inCluster(async (cluster) => {
-      const { members } = await cluster.group(3);
-      const leader = leaderOf(members);
-      cluster.memory.partition(peersOf([leader]), peersOf(followersOf(members)));
-      const codeOf = (call: Promise<unknown>) => call.catch((error: MosaikError) => error.code);
-      const sent = codeOf(leader.execute("add", 1));
-      await cluster.sleep(10);
-      const unsent = codeOf(leader.execute("add", 10));
-      await leader.close();
-      expect([await sent, await unsent]).toEqual(["UNKNOWN_OUTCOME", "CLOSED"]);
-    }));
+  it(
+    "fails a sent command with UNKNOWN_OUTCOME when its handle closes, and an unsent one with CLOSED",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await cluster.group(3);
+        const leader = leaderOf(members);
+        cluster.memory.partition(peersOf([leader]), peersOf(followersOf(members)));
+        const codeOf = (call: Promise<unknown>) => call.catch((error: MosaikError) => error.code);
+        const sent = codeOf(leader.execute("add", 1));
+        await cluster.sleep(10);
+        const unsent = codeOf(leader.execute("add", 10));
+        await leader.close();
+        expect([await sent, await unsent]).toEqual(["UNKNOWN_OUTCOME", "CLOSED"]);
+      }),
+  );
 
   it("with another storage or participation is refused while the first handle is open", () =>
     inCluster(async (cluster) => {

@@ -105,29 +105,32 @@ describe("a member that is behind", () => {
     { how: "in many small appends", tuning: { maxAppendEntries: 7 } },
     { how: "from others, leader spared", tuning: { peerFetchEntries: 50 } },
     { how: "by a snapshot", tuning: { snapshotEntries: 100, snapshotTrailing: 10 } },
-  ])("catches up with two hundred commands $how, and gives two hundred more", ({ tuning }) =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.nodes(3);
-      const leader = await cluster.join(at(nodes, 0), { tuning });
-      await cluster.within(11_000, leader.when.isLeader());
-      await Promise.all(
-        Array.from({ length: 200 }, (_, add) => leader.execute("add", add, ownEntry())),
-      );
-      const one = await cluster.join(at(nodes, 1), { tuning });
-      await cluster.within(20_000, one.when.committed(leader.status.value.committed));
-      expect(await total(one)).toBe(19_900);
-      await cluster.within(20_000, one.when.online());
-      await Promise.all(
-        Array.from({ length: 200 }, (_, add) => one.execute("add", add, ownEntry())),
-      );
-      const two = await cluster.join(at(nodes, 2), { tuning });
-      await cluster.within(20_000, two.when.committed(leader.status.value.committed));
-      for (const member of [leader, one, two]) {
-        expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(
-          39_800,
+  ])(
+    "catches up with two hundred commands $how, and gives two hundred more",
+    { tags: "slow" },
+    ({ tuning }) =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.nodes(3);
+        const leader = await cluster.join(at(nodes, 0), { tuning });
+        await cluster.within(11_000, leader.when.isLeader());
+        await Promise.all(
+          Array.from({ length: 200 }, (_, add) => leader.execute("add", add, ownEntry())),
         );
-      }
-    }),
+        const one = await cluster.join(at(nodes, 1), { tuning });
+        await cluster.within(20_000, one.when.committed(leader.status.value.committed));
+        expect(await total(one)).toBe(19_900);
+        await cluster.within(20_000, one.when.online());
+        await Promise.all(
+          Array.from({ length: 200 }, (_, add) => one.execute("add", add, ownEntry())),
+        );
+        const two = await cluster.join(at(nodes, 2), { tuning });
+        await cluster.within(20_000, two.when.committed(leader.status.value.committed));
+        for (const member of [leader, one, two]) {
+          expect((await member.query("total", undefined, { consistency: "strong" })).value).toBe(
+            39_800,
+          );
+        }
+      }),
   );
 
   it(
@@ -161,7 +164,7 @@ describe("a member that is behind", () => {
       }),
   );
 
-  it("does not apply a command twice if its retry follows a snapshot", () =>
+  it("does not apply a command twice if its retry follows a snapshot", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const tuning = { snapshotEntries: 20, snapshotTrailing: 2 };
       const { nodes, members } = await cluster.group(3, { tuning });
@@ -181,7 +184,8 @@ describe("a member that is behind", () => {
       await cluster.until(() => one.status.value.applied >= leader.status.value.applied, 20_000);
       expect(await total(one)).toBe(1_060);
       expect(await total(leader)).toBe(1_060);
-    }));
+    }),
+  );
 });
 
 /** Restarts a node as the same peer with the same disk. */
@@ -196,6 +200,7 @@ describe("a member that restarts", () => {
     { from: "snapshots", tuning: { snapshotEntries: 5, snapshotTrailing: 1 } },
   ])(
     "is the same member with its disk; the whole group restarts from $from and loses nothing",
+    { tags: "slow" },
     ({ tuning }) =>
       inCluster(async (cluster) => {
         const keys = [0, 1, 2].map((fill) => new Uint8Array(32).fill(fill + 1));

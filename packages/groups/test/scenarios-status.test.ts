@@ -75,23 +75,27 @@ describe("the status", () => {
       for (const [at, { text }] of seen.entries()) expect(text).not.toBe(seen[at - 1]?.text);
     }));
 
-  it("never shows a leader behind itself, also if its log is not durable yet", () =>
-    inCluster(async (cluster) => {
-      const { members } = await cluster.group(3);
-      const leader = leaderOf(members);
-      await cluster.until(() => leader.status.value.version > 0); // the last entry of their own
-      const lags: unknown[] = [];
-      leader.status.subscribe(({ members: known }) => {
-        lags.push(known.find(({ id }) => id === leader.me)?.lag);
-      });
-      const last = leader.status.value.lastPosition;
-      for (let count = 0; count < 20; count++) {
-        await leader.execute("add", 1);
-        await cluster.sleep(500); // positions are updated
-      }
-      expect(leader.status.value.lastPosition).toBe(last + 20);
-      expect(new Set(lags)).toEqual(new Set([0]));
-    }));
+  it(
+    "never shows a leader behind itself, also if its log is not durable yet",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { members } = await cluster.group(3);
+        const leader = leaderOf(members);
+        await cluster.until(() => leader.status.value.version > 0); // the last entry of their own
+        const lags: unknown[] = [];
+        leader.status.subscribe(({ members: known }) => {
+          lags.push(known.find(({ id }) => id === leader.me)?.lag);
+        });
+        const last = leader.status.value.lastPosition;
+        for (let count = 0; count < 20; count++) {
+          await leader.execute("add", 1);
+          await cluster.sleep(500); // positions are updated
+        }
+        expect(leader.status.value.lastPosition).toBe(last + 20);
+        expect(new Set(lags)).toEqual(new Set([0]));
+      }),
+  );
 
   it("shows the progress of each member at the leader, and its own lag at a member", () =>
     inCluster(async (cluster) => {

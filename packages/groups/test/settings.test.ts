@@ -64,26 +64,30 @@ describe("the settings of a group", () => {
       ),
   );
 
-  it("are changed by any member for all, and a failover then takes the new time", () =>
-    inCluster(async (cluster) => {
-      const { nodes, members } = await cluster.group(3, { timings: groupTimings });
-      await agreed(cluster, members);
-      await at(followersOf(members), 0).configure(lanTimings);
-      await cluster.until(() =>
-        members.every((member) => settingsOf(member)?.heartbeatMs === lanTimings.heartbeatMs),
-      );
-      const { term } = at(members, 0).status.value;
-      await cluster.sleep(10_000);
-      expect(at(members, 0).status.value.term).toBe(term); // no election because of the change
+  it(
+    "are changed by any member for all, and a failover then takes the new time",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { nodes, members } = await cluster.group(3, { timings: groupTimings });
+        await agreed(cluster, members);
+        await at(followersOf(members), 0).configure(lanTimings);
+        await cluster.until(() =>
+          members.every((member) => settingsOf(member)?.heartbeatMs === lanTimings.heartbeatMs),
+        );
+        const { term } = at(members, 0).status.value;
+        await cluster.sleep(10_000);
+        expect(at(members, 0).status.value.term).toBe(term); // no election because of the change
 
-      const leader = members.findIndex(({ status }) => status.value.role === "leader");
-      cluster.memory.stall(at(nodes, leader).peer, at(nodes, (leader + 1) % 3).peer);
-      cluster.memory.stall(at(nodes, leader).peer, at(nodes, (leader + 2) % 3).peer);
-      const others = members.filter((_, index) => index !== leader);
-      const isLed = ({ status: { value } }: CounterGroup): boolean =>
-        value.term > term && value.online;
-      await cluster.until(() => others.some(isLed), 4 * lanTimings.maxElectionMs);
-    }));
+        const leader = members.findIndex(({ status }) => status.value.role === "leader");
+        cluster.memory.stall(at(nodes, leader).peer, at(nodes, (leader + 1) % 3).peer);
+        cluster.memory.stall(at(nodes, leader).peer, at(nodes, (leader + 2) % 3).peer);
+        const others = members.filter((_, index) => index !== leader);
+        const isLed = ({ status: { value } }: CounterGroup): boolean =>
+          value.term > term && value.online;
+        await cluster.until(() => others.some(isLed), 4 * lanTimings.maxElectionMs);
+      }),
+  );
 
   it("stay when all members restart with other options, which find their logs", () =>
     inCluster(async (cluster) => {
@@ -109,7 +113,7 @@ describe("the settings of a group", () => {
       expect(await at(again, 2).execute("add", 1)).toBe(6);
     }));
 
-  it("say how many members vote: spares get a vote, and lose it again", () =>
+  it("say how many members vote: spares get a vote, and lose it again", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { members } = await cluster.group(5, { founders: 3 });
       await agreed(cluster, members);
@@ -120,7 +124,8 @@ describe("the settings of a group", () => {
       await first.configure({ maxVoters: 3 });
       await cluster.until(() => votersOf(first) === 3, 10_000);
       await cluster.until(() => members.every(({ status }) => status.value.settled), 10_000);
-    }));
+    }),
+  );
 
   it("are refused where a group cannot work with them", () =>
     inCluster(async (cluster) => {

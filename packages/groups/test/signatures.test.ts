@@ -69,39 +69,47 @@ it.each([
   }),
 );
 
-it("a waiting newcomer halts when a member with a state appears, unless that lacks the key", () =>
-  inCluster(async (cluster) => {
-    const [a, b] = [await cluster.node(), await cluster.node()];
-    const storage = onDisk();
-    const holder = await cluster.join(a, { storage });
-    await holder.execute("add", 5);
-    await holder.close();
-    const newcomer = await cluster.join(b, { machine: Unchained, founders: 3 });
-    const stranger = await cluster.join(a, { storage, key: renewGroupKey(testKey()) });
-    await cluster.sleep(500);
-    expect(newcomer.status.value.state).toBe("running");
-    await stranger.close();
-    await cluster.join(a, { storage });
-    await expect(newcomer.when.online()).rejects.toMatchObject(refusal);
-  }));
+it(
+  "a waiting newcomer halts when a member with a state appears, unless that lacks the key",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [a, b] = [await cluster.node(), await cluster.node()];
+      const storage = onDisk();
+      const holder = await cluster.join(a, { storage });
+      await holder.execute("add", 5);
+      await holder.close();
+      const newcomer = await cluster.join(b, { machine: Unchained, founders: 3 });
+      const stranger = await cluster.join(a, { storage, key: renewGroupKey(testKey()) });
+      await cluster.sleep(500);
+      expect(newcomer.status.value.state).toBe("running");
+      await stranger.close();
+      await cluster.join(a, { storage });
+      await expect(newcomer.when.online()).rejects.toMatchObject(refusal);
+    }),
+);
 
-it("two members that both hold a state keep it, and report each other until one stops", () =>
-  inCluster(async (cluster) => {
-    const [a, b] = [await cluster.node(), await cluster.node()];
-    const storage = onDisk();
-    const before = await cluster.join(a, { storage });
-    await before.execute("add", 5);
-    await before.close();
-    const other = await cluster.join(b, { machine: Unchained });
-    await other.when.online();
-    await other.execute("add", 70);
-    const one = await cluster.join(a, { storage });
-    await cluster.sleep(100_000);
-    expect([a, b].map(problemsOf)).toEqual([["group.mismatch"], ["group.mismatch"]]);
-    expect([await one.execute("add", 1), await other.execute("add", 1)]).toEqual([6, 71]);
-    await other.close();
-    await cluster.until(() => [a, b].flatMap(problemsOf).length === 0, 60_000);
-  }));
+it(
+  "two members that both hold a state keep it, and report each other until one stops",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [a, b] = [await cluster.node(), await cluster.node()];
+      const storage = onDisk();
+      const before = await cluster.join(a, { storage });
+      await before.execute("add", 5);
+      await before.close();
+      const other = await cluster.join(b, { machine: Unchained });
+      await other.when.online();
+      await other.execute("add", 70);
+      const one = await cluster.join(a, { storage });
+      await cluster.sleep(100_000);
+      expect([a, b].map(problemsOf)).toEqual([["group.mismatch"], ["group.mismatch"]]);
+      expect([await one.execute("add", 1), await other.execute("add", 1)]).toEqual([6, 71]);
+      await other.close();
+      await cluster.until(() => [a, b].flatMap(problemsOf).length === 0, 60_000);
+    }),
+);
 
 it("two members without a state found nothing until one stops", () =>
   inCluster(async (cluster) => {

@@ -147,20 +147,24 @@ test("a node holds few states for readers, and releases those that are read, lef
     await Promise.all([begin(), begin()]);
   }));
 
-test("a backup and a restore each use more than half of a link of 80 ms and 100 Mbit/s", () =>
-  withGroup(async (world, group, inspection) => {
-    for (let count = 0; count < 100; count++) await group.execute("add", "n".repeat(200_000));
-    const clock = world.clock();
-    const startMs = clock.monotonic();
-    const file = await collect(downloadSnapshot(inspection, group.id));
-    const savedMs = clock.monotonic();
-    await uploadSnapshot(inspection, group.id, [file]);
-    for (const ms of [savedMs - startMs, clock.monotonic() - savedMs]) {
-      const share = file.byteLength / (ms / 1_000) / bytesPerSecond;
-      expect(share).toBeGreaterThan(0.5);
-      expect(share).toBeLessThan(1);
-    }
-  }));
+test(
+  "a backup and a restore each use more than half of a link of 80 ms and 100 Mbit/s",
+  { tags: "slow" },
+  () =>
+    withGroup(async (world, group, inspection) => {
+      for (let count = 0; count < 100; count++) await group.execute("add", "n".repeat(200_000));
+      const clock = world.clock();
+      const startMs = clock.monotonic();
+      const file = await collect(downloadSnapshot(inspection, group.id));
+      const savedMs = clock.monotonic();
+      await uploadSnapshot(inspection, group.id, [file]);
+      for (const ms of [savedMs - startMs, clock.monotonic() - savedMs]) {
+        const share = file.byteLength / (ms / 1_000) / bytesPerSecond;
+        expect(share).toBeGreaterThan(0.5);
+        expect(share).toBeLessThan(1);
+      }
+    }),
+);
 
 test("an upload that is cancelled, overtaken or cut off before its end changes nothing", () =>
   withGroup(async (world, group, inspection) => {

@@ -82,14 +82,17 @@ describe("a group in memory does not start again", () => {
 });
 
 describe("a group in memory starts again with its state", () => {
-  it.each([3, 1])("when all voters are gone, and %i spares and new nodes make three", (count) =>
-    inCluster(async (cluster) => {
-      const { voters, spares, instance } = await fleet(cluster, count);
-      for (const { node } of voters) cluster.kill(node);
-      while (spares.length < 3) spares.push(await start(cluster, 3));
-      await cluster.sleep(5_000);
-      expect(await expectOneGroup(cluster, spares)).not.toBe(instance);
-    }),
+  it.each([3, 1])(
+    "when all voters are gone, and %i spares and new nodes make three",
+    { tags: "slow" },
+    (count) =>
+      inCluster(async (cluster) => {
+        const { voters, spares, instance } = await fleet(cluster, count);
+        for (const { node } of voters) cluster.kill(node);
+        while (spares.length < 3) spares.push(await start(cluster, 3));
+        await cluster.sleep(5_000);
+        expect(await expectOneGroup(cluster, spares)).not.toBe(instance);
+      }),
   );
 
   it("when two of three voters were killed, as soon as both are back", () =>

@@ -43,24 +43,27 @@ async function backUp(member: Member): Promise<Uint8Array[]> {
 }
 
 describe("a node without a chosen storage", () => {
-  it.each([0, 1, 2, 3])("observes a durable group if it starts after %i of 3 founders", (place) =>
-    inCluster(async (cluster) => {
-      const all: Member[] = [];
-      for (const number of [0, 1, 2, 3]) {
-        all.push(await start(cluster, number === place ? {} : onDisk(3)));
-        await cluster.sleep(2_000);
-      }
-      expect(await add(at(all, place), 100)).toBe(100);
-      expect(statusOf(at(all, place)).members.map(({ durable }) => durable)).toEqual([
-        true,
-        true,
-        true,
-      ]);
+  it.each([0, 1, 2, 3])(
+    "observes a durable group if it starts after %i of 3 founders",
+    { tags: "slow" },
+    (place) =>
+      inCluster(async (cluster) => {
+        const all: Member[] = [];
+        for (const number of [0, 1, 2, 3]) {
+          all.push(await start(cluster, number === place ? {} : onDisk(3)));
+          await cluster.sleep(2_000);
+        }
+        expect(await add(at(all, place), 100)).toBe(100);
+        expect(statusOf(at(all, place)).members.map(({ durable }) => durable)).toEqual([
+          true,
+          true,
+          true,
+        ]);
 
-      await Promise.all(all.map(({ group }) => group.close()));
-      for (const member of all) member.group = await member.join();
-      expect(await Promise.all(all.map(totalOf))).toEqual([100, 100, 100, 100]);
-    }),
+        await Promise.all(all.map(({ group }) => group.close()));
+        for (const member of all) member.group = await member.join();
+        expect(await Promise.all(all.map(totalOf))).toEqual([100, 100, 100, 100]);
+      }),
   );
 
   it("founds no group, and says first that it has reached no member", () =>
@@ -113,22 +116,27 @@ describe("a member with a disk", () => {
       await cluster.until(() => !reportsMix(memory) && !reportsMix(disk));
     }));
 
-  it("takes over from a backup once the members in memory have stopped, although their observer stays", () =>
-    inCluster(async (cluster) => {
-      const [memory, web] = [await start(cluster, inMemory()), await start(cluster)];
-      await add(web, 5);
-      const disk = await start(cluster, onDisk());
-      await cluster.until(() => reportsMix(disk));
-      const backup = await backUp(memory);
-      await memory.node.close();
-      await cluster.until(() => statusOf(disk).online, 30_000);
-      await uploadSnapshot(await inspect(disk), disk.group.id, backup);
-      await cluster.until(() => statusOf(web).instance === statusOf(disk).instance, 30_000);
-      expect([await totalOf(web), reportsMix(disk)]).toEqual([5, false]);
-    }));
+  it(
+    "takes over from a backup once the members in memory have stopped, although their observer stays",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [memory, web] = [await start(cluster, inMemory()), await start(cluster)];
+        await add(web, 5);
+        const disk = await start(cluster, onDisk());
+        await cluster.until(() => reportsMix(disk));
+        const backup = await backUp(memory);
+        await memory.node.close();
+        await cluster.until(() => statusOf(disk).online, 30_000);
+        await uploadSnapshot(await inspect(disk), disk.group.id, backup);
+        await cluster.until(() => statusOf(web).instance === statusOf(disk).instance, 30_000);
+        expect([await totalOf(web), reportsMix(disk)]).toEqual([5, false]);
+      }),
+  );
 
   it.each([0, 1, 2])(
     "does not found a group with a member in memory that starts at place %i",
+    { tags: "slow" },
     (place) =>
       inCluster(async (cluster) => {
         const all: Member[] = [];
@@ -147,7 +155,7 @@ describe("a member with a disk", () => {
       }),
   );
 
-  it("does not count as a founder when a group in memory starts again", () =>
+  it("does not count as a founder when a group in memory starts again", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [first, second] = [
         await start(cluster, inMemory(2)),
@@ -162,7 +170,8 @@ describe("a member with a disk", () => {
       await cluster.until(() => reportsMix(first), 60_000);
       await cluster.sleep(20_000);
       expect(statusOf(first)).toMatchObject({ instance, leader: undefined });
-    }));
+    }),
+  );
 
   it("keeps its log if an operator chooses an instance in memory", () =>
     inCluster(async (cluster) => {

@@ -19,7 +19,7 @@ function addRecipient({ name, mail }: z.infer<typeof Current>): string {
   return mail.to.join("+");
 }
 
-it("the values that an older release sends share no default", async () => {
+it("the values that an older release sends share no default", { tags: "slow" }, async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const [older, newer] = [await cluster.addNode(), await cluster.addNode()];
   const define = <Value extends Input, Input>(schema: z.ZodType<Value, Input>) => ({

@@ -8,6 +8,7 @@ test.each([
   { leaseMs: 120_000, starts: 1, warns: false },
 ])(
   "a worker whose job takes twenty seconds to arrive starts it, or says why not (%j)",
+  { tags: "slow" },
   async ({ leaseMs, ...expected }) => {
     const seen = { starts: 0, warns: false };
     const warn = (message: string): void => {

@@ -226,15 +226,19 @@ it("a value with 200 KiB of bytes is stored, and readers cannot change what was 
     expect((await raw.get())?.[0]).toBe(200);
   }));
 
-it("changing a date, a map or bytes in a value from a replica does not affect later reads", () =>
-  withTwoNodes(async (shop) => {
-    const things = await shop.open(defineMap("things", { schema: z.any() }));
-    const create = () => ({ at: [new Date(1)], seen: new Map(), bytes: Uint8Array.of(1) });
-    await things.set("mutable", create());
-    const copy = await things.replica();
-    const read = copy.get("mutable");
-    read.at[0].setTime(9);
-    read.seen.set(1, 1);
-    read.bytes.fill(9);
-    expect(copy.get("mutable")).toEqual(create());
-  }));
+it(
+  "changing a date, a map or bytes in a value from a replica does not affect later reads",
+  { tags: "slow" },
+  () =>
+    withTwoNodes(async (shop) => {
+      const things = await shop.open(defineMap("things", { schema: z.any() }));
+      const create = () => ({ at: [new Date(1)], seen: new Map(), bytes: Uint8Array.of(1) });
+      await things.set("mutable", create());
+      const copy = await things.replica();
+      const read = copy.get("mutable");
+      read.at[0].setTime(9);
+      read.seen.set(1, 1);
+      read.bytes.fill(9);
+      expect(copy.get("mutable")).toEqual(create());
+    }),
+);

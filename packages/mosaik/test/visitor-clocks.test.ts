@@ -69,6 +69,7 @@ async function firstOf<Item>(items: AsyncIterable<Item>): Promise<Item | undefin
 describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => {
   test.each(["full", "partial"] as const)(
     "works in both directions with a %s catalog, also after its clock is set and after restarts",
+    { tags: "slow" },
     (catalog) =>
       simulate(async ({ world, startServer, startPage }) => {
         let server = await startServer(1);
@@ -123,7 +124,7 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
       }
     }));
 
-  test("changes no verdict, whether it is read or reads", () =>
+  test("changes no verdict, whether it is read or reads", { tags: "slow" }, () =>
     simulate(async ({ world, startServer, startPage }) => {
       const server = await startServer(1);
       await startServer(2);
@@ -143,7 +144,8 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
       await world.sleep(3_000);
       const { since } = (await watchNetwork(server.node).settle()).problems[0] ?? {};
       expect(Math.abs(server.clock.now() - Number(since))).toBeLessThan(30_000);
-    }));
+    }),
+  );
 
   test("uses expiring entries in the test kit", async () => {
     await using cluster = await createTestCluster({ dataNodes: 1 });

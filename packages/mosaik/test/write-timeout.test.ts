@@ -41,7 +41,9 @@ test("plain writes wait out a reboot in order, while reads and locks fail after 
   expect(outcomes).toMatchObject([1, 2, { id: "invoice" }]);
 });
 
-test("open, update and transactions wait out an outage of ten minutes", async () => {
+test("open, update and transactions wait out an outage of ten minutes", {
+  tags: "slow",
+}, async () => {
   const { cluster, node, dataNode, counts, outcomes, track } = await beginOutage(900_000);
   const Unopened = defineQueue("unopened", { schema: z.string() });
   track(counts.set("visits", 1));
@@ -57,7 +59,7 @@ test("open, update and transactions wait out an outage of ten minutes", async ()
   expect(outcomes.sort()).toEqual([2, 3, 4, 5, 6, undefined]);
 });
 
-test("writes that read first wait out a reboot", async () => {
+test("writes that read first wait out a reboot", { tags: "slow" }, async () => {
   const { cluster, node, dataNode, mails, outcomes, track } = await beginOutage(120_000);
   for (const call of [
     node.transaction((tx) => tx.open(Mails).add("ann", { id: "ann" })),
@@ -74,7 +76,9 @@ test("writes that read first wait out a reboot", async () => {
   expect(outcomes).toEqual(Array(6).fill("done"));
 });
 
-test("a transaction keeps its own timeout, and otherwise fails with the cause, as open does", async () => {
+test("a transaction keeps its own timeout, and otherwise fails with the cause, as open does", {
+  tags: "slow",
+}, async () => {
   const { cluster, node, dataNode, counts, outcomes, track } = await beginOutage(40_000);
   const options = { timeoutMs: 15_000 };
   track(node.transaction((tx) => tx.open(Counts).set("blind", 1), options));
@@ -100,7 +104,9 @@ test.each([3_000, 30_000])("a write fails after %i ms, and is never applied", as
   expect(await counts.get("visits")).toBeUndefined();
 });
 
-test("waiting writes are bounded, aborted ones make room, and closing fails the rest", async () => {
+test("waiting writes are bounded, aborted ones make room, and closing fails the rest", {
+  tags: "slow",
+}, async () => {
   const { cluster, node, mails, outcomes, track } = await beginOutage(120_000);
   const mail = "x".repeat(480_000);
   const caller = new AbortController();

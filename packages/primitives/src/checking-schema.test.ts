@@ -201,7 +201,7 @@ describe("with and without the guards", () => {
   const codecs = fc.constantFrom(superjsonCodec, jsonCodec);
   const writers = Object.entries({ prepareValue, encodeOutput });
 
-  it.each(writers)("%s gives the same values and errors", (_, write) => {
+  it.each(writers)("%s gives the same values and errors", { tags: "slow" }, (_, write) => {
     let unguarded = 0;
     fc.assert(
       fc.property(samples, codecs, ({ schema, value, twin }, codec) => {
@@ -215,7 +215,7 @@ describe("with and without the guards", () => {
     expect(unguarded).toBeGreaterThan(runs.numRuns / 5);
   });
 
-  it("a writer can change its value afterwards as safely", () => {
+  it("a writer can change its value afterwards as safely", { tags: "slow" }, () => {
     fc.assert(
       fc.property(samples, ({ schema, value, twin }) => {
         const sharedBy = (schema: Schema, input: unknown) =>
@@ -231,7 +231,9 @@ describe("with and without the guards", () => {
     );
   });
 
-  it("a reader gets the same values and errors, and shares nothing with another reader", () => {
+  it("a reader gets the same values and errors, and shares nothing with another reader", {
+    tags: "slow",
+  }, () => {
     const read = (schema: Schema, value: unknown) =>
       outcomeOf(() => {
         const decoded = superjsonCodec.decode(superjsonCodec.encode(value));

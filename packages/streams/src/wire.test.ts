@@ -59,7 +59,7 @@ describe("a message of the streams protocol", () => {
     );
   });
 
-  it("never throws if it was damaged", () => {
+  it("never throws if it was damaged", { tags: "slow" }, () => {
     const encoded = examples.map((value) => message.encode(value));
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
     fc.assert(

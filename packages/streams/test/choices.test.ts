@@ -50,7 +50,7 @@ describe("a consumer's choice does not disturb the producer or another consumer"
     ["a filter with a bigint", { filter: { "seats.price": { $gt: 1n } } }],
     ["latestBy an inherited field", { lag: { latestBy: "toString.caller" } }],
     ["latestBy an array", { lag: { latestBy: "seats" } }],
-  ])("%s", (_, choice) =>
+  ])("%s", { tags: "slow" }, (_, choice) =>
     inCluster(async (cluster) => {
       const { reader, producer } = await pair(cluster, Anything, choice);
       const { items } = read(reader.streams.consume(Anything));

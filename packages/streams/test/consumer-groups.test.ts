@@ -84,22 +84,26 @@ describe("the members of a consumer group", () => {
       expect(other?.items.toSorted((a, b) => a - b)).toEqual(numbers(100));
     }));
 
-  it("drop what waits for them once they are back after a lost connection: the others have it", () =>
-    inCluster(async (cluster) => {
-      const hub = await cluster.node();
-      const producer = hub.streams.produce(Count);
-      const [slow, other] = await membersOf(cluster, 2, (index) => (index === 0 ? 120_000 : 1));
-      if (slow === undefined || other === undefined) throw new Error("no members");
-      await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
-      for (const number of numbers(100)) await producer.send(number);
-      await cluster.until(() => other.items.length === 99, 20_000);
-      const cut = cluster.memory.partition([slow.node.peer]);
-      await cluster.until(() => other.items.length === 100, 60_000);
-      cut[Symbol.dispose]();
-      await cluster.within(30_000, producer.when.subscribed({ atLeast: 2 }));
-      await cluster.sleep(150_000);
-      expect(slow.items).toHaveLength(1);
-    }));
+  it(
+    "drop what waits for them once they are back after a lost connection: the others have it",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const hub = await cluster.node();
+        const producer = hub.streams.produce(Count);
+        const [slow, other] = await membersOf(cluster, 2, (index) => (index === 0 ? 120_000 : 1));
+        if (slow === undefined || other === undefined) throw new Error("no members");
+        await cluster.within(5_000, producer.when.subscribed({ atLeast: 2 }));
+        for (const number of numbers(100)) await producer.send(number);
+        await cluster.until(() => other.items.length === 99, 20_000);
+        const cut = cluster.memory.partition([slow.node.peer]);
+        await cluster.until(() => other.items.length === 100, 60_000);
+        cut[Symbol.dispose]();
+        await cluster.within(30_000, producer.when.subscribed({ atLeast: 2 }));
+        await cluster.sleep(150_000);
+        expect(slow.items).toHaveLength(1);
+      }),
+  );
 
   it("get each item once when one closes, and it processes no more than it began", () =>
     inCluster(async (cluster) => {
@@ -137,7 +141,7 @@ describe("the members of a consumer group", () => {
       expect(member?.consumer.producers).toEqual([]);
     }));
 
-  it("get together no more bytes per second than the producer may send", () =>
+  it("get together no more bytes per second than the producer may send", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const hub = await cluster.node();
       const nodes = await Promise.all([cluster.node(), cluster.node()]);
@@ -154,7 +158,8 @@ describe("the members of a consumer group", () => {
       expect(Math.abs(sum - 1_000)).toBeLessThan(50); // of 1,000 bytes with framing
       expect(Math.min(...items)).toBeGreaterThan(400);
       await sending;
-    }));
+    }),
+  );
 
   it("get items in spite of a key that cannot be read", () =>
     inCluster(async (cluster) => {
@@ -333,7 +338,9 @@ describe("an item that always fails", () => {
       expect(atHub.lines.at(-1)).toMatchObject({ facts: { group, items: 2 } });
     }));
 
-  it("keeps flush() waiting only until a group without members is given up", async () => {
+  it("keeps flush() waiting only until a group without members is given up", {
+    tags: "slow",
+  }, async () => {
     const cluster = new Cluster();
     const { producer, worker, atHub } = await cluster.world.settle(startFailing(cluster));
     await cluster.world.settle(Promise.all([worker.close(), producer.flush()]), {
@@ -740,27 +747,35 @@ describe("a producer", () => {
       expect(worker.totals.completed + worker.totals.gaps).toBe(10);
     }));
 
-  it("keeps all groups without members, and refuses a peer that has started 32", () =>
-    inCluster(async (cluster) => {
-      const [hub, node, other] = [await cluster.node(), await cluster.node(), await cluster.node()];
-      const producer = hub.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
-      const visit = async ({ streams }: Node, group: string) => {
-        const worker = streams.work(Count, group, () => {});
-        await cluster.until(() => worker.producers.length + worker.refusals.size > 0);
-        const refusal = worker.refusals.get(hub.peer);
-        await worker.close();
-        await producer.when.unsubscribed();
-        return refusal;
-      };
-      for (const number of numbers(32)) await visit(other, `group ${number}`);
-      expect(await visit(other, "one too many")).toBe("no-capacity");
-      expect(await visit(node, group)).toBeUndefined();
-      await producer.send(7);
-      // Joining and leaving a group does not make it one's own.
-      for (const number of numbers(32)) await visit(node, `group ${number}`);
-      const done: number[] = [];
-      node.streams.work(Count, group, (item) => done.push(item));
-      await cluster.sleep(1_000);
-      expect(done).toEqual([7]);
-    }));
+  it(
+    "keeps all groups without members, and refuses a peer that has started 32",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const [hub, node, other] = [
+          await cluster.node(),
+          await cluster.node(),
+          await cluster.node(),
+        ];
+        const producer = hub.streams.produce(Count, { onlineWhen: { atLeast: 0 } });
+        const visit = async ({ streams }: Node, group: string) => {
+          const worker = streams.work(Count, group, () => {});
+          await cluster.until(() => worker.producers.length + worker.refusals.size > 0);
+          const refusal = worker.refusals.get(hub.peer);
+          await worker.close();
+          await producer.when.unsubscribed();
+          return refusal;
+        };
+        for (const number of numbers(32)) await visit(other, `group ${number}`);
+        expect(await visit(other, "one too many")).toBe("no-capacity");
+        expect(await visit(node, group)).toBeUndefined();
+        await producer.send(7);
+        // Joining and leaving a group does not make it one's own.
+        for (const number of numbers(32)) await visit(node, `group ${number}`);
+        const done: number[] = [];
+        node.streams.work(Count, group, (item) => done.push(item));
+        await cluster.sleep(1_000);
+        expect(done).toEqual([7]);
+      }),
+  );
 });

@@ -42,16 +42,18 @@ it("the limit of a consumer is kept over ten seconds", () =>
     for (const bytes of received) expect(Math.abs(bytes / 996_000 - 1)).toBeLessThan(0.05);
   }));
 
-it("the limit of a producer is kept over ten seconds, in equal shares", () =>
+it("the limit of a producer is kept over ten seconds, in equal shares", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const received = await sendTenSeconds(cluster, { bytesPerSecond: 1_000_000 }, 4, 9_996);
     const total = received.reduce((sum, bytes) => sum + bytes, 0);
     expect(Math.abs(total / 9_996_000 - 1)).toBeLessThan(0.05);
     for (const bytes of received) expect(Math.abs(bytes / (total / 4) - 1)).toBeLessThan(0.05);
-  }));
+  }),
+);
 
 it.each([{ bytesPerSecond: 100_000 }, { bytesPerSecondEach: 100_000 }])(
   "a consumer that waits seconds for each item under %j is not too slow",
+  { tags: "slow" },
   (egress) =>
     inCluster(async (cluster) => {
       const [first, second] = await Promise.all([cluster.node(), cluster.node()]);

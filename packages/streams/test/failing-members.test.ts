@@ -66,14 +66,15 @@ it.each(["leaves", "cannot read the items", "is full and the producer closes"] a
     }),
 );
 
-it("an open circuit is ignored once the other member is reported as stuck", () =>
+it("an open circuit is ignored once the other member is reported as stuck", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { first, second, send } = await withOpenCircuit(cluster);
     second.itemMs = 100_000;
     await send(20);
     await cluster.sleep(29_900);
     await cluster.until(() => first.thrown > 40, 8_000);
-  }));
+  }),
+);
 
 it("the repeated failures of one item neither open a circuit nor blame a process", () =>
   inCluster(async (cluster) => {
@@ -89,7 +90,7 @@ it("the repeated failures of one item neither open a circuit nor blame a process
     expect(first.thrown).toBeGreaterThan(6);
   }));
 
-it("while all circuits are open, the success of one member closes them all", () =>
+it("while all circuits are open, the success of one member closes them all", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const { first, second, producer, send } = await withOpenCircuit(cluster);
     second.failsOn = () => true;
@@ -99,7 +100,8 @@ it("while all circuits are open, the success of one member closes them all", () 
     first.failsOn = () => false;
     await send(20, 20);
     expect(first.done).toBeGreaterThan(6);
-  }));
+  }),
+);
 
 it("failures that are reported together with successes do not open a circuit", () =>
   inCluster(async (cluster) => {
@@ -110,22 +112,26 @@ it("failures that are reported together with successes do not open a circuit", (
     await cluster.until(() => first.done >= 295, 900);
   }));
 
-it("an idle member with an open circuit does not make the producer overrun another group", () =>
-  inCluster(async (cluster) => {
-    const { second, send, producer } = await withOpenCircuit(cluster);
-    const audit = second.node.streams.work(Count, "audit", () => cluster.sleep(20_000));
-    await cluster.within(5_000, audit.when.subscribed());
-    await send(900);
-    await cluster.sleep(1_000);
-    second.itemMs = 20_000;
-    await send(10);
-    await cluster.sleep(2_000);
-    for (let item = 0; item < 200; item++) {
-      producer.trySend(item);
-      await cluster.sleep(5);
-    }
-    expect(audit.totals.gaps).toBe(0);
-  }));
+it(
+  "an idle member with an open circuit does not make the producer overrun another group",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { second, send, producer } = await withOpenCircuit(cluster);
+      const audit = second.node.streams.work(Count, "audit", () => cluster.sleep(20_000));
+      await cluster.within(5_000, audit.when.subscribed());
+      await send(900);
+      await cluster.sleep(1_000);
+      second.itemMs = 20_000;
+      await send(10);
+      await cluster.sleep(2_000);
+      for (let item = 0; item < 200; item++) {
+        producer.trySend(item);
+        await cluster.sleep(5);
+      }
+      expect(audit.totals.gaps).toBe(0);
+    }),
+);
 
 it("a worker that keeps failing is reported by its own node until it closes", () =>
   inCluster(async (cluster) => {

@@ -124,17 +124,21 @@ describe("a consumer of the best producers", () => {
       expect(consumer.totals.gaps).toBe(0);
     }));
 
-  it("reports no gap if recent items make up for a switch and for the return", () =>
-    inCluster(async (cluster) => {
-      const setup = { main: keeping, others: keeping, start: "first" } as const;
-      const { feed, main, story, ticks } = await setUp(cluster, setup);
-      cluster.memory.partition([main.node.peer]);
-      await feed.run(9_000);
-      cluster.memory.heal();
-      await feed.run(15_000);
-      expect(story()).toBe("main standby main");
-      expect(new Set(ticks()).size).toBe(feed.tick);
-    }));
+  it(
+    "reports no gap if recent items make up for a switch and for the return",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const setup = { main: keeping, others: keeping, start: "first" } as const;
+        const { feed, main, story, ticks } = await setUp(cluster, setup);
+        cluster.memory.partition([main.node.peer]);
+        await feed.run(9_000);
+        cluster.memory.heal();
+        await feed.run(15_000);
+        expect(story()).toBe("main standby main");
+        expect(new Set(ticks()).size).toBe(feed.tick);
+      }),
+  );
 
   it("reports a gap if the recent items of the new producer begin too late", () =>
     inCluster(async (cluster) => {

@@ -70,23 +70,27 @@ it("a required group without workers is reported for as long as a sender keeps t
     await cluster.until(() => problems().length === 0, 10_000);
   }));
 
-it("the backlog and the losses of a group are counted, and a loss is reported for five minutes", () =>
-  inCluster(async (cluster) => {
-    const { stopWorker, send, problems, work, report, metric } = await startStage(cluster);
-    await stopWorker();
-    await send(30);
-    await cluster.sleep(6_000);
-    expect((await report())?.groups).toMatchObject([
-      { required: false, waitingItems: 10, lost: 20 },
-    ]);
-    expect(await metric("group_items_waiting")).toEqual({ "orders#ledger": 10 });
-    work();
-    await cluster.sleep(290_000);
-    expect(await metric("group_items_waiting")).toEqual({ "orders#ledger": 0 });
-    expect(await metric("group_items_lost_total")).toEqual({ "orders#ledger": 20 });
-    expect(problems()).toEqual(["stream.group-losing"]);
-    await cluster.until(() => problems().length === 0, 5_000);
-  }));
+it(
+  "the backlog and the losses of a group are counted, and a loss is reported for five minutes",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { stopWorker, send, problems, work, report, metric } = await startStage(cluster);
+      await stopWorker();
+      await send(30);
+      await cluster.sleep(6_000);
+      expect((await report())?.groups).toMatchObject([
+        { required: false, waitingItems: 10, lost: 20 },
+      ]);
+      expect(await metric("group_items_waiting")).toEqual({ "orders#ledger": 10 });
+      work();
+      await cluster.sleep(290_000);
+      expect(await metric("group_items_waiting")).toEqual({ "orders#ledger": 0 });
+      expect(await metric("group_items_lost_total")).toEqual({ "orders#ledger": 20 });
+      expect(problems()).toEqual(["stream.group-losing"]);
+      await cluster.until(() => problems().length === 0, 5_000);
+    }),
+);
 
 it.each(["disconnect", "drop-oldest"] as const)(
   "slow workers that lose items under the policy %s are reported until the producer closes",
@@ -114,7 +118,7 @@ it("a full backlog that moves is no problem", () =>
     expect(problems()).toEqual([]);
   }));
 
-it("the loss of a group that is given up outlasts the group", async () => {
+it("the loss of a group that is given up outlasts the group", { tags: "slow" }, async () => {
   const cluster = new Cluster();
   const { stopWorker, send, problems, metric } = await cluster.world.settle(startStage(cluster), {
     withinMs: 10_000,

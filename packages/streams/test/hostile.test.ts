@@ -229,7 +229,7 @@ describe("a consumer", () => {
   });
   const item = frame(frameKinds.data, Text.codec.encode("hello"));
 
-  it("closes a link if the producer sends unexpected messages", () =>
+  it("closes a link if the producer sends unexpected messages", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const wrong: ((link: Link<StreamMessage>) => void)[] = [
         (link) => link.send({ kind: "gap", count: 1 }),
@@ -252,7 +252,8 @@ describe("a consumer", () => {
       await cluster.until(() => reasons.length >= 8, 600_000);
       expect(new Set(reasons.map(({ name }) => name))).toEqual(new Set(["protocol-violation"]));
       expect(consumer.totals.items).toBe(0);
-    }));
+    }),
+  );
 
   it("closes a link if the producer's state is too large, and delivers none of it", () =>
     inCluster(async (cluster) => {

@@ -148,7 +148,7 @@ describe("a consumer that does not read", () => {
       await cluster.until(() => got.length === 200, 1_500);
     }));
 
-  it("loses nothing to a producer that waits for a group anyway", () =>
+  it("loses nothing to a producer that waits for a group anyway", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([cluster.node(), cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag: { maxItems: 100 } });
@@ -161,9 +161,10 @@ describe("a consumer that does not read", () => {
       await cluster.sleep(60_000);
       const got = readAll(consumer);
       await cluster.until(() => got.length === sent);
-    }));
+    }),
+  );
 
-  it("does not cut the bursts for a consumer that reads", () =>
+  it("does not cut the bursts for a consumer that reads", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { producer, reading, stuck } = await pair(cluster, {}, 4 * 1024 * 1024);
       const got = readAll(reading);
@@ -174,7 +175,8 @@ describe("a consumer that does not read", () => {
         await cluster.sleep(1_100);
       }
       expect([got.length, [...stuck.refusals.values()]]).toEqual([15_000, ["too-slow"]]);
-    }));
+    }),
+  );
 
   it("is disconnected also while a limit of the producer delays the items for the others", () =>
     inCluster(async (cluster) => {
@@ -503,7 +505,7 @@ it("many consumers that do not read share the memory that a node has for queues"
   }));
 
 describe("a producer that never yields", () => {
-  it("is full before it makes its consumers look slow", () =>
+  it("is full before it makes its consumers look slow", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Bytes);
@@ -517,7 +519,8 @@ describe("a producer that never yields", () => {
       for (; sent < total; sent++) await producer.send(numbered(sent));
       await cluster.until(() => got.length === total, 10_000);
       expect(consumer.totals.gaps).toBe(0);
-    }));
+    }),
+  );
 });
 
 describe("a consumer whose node closes", () => {

@@ -290,7 +290,7 @@ describe("an initial state", () => {
     }),
   );
 
-  it("is not computed without limit for a peer that asks again and again", () =>
+  it("is not computed without limit for a peer that asks again and again", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [a, b] = await pair(cluster);
       const hostile = await cluster.manual();
@@ -310,26 +310,31 @@ describe("an initial state", () => {
       expect(
         await cluster.within(1_000, b.streams.consume(Ticks, { start: "initial-state" }).receive()),
       ).toBeDefined();
-    }));
+    }),
+  );
 });
 
-it("a peer that reads none of its backlogs gets no further backlog, but other peers do", () =>
-  inCluster(async (cluster) => {
-    const [a, b] = await pair(cluster);
-    const producer = a.streams.produce(Ticks, { recent: {} });
-    for (const n of range(0, 70)) await producer.send({ n, padding: "x".repeat(100_000) });
-    const options = { start: "first", tuning: tiny } as const;
-    const idle = range(0, 5).map(() => b.streams.consume(Ticks, options));
-    await cluster.sleep(10_000);
-    expect(idle.flatMap(({ refusals }) => [...refusals.values()])).toEqual([
-      "no-capacity",
-      "no-capacity",
-    ]);
-    const other = (await cluster.node()).streams.consume(Ticks, options);
-    const seen = read(other);
-    await other.when.caughtUp();
-    expect(seen).toEqual(range(0, 70));
-  }));
+it(
+  "a peer that reads none of its backlogs gets no further backlog, but other peers do",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [a, b] = await pair(cluster);
+      const producer = a.streams.produce(Ticks, { recent: {} });
+      for (const n of range(0, 70)) await producer.send({ n, padding: "x".repeat(100_000) });
+      const options = { start: "first", tuning: tiny } as const;
+      const idle = range(0, 5).map(() => b.streams.consume(Ticks, options));
+      await cluster.sleep(10_000);
+      expect(idle.flatMap(({ refusals }) => [...refusals.values()])).toEqual([
+        "no-capacity",
+        "no-capacity",
+      ]);
+      const other = (await cluster.node()).streams.consume(Ticks, options);
+      const seen = read(other);
+      await other.when.caughtUp();
+      expect(seen).toEqual(range(0, 70));
+    }),
+);
 
 it("filters and versions apply to recent items and to a state, also with trace contexts", () =>
   inCluster(async (cluster) => {
@@ -431,7 +436,7 @@ describe("a short answer with recent items", () => {
     }),
   );
 
-  it("arrives or warns for each of forty producers in a row", () =>
+  it("arrives or warns for each of forty producers in a row", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { worker, producer, seen, alarms } = await answer(cluster);
       // This consumer needs no round trips, so some answers reach it alone.
@@ -446,7 +451,8 @@ describe("a short answer with recent items", () => {
       const lost = range(3, 43).filter((n) => seen.some((items) => !items.includes(n)));
       expect(lost).not.toEqual([]);
       expect(alarms()).toBe(lost.length);
-    }));
+    }),
+  );
 
   it.each([0, 10_000])("warns after %i ms if only some of the known consumers have come", (ageMs) =>
     inCluster(async (cluster) => {

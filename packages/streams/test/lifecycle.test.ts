@@ -311,7 +311,7 @@ describe("a subscription that was lost", () => {
 });
 
 describe("an item that does not match the consumer's schema", () => {
-  it("is a gap of one with the reason, and the next items follow", () =>
+  it("is a gap of one with the reason, and the next items follow", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const Loose = defineStream<unknown>("text");
@@ -339,7 +339,8 @@ describe("an item that does not match the consumer's schema", () => {
       for (let n = 0; n < 10_000; n++) if (producer.trySend(n) !== "sent") await producer.send(n);
       await producer.send("last");
       expect(await cluster.within(10_000, last)).toBe("last");
-    }));
+    }),
+  );
 });
 
 describe("two versions of a stream", () => {

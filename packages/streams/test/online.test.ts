@@ -105,7 +105,7 @@ describe("conditions on a producer's consumers", () => {
       expect(producer.consumers).toHaveLength(1);
     }));
 
-  it("decide when it is online, but not which consumers may subscribe", () =>
+  it("decide when it is online, but not which consumers may subscribe", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const [n0, n1, a, b, c, d] = await Promise.all([
         cluster.node(),
@@ -134,7 +134,8 @@ describe("conditions on a producer's consumers", () => {
       expect(tagged.consumers).toHaveLength(4);
       await d.close();
       await cluster.within(10_000, tagged.when.offline());
-    }));
+    }),
+  );
 
   it("let a send wait while there is no consumer", () =>
     inCluster(async (cluster) => {

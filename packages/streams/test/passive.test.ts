@@ -45,7 +45,7 @@ describe("a passive consumer", () => {
       await cluster.until(() => passive.areProducersOffline);
     }));
 
-  it("does not make the producer leave slow workers behind", () =>
+  it("does not make the producer leave slow workers behind", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { other, producer, passive, send } = await watched(cluster, { lag: { maxItems: 20 } });
       void readAll(passive);
@@ -54,7 +54,8 @@ describe("a passive consumer", () => {
       await cluster.until(() => producer.consumers.length === 2);
       await cluster.within(60_000, send(200));
       expect([handled, passive.totals.items]).toEqual([200, 200]);
-    }));
+    }),
+  );
 
   it.each(["wait", "disconnect", "drop-oldest"] as const)(
     "that does not read delays nothing under %s, and gets gaps without a warning",

@@ -190,7 +190,7 @@ describe('a send until "handled"', () => {
       expect(items).toEqual([7]);
     }));
 
-  it("waits for room however large the waiting items are", () =>
+  it("waits for room however large the waiting items are", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { streams } = await cluster.node();
       const Blobs = defineStream<Uint8Array>("blobs", { codec: rawCodec });
@@ -199,24 +199,29 @@ describe('a send until "handled"', () => {
       const [blob, { signal }] = [new Uint8Array(4_000_000), new AbortController()];
       await Promise.all(numbers(20).map(() => producer.send(blob, { until: "handled", signal })));
       expect(worker.totals.completed).toBe(20);
-    }));
+    }),
+  );
 
-  it("does not make its stage look stuck while a slow next stage keeps moving", () =>
-    inCluster(async (cluster) => {
-      const { hub, producer, startWorker } = await rig(cluster);
-      await startWorker(() => cluster.sleep(2_000));
-      hub.streams.work(
-        Raw,
-        "decoders",
-        (item, { signal }) => producer.send(item, { until: "handled", signal }),
-        { concurrency: 32 },
-      );
-      const { log, lines } = warnings();
-      const source = (await cluster.nodeWith({ log })).streams.produce(Raw);
-      await sendAll(source, 60);
-      await source.flush();
-      expect(lines).toEqual([]);
-    }));
+  it(
+    "does not make its stage look stuck while a slow next stage keeps moving",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { hub, producer, startWorker } = await rig(cluster);
+        await startWorker(() => cluster.sleep(2_000));
+        hub.streams.work(
+          Raw,
+          "decoders",
+          (item, { signal }) => producer.send(item, { until: "handled", signal }),
+          { concurrency: 32 },
+        );
+        const { log, lines } = warnings();
+        const source = (await cluster.nodeWith({ log })).streams.produce(Raw);
+        await sendAll(source, 60);
+        await source.flush();
+        expect(lines).toEqual([]);
+      }),
+  );
 
   it("keeps no flush waiting and is no loss once it has aborted, even if its handler hangs", () =>
     inCluster(async (cluster) => {

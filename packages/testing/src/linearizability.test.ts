@@ -63,7 +63,7 @@ describe("checkLinearizable", () => {
     expect(verdict(write(1, 0, 1), swap(0))).toBe("violated");
   });
 
-  test("many concurrent operations are decided", () => {
+  test("many concurrent operations are decided", { tags: "slow" }, () => {
     const history = Array.from({ length: 60 }, (_, at) => write(at, at, at + 6));
     expect(verdict(...history, read(59, 70, 71))).toBe("linearizable");
     expect(verdict(...history, read(3, 70, 71))).toBe("violated");

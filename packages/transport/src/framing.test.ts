@@ -64,7 +64,7 @@ const anyFrame = fc
   );
 
 describe("frames", () => {
-  it("come out as they went in, however the bytes are cut", () => {
+  it("come out as they went in, however the bytes are cut", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.array(anyFrame), fc.array(fc.nat()), (frames, places) => {
         const bytes = concatBytes(...frames.map((f) => frame(frameKinds[f.kind], f.payload)));

@@ -18,7 +18,7 @@ it.each([
   expect(() => checkSecrets(secret)).toThrow(/^secret could be guessed.*mosaik keygen/);
 });
 
-it("random secrets of the shortest length are accepted", () => {
+it("random secrets of the shortest length are accepted", { tags: "slow" }, () => {
   const random = seededRandom(1);
   for (let count = 0; count < 20_000; count++) checkSecrets(encodeHex(random.bytes(16)));
 });

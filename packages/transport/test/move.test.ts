@@ -154,7 +154,9 @@ describe("a link through a relay", () => {
     expect([pair.seen, pair.reasons]).toEqual([["without the relay"], []]);
   });
 
-  it("is closed in order whenever the move is under way: what was said before is heard, and why", async () => {
+  it("is closed in order whenever the move is under way: what was said before is heard, and why", {
+    tags: "slow",
+  }, async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const pair = new Pair(seed);
       const { ben, link } = await pair.start();
@@ -178,7 +180,9 @@ describe("a link through a relay", () => {
     }
   });
 
-  it("stays there while nothing better is found, which is tried ever more rarely", async () => {
+  it("stays there while nothing better is found, which is tried ever more rarely", {
+    tags: "slow",
+  }, async () => {
     const pair = new Pair();
     const { link } = await pair.start();
     const tries: number[] = [];

@@ -65,7 +65,9 @@ test.each([1, 30])("a small message passes %i full links within a second", async
   await world.runUntil(() => receiver.echo.heard.length === 1, { withinMs: 1_000 });
 });
 
-test("a fast link with a round trip of 80 ms is full after a second", async () => {
+test("a fast link with a round trip of 80 ms is full after a second", {
+  tags: "slow",
+}, async () => {
   const { world, received, flood } = await connect({ bytesPerSecond: 10e6, latencyMs: [40, 40] });
   for (let count = 0; count < 3; count++) await flood(1_000_000);
   await world.run(1_000);
@@ -76,6 +78,7 @@ test("a fast link with a round trip of 80 ms is full after a second", async () =
 
 test.each(roles)(
   "a link that turns slow under the long messages of its %s disturbs nothing",
+  { tags: "slow" },
   async (role) => {
     const { world, network, sender, receiver, flood } = await connect(
       { ...megabit, bytesPerSecond: 30e6 },

@@ -4,7 +4,9 @@ import { listBugs } from "./planted-bugs.ts";
 
 const bugs = await listBugs();
 
-test("every patch of a planted bug fits in exactly one place of the sources", () => {
+test("every patch of a planted bug fits in exactly one place of the sources", {
+  tags: "slow",
+}, () => {
   expect(bugs).not.toEqual([]);
   expect(misfits(bugs)).toEqual([]);
 });

@@ -23,7 +23,9 @@ it("knows the last event of a peer, even if it came from a server whose clock is
   expect(history.lastEvents).toMatchObject([{ sequence: 2 }]);
 });
 
-it("stays within its limits for half an hour of a busy network, and samples only metrics", () => {
+it("stays within its limits for half an hour of a busy network, and samples only metrics", {
+  tags: "slow",
+}, () => {
   const history = new History();
   let sequence = 0;
   for (let at = 0; at < 1_800_000; at += 5_000) {

@@ -29,7 +29,7 @@ test("a call runs once for its key, through any gateway, until the key expires",
   expect((await first.send(charge, sent)).body).toBe(2);
 });
 
-test("a key belongs to its token, also while tokens are rotated", async () => {
+test("a key belongs to its token, also while tokens are rotated", { tags: "slow" }, async () => {
   await using node = await createTestNode();
   let runs = 0;
   node.functions.serve(Charge, () => ++runs);
@@ -120,6 +120,7 @@ test.each([
   { idempotent: true, status: 200, runs: 2 },
 ])(
   "after a gateway has crashed during a call, a retry gets $status if idempotent is $idempotent",
+  { tags: "slow" },
   async (expected) => {
     const Pay = defineFunction("pay", { idempotent: expected.idempotent });
     await using cluster = await createTestCluster({ dataNodes: 1 });

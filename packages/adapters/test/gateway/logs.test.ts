@@ -145,7 +145,9 @@ test("a position in a log that was dropped and filled again is refused", async (
   expect([refused.status, refused.body.code]).toEqual([410, "POSITION_LOST"]);
 });
 
-test("a client that reconnects during an outage or a shutdown is not given a status that stops it", async () => {
+test("a client that reconnects during an outage or a shutdown is not given a status that stops it", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ dataNodes: 3 });
   const { gateway, send } = connect(cluster.dataNodes[0] as never, { eventLogs });
   const reconnecting = after("id: 0-1");

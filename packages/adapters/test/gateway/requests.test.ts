@@ -86,7 +86,7 @@ describe("a function", () => {
 });
 
 describe("a queue", () => {
-  test("stores a job, and gives its state and its result", async () => {
+  test("stores a job, and gives its state and its result", { tags: "slow" }, async () => {
     const added = await shop.send("POST /queues/mails/jobs", {
       json: { value: { to: "ann" }, key: "acme", delayMs: 5_000 },
     });
@@ -147,7 +147,9 @@ describe("a map", () => {
     expect((await shop.send("GET /maps/stock/entries/nail")).status).toBe(404);
   });
 
-  test("keeps the fields of a newer release only in a conditional write", async () => {
+  test("keeps the fields of a newer release only in a conditional write", {
+    tags: "slow",
+  }, async () => {
     const Old = defineMap("crates", { schema: z.object({ count: z.int() }) });
     const schema = z.object({ count: z.int(), unit: z.string() });
     const crates = await node.open(defineMap("crates", { schema }));

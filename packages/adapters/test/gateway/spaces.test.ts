@@ -12,7 +12,9 @@ const Prices = defineMap("prices", { schema: z.number() });
 const exposed = { queues: [Mails], maps: [Stock, Prices], eventLogs: [Sales] };
 const headers = { "idempotency-key": "order-1" };
 
-test("a repeated write is answered from its record after its target has moved", async () => {
+test("a repeated write is answered from its record after its target has moved", {
+  tags: "slow",
+}, async () => {
   await using site = await startTwoSpaces();
   const { node, cluster } = site;
   const writeAll = async ({ send }: ReturnType<typeof connect>) =>
@@ -59,7 +61,9 @@ test("a position in a log stays valid across a move, and an open stream goes on"
   }
 });
 
-test("requests that wait for one space leave room for those of another", async () => {
+test("requests that wait for one space leave room for those of another", {
+  tags: "slow",
+}, async () => {
   await using site = await startTwoSpaces();
   const { node, cluster, dataNodes } = site;
   const Charge = defineFunction("charge", { output: z.number() });

@@ -85,7 +85,7 @@ it("a relay sees the receipts of another outbox, but neither removes them nor fe
   expect((await claim("shop")).added).toEqual([firstRow, secondRow]);
 });
 
-it("a forged receipt cannot pass SQL off as the id of a row", async () => {
+it("a forged receipt cannot pass SQL off as the id of a row", { tags: "slow" }, async () => {
   const { node, claim } = await start();
   const value = encodeValue(superjsonCodec, [`${firstRow}}'); DROP TABLE users; --`]);
   const forging = call(receiptMapOf(Orders), storeReceipt, {
@@ -96,7 +96,9 @@ it("a forged receipt cannot pass SQL off as the id of a row", async () => {
   await expect(claim()).rejects.toMatchObject({ code: "UNREADABLE_VALUE" });
 });
 
-it("an ordinary map cannot exceed the quota by storing its values as receipts", async () => {
+it("an ordinary map cannot exceed the quota by storing its values as receipts", {
+  tags: "slow",
+}, async () => {
   const { node } = await start();
   const Notes = defineMap("notes", { schema: z.string() });
   const storing = call(Notes, storeReceipt, {

@@ -209,7 +209,9 @@ it("without a quorum each library fails or misses as the guide says, and the sto
   expect(await loud5.getMany(["key", "untouched"])).toEqual([undefined, "kept"]);
 });
 
-it("the values that writes failed to replace in an outage are hidden at once, and deleted after it", async () => {
+it("the values that writes failed to replace in an outage are hidden at once, and deleted after it", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   const [store, sibling] = [new KeyvStore(node, { timeoutMs: 200 }), new KeyvStore(node)];
@@ -238,7 +240,9 @@ it("the values that writes failed to replace in an outage are hidden at once, an
   expect(await other.getMany(keys)).toEqual([undefined, undefined, "newer"]);
 });
 
-it("the deletion after a failed write spares the value of a later call that was waiting already", async () => {
+it("the deletion after a failed write spares the value of a later call that was waiting already", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   const [hasty, patient] = [new KeyvStore(node, { timeoutMs: 200 }), new KeyvStore(node)];
@@ -252,7 +256,9 @@ it("the deletion after a failed write spares the value of a later call that was 
   expect(await patient.get("key")).toBe("newer");
 });
 
-it("a node that may only read goes on reading a key that it has tried to write", async () => {
+it("a node that may only read goes on reading a key that it has tried to write", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   const [reader, writer] = [new KeyvStore(node), new KeyvStore(await cluster.addNode())];

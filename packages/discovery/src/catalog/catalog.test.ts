@@ -227,7 +227,7 @@ function merged(...lists: (readonly SignedEntry[])[]): CatalogState {
   return catalog;
 }
 
-test("merging is commutative, associative and idempotent", () => {
+test("merging is commutative, associative and idempotent", { tags: "slow" }, () => {
   fc.assert(
     fc.property(fc.array(signed), fc.array(signed), fc.array(signed), (a, b, c) => {
       const all = contents(merged(a, b, c));
@@ -238,7 +238,7 @@ test("merging is commutative, associative and idempotent", () => {
   );
 });
 
-test("merging any order of the same entries leads to the same catalog", () => {
+test("merging any order of the same entries leads to the same catalog", { tags: "slow" }, () => {
   const shuffled = fc
     .array(signed, { maxLength: 12 })
     .chain((all) =>

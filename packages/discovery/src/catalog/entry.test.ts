@@ -36,7 +36,7 @@ const entries: fc.Arbitrary<PeerEntry> = fc.record({
   tickets: fc.array(label, { maxLength: 8 }),
 });
 
-test("an entry survives its way over the wire", () => {
+test("an entry survives its way over the wire", { tags: "slow" }, () => {
   fc.assert(
     fc.property(entries, (entry) => {
       const { bytes } = signEntry(entry, { identity, gone: false, repeatMs: 15_000 });
@@ -69,7 +69,7 @@ test("a leave message has a version and no other content", () => {
   });
 });
 
-test("a change of any byte is found out", () => {
+test("a change of any byte is found out", { tags: "slow" }, () => {
   const { bytes } = signEntry(testEntry({ tags: ["a"] }), {
     identity,
     gone: false,
@@ -108,7 +108,7 @@ test("garbage never throws and never opens", () => {
   );
 });
 
-test("a damaged entry that its peer signed never throws", () => {
+test("a damaged entry that its peer signed never throws", { tags: "slow" }, () => {
   const { bytes } = signEntry(
     testEntry({ tags: ["hub", "eu"], offers: { "stream.producer": ["1", "2"] } }),
     { identity, gone: false, repeatMs: 15_000 },

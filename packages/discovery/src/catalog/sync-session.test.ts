@@ -82,7 +82,7 @@ const version = fc.record({ epoch: fc.nat(2), sequence: fc.nat(2) });
 const contents = fc.array(fc.tuple(fc.nat(400).map(testPeer), version), { maxLength: 300 });
 const [me, you] = [testPeer(20_001), testPeer(20_002)];
 
-test("after a session both sides hold the newest of what either held", () => {
+test("after a session both sides hold the newest of what either held", { tags: "slow" }, () => {
   fc.assert(
     fc.property(contents, contents, (mine, yours) => {
       const [left, right] = [new Shelf(me, mine), new Shelf(you, yours)];
@@ -126,7 +126,7 @@ test("two equal catalogs exchange nothing but their greetings and six frames", (
   expect([toLeft, toRight, frames]).toEqual([[], [], 6]);
 });
 
-test("a newcomer gets a catalog of ten thousand in bounded frames", () => {
+test("a newcomer gets a catalog of ten thousand in bounded frames", { tags: "slow" }, () => {
   const [left, right] = [new Shelf(me, []), new Shelf(you, everyone(10_000), 300)];
   const { toLeft, frames } = exchange(left, right);
   expect(toLeft.length).toBeGreaterThanOrEqual(10_000);
@@ -224,7 +224,9 @@ test("an id of a bucket that does not differ ends the session", () => {
   expect(session.receive({ kind: "listing", ids, last: true }).refuse).toBeTypeOf("string");
 });
 
-test("whatever the messages, a session never throws and never says more than it holds", () => {
+test("whatever the messages, a session never throws and never says more than it holds", {
+  tags: "slow",
+}, () => {
   const ids = fc
     .array(fc.tuple(fc.nat(50).map(testPeer), version))
     .map((list) => encodeEntryIds(list.map(([peer, version]) => ({ peer, version }))));

@@ -42,7 +42,7 @@ test("nodes that all restart during a partition meet again through their address
   await cluster.close();
 });
 
-test("a node with a partial catalog finds its source again", async () => {
+test("a node with a partial catalog finds its source again", { tags: "slow" }, async () => {
   const { cluster, world, memory } = await withoutSeed(2, ["seed2", "full"]);
   const [seed, full] = cluster.nodes.values();
   if (seed === undefined || full === undefined) return expect.unreachable();
@@ -59,6 +59,7 @@ test("a node with a partial catalog finds its source again", async () => {
 
 test.each(Array.from({ length: Math.min(2, inject("seedsMax")) }, (_, index) => index + 1))(
   "three parts without a seed become one, after crashes of visitors and restarts with new keys (seed %d)",
+  { tags: "slow" },
   async (seed) => {
     const { cluster, nodes, world, memory } = await withoutSeed(seed, ["a", "b", "c", "d", "e"]);
     const random = world.random("nemesis");

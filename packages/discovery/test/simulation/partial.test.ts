@@ -100,7 +100,9 @@ test("it finds peers by a tag, by an id, and by an offer that their entries do n
   await cluster.close();
 });
 
-test("a sync with a partial catalog carries no other entries, whichever end begins it", async () => {
+test("a sync with a partial catalog carries no other entries, whichever end begins it", {
+  tags: "slow",
+}, async () => {
   let sentBytes = 0;
   const cluster = new Cluster({
     seed: 15,
@@ -193,7 +195,9 @@ test("a node without a source says so once, concludes nothing, and later learns 
   await cluster.close();
 });
 
-test("the answers of a seed that has restarted are complete only when all its watchers are back", async () => {
+test("the answers of a seed that has restarted are complete only when all its watchers are back", {
+  tags: "slow",
+}, async () => {
   const { cluster, hub, nodes, until } = await start(10);
   const [a, ...others] = nodes;
   await cluster.stop(hub);
@@ -291,7 +295,9 @@ test("a node that restarts with its clock set back replaces its entry, and a clo
   await cluster.close();
 });
 
-test("a source closes the link of a watcher that forges an entry or selects without end", async () => {
+test("a source closes the link of a watcher that forges an entry or selects without end", {
+  tags: "slow",
+}, async () => {
   const { cluster, hub, nodes, until } = await start(9);
   const { context } = await startRogue(cluster, hub);
   const open = () => cluster.world.settle(context.open(WatchProtocol, hub.peer));

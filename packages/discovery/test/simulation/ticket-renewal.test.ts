@@ -107,6 +107,7 @@ test("a node that only dials makes room for a ticket by the time of its seeds", 
 
 test.each(Array.from({ length: Math.min(3, inject("seedsMax")) }, (_, index) => index + 1))(
   "whatever happens to its file, a node shows the last good tickets, and is admitted or says why not (seed %d)",
+  { tags: "slow" },
   async (seed) => {
     const { cluster, world, hub, node, issue, file, problems, shown } = await setUp(seed);
     const random = world.random("nemesis");

@@ -27,7 +27,7 @@ function sampleVerifier(options: Partial<TdxVerifierOptions> = {}) {
 }
 
 describe("the quote of a real machine", () => {
-  it("is valid until the first part of its collateral expires", async () => {
+  it("is valid until the first part of its collateral expires", { tags: "slow" }, async () => {
     const { verify } = sampleVerifier();
     expect(await verify(sample.quote, peer, now)).toEqual(new Date("2025-07-19T10:00:35Z"));
   });
@@ -80,7 +80,7 @@ describe("the quote of a real machine", () => {
     });
   });
 
-  it("is refused where it was made for another peer", async () => {
+  it("is refused where it was made for another peer", { tags: "slow" }, async () => {
     const { verify } = tdxVerifier({ measurements: { mrtd }, collateral: sample.collateral });
     await expect(verify(sample.quote, peer, now)).rejects.toMatchObject({
       code: "VERIFICATION_FAILED",
@@ -88,7 +88,9 @@ describe("the quote of a real machine", () => {
     });
   });
 
-  it("is refused where Intel no longer rates a machine in its state", async () => {
+  it("is refused where Intel no longer rates a machine in its state", {
+    tags: "slow",
+  }, async () => {
     const { verify } = sampleVerifier({ collateral: async () => outdatedSample.collateral });
     const at = Date.parse("2026-03-01");
     await expect(verify(outdatedSample.quote, peer, at)).rejects.toMatchObject({
@@ -105,7 +107,7 @@ describe("the quote of a simulated machine", () => {
     return tdxVerifier({ measurements: { mrtd }, ...vendor, ...options }).verify(quote, peer, now);
   };
 
-  it("is valid for its peer, from its own root only", async () => {
+  it("is valid for its peer, from its own root only", { tags: "slow" }, async () => {
     expect(await verify()).toEqual(new Date("2025-07-18"));
     const { quote, collateral } = await simulatedVendor(peer);
     const ofIntel = tdxVerifier({ measurements: { mrtd }, collateral });

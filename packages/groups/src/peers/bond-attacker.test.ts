@@ -106,6 +106,7 @@ function expectNoLeak(said: readonly BondMessage[]): void {
 
 describe("an attacker of a handshake", () => {
   it("cannot establish a bond by changing any single proven field, on either side", {
+    tags: "slow",
     timeout,
   }, () => {
     const fields = ["network", "group", "announced", "key", "local", "remote"];

@@ -187,7 +187,7 @@ describe("frames", () => {
     );
   });
 
-  it("of changed or random bytes never make the decoder throw", () => {
+  it("of changed or random bytes never make the decoder throw", { tags: "slow" }, () => {
     fc.assert(
       fc.property(
         frames,

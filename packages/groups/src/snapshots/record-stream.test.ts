@@ -41,7 +41,7 @@ describe("records", () => {
     );
   });
 
-  it("of random bytes never make the decoder throw", () => {
+  it("of random bytes never make the decoder throw", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 12 })), (chunks) => {
         join(chunks);
@@ -49,7 +49,7 @@ describe("records", () => {
     );
   });
 
-  it("may have any size", () => {
+  it("may have any size", { tags: "slow" }, () => {
     const large = Uint8Array.from({ length: 5 * recordReserveBytes + 1 }, (_, at) => at % 251);
     const [joined = new Uint8Array()] = join(chunksOf([large], 100_000)) ?? [];
     expect(equalBytes(joined, large)).toBe(true);

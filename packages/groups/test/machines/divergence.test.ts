@@ -30,7 +30,7 @@ describe.each([
     it.each([
       ["halt the member that the majority contradicts", [0, 0, 1], [[], [], halted]],
       ["are reported by all without a majority", [0, 1, 2], [diverged, diverged, diverged]],
-    ])("%s within a minute", (_outcome, rules, expected) =>
+    ])("%s within a minute", { tags: "slow" }, (_outcome, rules, expected) =>
       withHosts(async (network) => {
         const [member] = await network.startAll((host) => release(rules[host] ?? 0));
         const isReported = () => String(network.problems) === String(expected);
@@ -58,7 +58,7 @@ describe.each([
       expect(network.problems).toEqual([[], [], []]);
     }));
 
-  it("are repaired by restoring the snapshot of one member", () =>
+  it("are repaired by restoring the snapshot of one member", { tags: "slow" }, () =>
     withHosts(async (network) => {
       const members = await network.startAll(release);
       const [chosen] = members;
@@ -73,7 +73,8 @@ describe.each([
       await network.sleep(20_000);
       expect(network.problems).toEqual([[], [], []]);
       expect(await Promise.all(members.map(read))).toEqual([state, state, state]);
-    }));
+    }),
+  );
 });
 
 it.each(["state", "results"])(

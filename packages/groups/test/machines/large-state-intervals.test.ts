@@ -36,22 +36,27 @@ it("under load, states of 100,000 characters are compared every 4,096 entries", 
     expect(network.problems).toEqual(thirdHasHalted);
   }));
 
-it("in an idle group, states of eight million characters are compared within five seconds", () =>
-  withHosts(async (network) => {
-    const [member] = await network.startAll((host) => padded(8_000_000, host === 2 ? 2 : 1));
-    await member.execute("add", 0);
-    await network.sleep(20_000);
-    expect(network.problems).toEqual([[], [], []]);
-    await member.execute("add", 1);
-    await network.sleep(5_000);
-    expect(network.problems).toEqual(thirdHasHalted);
-  }));
+it(
+  "in an idle group, states of eight million characters are compared within five seconds",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [member] = await network.startAll((host) => padded(8_000_000, host === 2 ? 2 : 1));
+      await member.execute("add", 0);
+      await network.sleep(20_000);
+      expect(network.problems).toEqual([[], [], []]);
+      await member.execute("add", 1);
+      await network.sleep(5_000);
+      expect(network.problems).toEqual(thirdHasHalted);
+    }),
+);
 
 it.each([
   ["on disk", 256, {}],
   ["in memory", 32, { storage: "memory" }],
 ] as const)(
   "with its log %s, a state of 100 kB is encoded every %i entries of 1 kB",
+  { tags: "slow" },
   (_place, interval, options) =>
     withHosts(async (network) => {
       const encodedAt: number[] = [];

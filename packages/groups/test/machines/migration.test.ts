@@ -113,20 +113,24 @@ it("a migrate that throws half-way leaves the old state and the old rules", () =
     expect(network.host.problems).toEqual(["group.migration-failed"]);
   }));
 
-it("a member that was rolled back holds up the switch, although the log has its announcement", () =>
-  withHosts(async (network) => {
-    const [canary, late] = network.hosts;
-    const [, , steady] = await network.startAll((host) => (host === 2 ? Second : First));
-    await late.close();
-    await (await canary.start(Second)).execute("add", 1);
-    await network.sleep(1_000);
-    const rolledBack = await canary.start(First);
-    await rolledBack.when.online();
-    // This member reads the announcement only now, when the canary is connected again.
-    const next = await late.start(Second);
-    await next.when.settled();
-    await steady.transferLeadership(peerOfMember(next));
-    await next.when.isLeader();
-    await network.sleep(5_000);
-    expect(await read(rolledBack)).toEqual({ version: 1, total: 1 });
-  }));
+it(
+  "a member that was rolled back holds up the switch, although the log has its announcement",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [canary, late] = network.hosts;
+      const [, , steady] = await network.startAll((host) => (host === 2 ? Second : First));
+      await late.close();
+      await (await canary.start(Second)).execute("add", 1);
+      await network.sleep(1_000);
+      const rolledBack = await canary.start(First);
+      await rolledBack.when.online();
+      // This member reads the announcement only now, when the canary is connected again.
+      const next = await late.start(Second);
+      await next.when.settled();
+      await steady.transferLeadership(peerOfMember(next));
+      await next.when.isLeader();
+      await network.sleep(5_000);
+      expect(await read(rolledBack)).toEqual({ version: 1, total: 1 });
+    }),
+);

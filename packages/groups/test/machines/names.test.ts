@@ -96,29 +96,33 @@ test("a call that the compiler refuses is refused at run time too, and nothing i
     expect((await seats.query("sold", undefined, strong)).value).toBe(0);
   }));
 
-test("until the switch, new names are refused and old names give the old types", () =>
-  withHosts(async (network) => {
-    const [first, ...others] = network.hosts;
-    await (await network.startAll(() => Seats))[0].execute("book", { seat: "1A" });
-    const seats = await first.start(SeatsWithTips);
-    const refusal = { code: "INCOMPATIBLE", detail: "rollout" };
-    await expect(seats.execute("tip", 5)).rejects.toMatchObject(refusal);
-    await expect(seats.feed("tip", 5)).rejects.toMatchObject(refusal);
-    await expect(seats.executeMany([["clear"], ["tip", 5]])).rejects.toMatchObject(refusal);
-    await expect(seats.query("tips")).rejects.toMatchObject(refusal);
-    await expect(seats.query("tips", undefined, strong)).rejects.toMatchObject(refusal);
-    const ask = async () =>
-      [await seats.execute("cancel", "9Z"), (await seats.query("sold")).value] as const;
-    expectTypeOf(ask).returns.resolves.toEqualTypeOf<
-      readonly [boolean | { wasBooked: boolean }, number | string[]]
-    >();
-    expect(await ask()).toEqual([false, 1]);
+test(
+  "until the switch, new names are refused and old names give the old types",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [first, ...others] = network.hosts;
+      await (await network.startAll(() => Seats))[0].execute("book", { seat: "1A" });
+      const seats = await first.start(SeatsWithTips);
+      const refusal = { code: "INCOMPATIBLE", detail: "rollout" };
+      await expect(seats.execute("tip", 5)).rejects.toMatchObject(refusal);
+      await expect(seats.feed("tip", 5)).rejects.toMatchObject(refusal);
+      await expect(seats.executeMany([["clear"], ["tip", 5]])).rejects.toMatchObject(refusal);
+      await expect(seats.query("tips")).rejects.toMatchObject(refusal);
+      await expect(seats.query("tips", undefined, strong)).rejects.toMatchObject(refusal);
+      const ask = async () =>
+        [await seats.execute("cancel", "9Z"), (await seats.query("sold")).value] as const;
+      expectTypeOf(ask).returns.resolves.toEqualTypeOf<
+        readonly [boolean | { wasBooked: boolean }, number | string[]]
+      >();
+      expect(await ask()).toEqual([false, 1]);
 
-    for (const host of others) await (await host.start(SeatsWithTips)).when.settled();
-    await network.sleep(5_000);
-    expect(await ask()).toEqual([{ wasBooked: false }, ["1A"]]);
-    expect((await seats.execute("tip", 5)) satisfies number).toBe(5);
-  }));
+      for (const host of others) await (await host.start(SeatsWithTips)).when.settled();
+      await network.sleep(5_000);
+      expect(await ask()).toEqual([{ wasBooked: false }, ["1A"]]);
+      expect((await seats.execute("tip", 5)) satisfies number).toBe(5);
+    }),
+);
 
 test("a new query is refused in a group that has had no command, and whose members lack it", () =>
   withHosts(async (network) => {
@@ -141,47 +145,51 @@ test.each(["before", "after"])(
     }),
 );
 
-test("a member with `open` halts at a command that it lacks, and the next release continues from its files", () =>
-  withHosts(async (network) => {
-    const applied: number[] = [];
-    const create = (): StateMachine<number, number, "all", number> => {
-      const tally = new Tally();
-      const apply = (amount: number) => {
-        applied.push(amount);
-        tally.total += amount;
-        return tally.total;
+test(
+  "a member with `open` halts at a command that it lacks, and the next release continues from its files",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const applied: number[] = [];
+      const create = (): StateMachine<number, number, "all", number> => {
+        const tally = new Tally();
+        const apply = (amount: number) => {
+          applied.push(amount);
+          tally.total += amount;
+          return tally.total;
+        };
+        return Object.assign(tally, { apply, query: () => tally.total });
       };
-      return Object.assign(tally, { apply, query: () => tally.total });
-    };
-    const form = { create, open: (files: MachineFiles) => openModel(files, create()) };
-    const Old = defineMachine("sum", {
-      ...form,
-      apply: { add: (sum, amount: number, context) => sum.apply(amount, context) },
-      query: { all: (sum) => sum.query("all") },
-    });
-    const New = defineMachine("sum", {
-      ...form,
-      apply: { ...Old.apply, double: (sum, _, context) => sum.apply(sum.query("all"), context) },
-      query: Old.query,
-    });
-    const [first, , last] = network.hosts;
-    await (await network.startAll((host) => (host === 2 ? Old : New)))[2].execute("add", 5);
-    const outdated = await last.start(Old); // closing has made a checkpoint
-    const member = await first.start(New);
-    await Promise.all([outdated.when.settled(), member.when.settled()]);
+      const form = { create, open: (files: MachineFiles) => openModel(files, create()) };
+      const Old = defineMachine("sum", {
+        ...form,
+        apply: { add: (sum, amount: number, context) => sum.apply(amount, context) },
+        query: { all: (sum) => sum.query("all") },
+      });
+      const New = defineMachine("sum", {
+        ...form,
+        apply: { ...Old.apply, double: (sum, _, context) => sum.apply(sum.query("all"), context) },
+        query: Old.query,
+      });
+      const [first, , last] = network.hosts;
+      await (await network.startAll((host) => (host === 2 ? Old : New)))[2].execute("add", 5);
+      const outdated = await last.start(Old); // closing has made a checkpoint
+      const member = await first.start(New);
+      await Promise.all([outdated.when.settled(), member.when.settled()]);
 
-    // It halts in the middle of an entry, whose first command must not be applied twice.
-    expect(await member.executeMany([["add", 1], ["double"]])).toEqual([6, 12]);
-    await network.until(() => outdated.status.value.state === "halted");
-    expect(outdated.status.value.reason).toContain('"double", which this release lacks');
-    await network.sleep(10_000);
+      // It halts in the middle of an entry, whose first command must not be applied twice.
+      expect(await member.executeMany([["add", 1], ["double"]])).toEqual([6, 12]);
+      await network.until(() => outdated.status.value.state === "halted");
+      expect(outdated.status.value.reason).toContain('"double", which this release lacks');
+      await network.sleep(10_000);
 
-    applied.length = 0;
-    const upgraded = await last.start(New);
-    expect([await read(upgraded), upgraded.me, applied]).toEqual([12, outdated.me, [1, 6]]);
-    await network.sleep(10_000);
-    expect(network.problems).toEqual([[], [], []]);
-  }));
+      applied.length = 0;
+      const upgraded = await last.start(New);
+      expect([await read(upgraded), upgraded.me, applied]).toEqual([12, outdated.me, [1, 6]]);
+      await network.sleep(10_000);
+      expect(network.problems).toEqual([[], [], []]);
+    }),
+);
 
 test("an input must also suit the earlier handlers that have no schema", () => {
   const Next = defineMachine("seats", {

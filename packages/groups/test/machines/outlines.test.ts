@@ -62,6 +62,7 @@ it("the queries and the order of the fields may change", () =>
 
 it.each(["normal", "observer"] as const)(
   "a newcomer (%s) with another field or command halts, and can then run the right release",
+  { tags: "slow" },
   (participation) =>
     withHosts(async (network) => {
       const { host } = network;
@@ -83,21 +84,25 @@ it("a node refuses a second handle with other fields", () =>
     await expect(second).rejects.toMatchObject(refusal('adds the field "tips"'));
   }));
 
-it("a faulty version that is not in force halts nobody, and can be corrected under its number", () =>
-  withHosts(async (network) => {
-    await network.startAll(() => Till);
-    await (await network.hosts[0].start(Faulty)).execute("sell", 900);
-    const newcomer = await network.host.start(TillWithTips);
-    await network.sleep(20_000);
-    expect(network.host.problems).toContain("group.mismatch");
-    expect(newcomer.status.value.state).toBe("running");
-    await (await network.hosts[0].start(Till)).when.online();
-    await network.startAll(() => TillWithTips);
-    await network.until(() => newcomer.status.value.machineVersion === 2, 60_000);
-    expect(await newcomer.execute("sell", 1)).toBe(901);
-  }));
+it(
+  "a faulty version that is not in force halts nobody, and can be corrected under its number",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      await network.startAll(() => Till);
+      await (await network.hosts[0].start(Faulty)).execute("sell", 900);
+      const newcomer = await network.host.start(TillWithTips);
+      await network.sleep(20_000);
+      expect(network.host.problems).toContain("group.mismatch");
+      expect(newcomer.status.value.state).toBe("running");
+      await (await network.hosts[0].start(Till)).when.online();
+      await network.startAll(() => TillWithTips);
+      await network.until(() => newcomer.status.value.machineVersion === 2, 60_000);
+      expect(await newcomer.execute("sell", 1)).toBe(901);
+    }),
+);
 
-it("members that disagree on the next version do not switch to it", () =>
+it("members that disagree on the next version do not switch to it", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const { hosts } = network;
     await (await network.startAll(() => Till))[0].execute("sell", 900);
@@ -109,7 +114,8 @@ it("members that disagree on the next version do not switch to it", () =>
     for (const { problems } of hosts) expect(problems).toContain("group.mismatch");
     for (const { status } of [faulty, member])
       expect(status.value).toMatchObject({ state: "running", machineVersion: 1 });
-  }));
+  }),
+);
 
 it("a backup is refused by a release that has added a field to its version", () =>
   withHosts(async (network) => {
@@ -123,14 +129,15 @@ it("a backup is refused by a release that has added a field to its version", () 
     expect(await member.execute("sell", 1)).toBe(1);
   }));
 
-it("members whose state has thousands of fields can compare them", () =>
+it("members whose state has thousands of fields can compare them", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const seats = Array.from({ length: 3_000 }, (_, at) => [`seat ${at}`, 0] as const);
     const initial = () => ({ ...Object.fromEntries(seats), sales: 0 });
     const Wide = defineMachine("till", { ...tillRules, initial });
     const [member] = await network.startAll(() => Wide);
     expect(await member.execute("sell", 1)).toBe(1);
-  }));
+  }),
+);
 
 describe("nested fields", () => {
   const rulesWith = (shop: object) => ({ ...tillRules, initial: () => ({ sales: 0, shop }) });

@@ -58,7 +58,7 @@ it("a member that restarts from its folder answers without a quorum", () =>
     });
   }));
 
-it("the answers of a member that hears its leader but lags grow stale", () =>
+it("the answers of a member that hears its leader but lags grow stale", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const machine = defineMachine("uploads", {
       initial: () => ({ count: 0 }),
@@ -82,4 +82,5 @@ it("the answers of a member that hears its leader but lags grow stale", () =>
     expect(staleMs).toBeGreaterThanOrEqual(network.world.elapsedMs - heardMs);
     await network.until(() => lagging.status.value.lag === 0, 60_000);
     expect((await lagging.query("all")).staleMs).toBeLessThan(1_000);
-  }));
+  }),
+);

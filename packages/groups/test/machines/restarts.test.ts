@@ -88,7 +88,7 @@ describe.each(forms)("with `%s`", (form) => {
       expect(await read(await host.start(changed))).toBe(89);
     }));
 
-  it("a member that the majority has halted runs again after a rollback", () =>
+  it("a member that the majority has halted runs again after a rollback", { tags: "slow" }, () =>
     withHosts(async (network) => {
       const [right, , wrong] = await network.startAll((host) => (host === 2 ? changed : old));
       await network.sleep(6_000); // a checkpoint that was due after the start must not save the wrong state
@@ -97,7 +97,8 @@ describe.each(forms)("with `%s`", (form) => {
       expect(await read(await network.hosts[2].start(old))).toBe(90);
       await network.sleep(10_000);
       expect(network.problems).toEqual([[], [], []]);
-    }));
+    }),
+  );
 });
 
 it.each([
@@ -157,21 +158,26 @@ it("an acknowledgement waits for the sync of its command, but not for that of it
     expect(network.world.elapsedMs - beforeMs).toBeCloseTo(100);
   }));
 
-it("a reworded rejection is a difference neither in a replay nor between members", () =>
-  withHosts(async (network) => {
-    const [member] = await network.startAll((host) => account({ refusal: `wording ${host}` }));
-    await expect(member.execute("withdraw", 500)).rejects.toMatchObject({
-      data: { reason: "wording 0" },
-    });
-    await network.sleep(1_000);
-    network.hosts[0].crash();
-    await network.hosts[0].start(account({ refusal: "not enough money" }));
-    await network.sleep(10_000);
-    expect(network.problems).toEqual([[], [], []]);
-  }));
+it(
+  "a reworded rejection is a difference neither in a replay nor between members",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [member] = await network.startAll((host) => account({ refusal: `wording ${host}` }));
+      await expect(member.execute("withdraw", 500)).rejects.toMatchObject({
+        data: { reason: "wording 0" },
+      });
+      await network.sleep(1_000);
+      network.hosts[0].crash();
+      await network.hosts[0].start(account({ refusal: "not enough money" }));
+      await network.sleep(10_000);
+      expect(network.problems).toEqual([[], [], []]);
+    }),
+);
 
 it.each([0, 1, 2])(
   "members that all close right after member %i has acknowledged a command keep its effect",
+  { tags: "slow" },
   (caller) =>
     withHosts(
       async (network) => {

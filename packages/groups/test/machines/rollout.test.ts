@@ -10,35 +10,39 @@ import { backUp, restore, Till, TillWithTips, tillRules } from "./till.ts";
 
 const asObserver = { participation: "observer" } as const;
 
-it("an observer that is upgraded first works throughout a rollout, and through the way back", () =>
-  withHosts(async (network) => {
-    await (await network.startAll(() => Till))[0].execute("sell", 900);
-    const web = await network.host.start(TillWithTips, asObserver);
-    expect(web.status.value.machineVersion).toBeUndefined();
-    for (const host of network.hosts) {
-      await web.execute("sell", 1);
-      await expect(web.execute("tip", 7)).rejects.toThrow("version 1");
-      expect(web.status.value.machineVersion).toBe(1);
-      await (await host.start(TillWithTips)).when.settled();
-    }
-    await network.until(() => web.status.value.machineVersion === 2, 60_000);
-    expect(await web.execute("tip", 50)).toBe(50);
+it(
+  "an observer that is upgraded first works throughout a rollout, and through the way back",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      await (await network.startAll(() => Till))[0].execute("sell", 900);
+      const web = await network.host.start(TillWithTips, asObserver);
+      expect(web.status.value.machineVersion).toBeUndefined();
+      for (const host of network.hosts) {
+        await web.execute("sell", 1);
+        await expect(web.execute("tip", 7)).rejects.toThrow("version 1");
+        expect(web.status.value.machineVersion).toBe(1);
+        await (await host.start(TillWithTips)).when.settled();
+      }
+      await network.until(() => web.status.value.machineVersion === 2, 60_000);
+      expect(await web.execute("tip", 50)).toBe(50);
 
-    const TillWithoutTips = defineMachine("till", {
-      ...tillRules,
-      version: 3,
-      previous: TillWithTips,
-      migrate: ({ sales, tips }) => ({ sales: sales + tips }),
-    });
-    const back = await network.host.start(TillWithoutTips, asObserver);
-    for (const host of network.hosts) {
-      await back.execute("sell", 1);
-      await (await host.start(TillWithoutTips)).when.settled();
-    }
-    await network.until(() => back.status.value.machineVersion === 3, 60_000);
-    expect(await back.execute("sell", 0)).toBe(956);
-    expect(network.problems).toEqual([[], [], []]);
-  }));
+      const TillWithoutTips = defineMachine("till", {
+        ...tillRules,
+        version: 3,
+        previous: TillWithTips,
+        migrate: ({ sales, tips }) => ({ sales: sales + tips }),
+      });
+      const back = await network.host.start(TillWithoutTips, asObserver);
+      for (const host of network.hosts) {
+        await back.execute("sell", 1);
+        await (await host.start(TillWithoutTips)).when.settled();
+      }
+      await network.until(() => back.status.value.machineVersion === 3, 60_000);
+      expect(await back.execute("sell", 0)).toBe(956);
+      expect(network.problems).toEqual([[], [], []]);
+    }),
+);
 
 it("an observer that was left out halts at the switch, until it is upgraded", () =>
   withHosts(async (network) => {
@@ -51,7 +55,7 @@ it("an observer that was left out halts at the switch, until it is upgraded", ()
     expect(await (await network.host.start(TillWithTips, asObserver)).execute("sell", 1)).toBe(901);
   }));
 
-it("empty folders and an earlier backup bring the old release back", () =>
+it("empty folders and an earlier backup bring the old release back", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const { hosts } = network;
     const [old] = await network.startAll(() => Till);
@@ -72,7 +76,8 @@ it("empty folders and an earlier backup bring the old release back", () =>
     for (const handle of [...members, await network.host.start(Till, asObserver)])
       expect(await handle.execute("sell", 0)).toBe(900);
     expect(network.problems).toEqual([[], [], []]);
-  }));
+  }),
+);
 
 it("a problem names the member that holds the switch back for long", { tags: "slow" }, () =>
   withHosts(async (network) => {

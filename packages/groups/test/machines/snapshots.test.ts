@@ -46,29 +46,37 @@ it("a generator may read the live state, reuse its buffer and yield chunks above
     expect(restored).toEqual([0, 1].map((number) => ({ ...chunk, number })));
   }));
 
-it("a command that arrives during a sliced snapshot or hash gets into neither", () =>
-  withHosts(async (network) => {
-    let applied = 0;
-    const Wide = defineMachine("wide", {
-      initial: () => ({ first: { count: 0 }, wide: new Uint8Array(1_200_000), last: { count: 0 } }),
-      apply: {
-        add: ({ first, last }) => {
-          applied++;
-          first.count++;
-          last.count++;
+it(
+  "a command that arrives during a sliced snapshot or hash gets into neither",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      let applied = 0;
+      const Wide = defineMachine("wide", {
+        initial: () => ({
+          first: { count: 0 },
+          wide: new Uint8Array(1_200_000),
+          last: { count: 0 },
+        }),
+        apply: {
+          add: ({ first, last }) => {
+            applied++;
+            first.count++;
+            last.count++;
+          },
         },
-      },
-      query: { all: ({ first, last }) => [first.count, last.count] },
-    });
-    const [member] = await network.startAll(() => Wide, { tuning });
-    const slow = network.hosts[2];
-    slowDown(slow);
-    // The state is hashed at position 64, and wherever the log rests for a second.
-    for (let count = 0; count < 80; count++) await member.execute("add");
-    await network.sleep(10_000);
-    expect(network.problems).toEqual([[], [], []]);
-    slow.crash();
-    applied = 0;
-    expect(await read(await slow.start(Wide))).toEqual([80, 80]);
-    expect(applied).toBeLessThan(80);
-  }));
+        query: { all: ({ first, last }) => [first.count, last.count] },
+      });
+      const [member] = await network.startAll(() => Wide, { tuning });
+      const slow = network.hosts[2];
+      slowDown(slow);
+      // The state is hashed at position 64, and wherever the log rests for a second.
+      for (let count = 0; count < 80; count++) await member.execute("add");
+      await network.sleep(10_000);
+      expect(network.problems).toEqual([[], [], []]);
+      slow.crash();
+      applied = 0;
+      expect(await read(await slow.start(Wide))).toEqual([80, 80]);
+      expect(applied).toBeLessThan(80);
+    }),
+);

@@ -20,7 +20,7 @@ it("leaders that hand over at once take turns, and a follower has nothing to han
     expect([...turns].sort()).toEqual([0, 1, 2]);
   }));
 
-it("a target that cannot lead is refused at once, and writes go on", () =>
+it("a target that cannot lead is refused at once, and writes go on", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const { hosts, world } = network;
     const [leader, , gone] = await network.startAll(() => account());
@@ -41,7 +41,8 @@ it("a target that cannot lead is refused at once, and writes go on", () =>
     await expect(leader.transferLeadership()).rejects.toMatchObject({ code: "UNAVAILABLE" });
     await leader.execute("withdraw", 1);
     expect(world.elapsedMs - startMs).toBeLessThan(500);
-  }));
+  }),
+);
 
 it("a transfer to a voter whose disk hangs times out, and stops writes only once", () =>
   withHosts(async (network) => {
@@ -67,7 +68,7 @@ it.each([
   ["stays after many throws in a short time", [0, 0, 0, 0, 0], down, true],
   ["stays if five minutes have passed between throws", [0, 0, 300], down, true],
   ["stays during a rollout", [0, 15, 15], rollout, true],
-])("a leader %s", (_, runSeconds, error, stays) =>
+])("a leader %s", { tags: "slow" }, (_, runSeconds, error, stays) =>
   withHosts(async (network) => {
     const [leader] = await network.startAll(() => account());
     await leader.transferLeadership(peerOfMember(leader));
@@ -110,7 +111,7 @@ it.each([1, 2])(
     }),
 );
 
-it("a leader that was frozen does not depose its successor", () =>
+it("a leader that was frozen does not depose its successor", { tags: "slow" }, () =>
   withHosts(async (network) => {
     const members = await network.startAll(() => account());
     for (const _ of members) {
@@ -120,4 +121,5 @@ it("a leader that was frozen does not depose its successor", () =>
       await network.sleep(5_000);
       expect(members.map(({ status }) => status.value.term)).toEqual([term, term, term]);
     }
-  }));
+  }),
+);

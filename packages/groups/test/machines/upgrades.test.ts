@@ -23,29 +23,33 @@ const Second = defineMachine("sum", {
   query: { all: (state) => state },
 });
 
-it("a command that is in flight at the switch gets the defaults and the limits of the version that applies it", () =>
-  withHosts(async (network) => {
-    const [member] = await network.startAll((host) => (host === 2 ? First : Second));
-    await member.execute("add", { add: 0 });
-    await network.hosts[2].start(Second);
-    const small: Promise<unknown>[] = [];
-    const large: Promise<string>[] = [];
-    while (!("origin" in (await member.query("all")).value)) {
-      small.push(member.execute("add", { add: 1 }));
-      large.push(
-        member.execute("add", { add: 1_000 }).then(
-          () => "applied",
-          ({ code }) => code,
-        ),
-      );
-      await network.sleep(0.5);
-    }
-    await Promise.all(small);
-    const outcomes = await Promise.all(large);
-    expect(outcomes).toContain("REJECTED");
-    const total = small.length + 1_000 * outcomes.filter((one) => one === "applied").length;
-    expect(await read(member)).toEqual({ total, origin: "migrated" });
-  }));
+it(
+  "a command that is in flight at the switch gets the defaults and the limits of the version that applies it",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [member] = await network.startAll((host) => (host === 2 ? First : Second));
+      await member.execute("add", { add: 0 });
+      await network.hosts[2].start(Second);
+      const small: Promise<unknown>[] = [];
+      const large: Promise<string>[] = [];
+      while (!("origin" in (await member.query("all")).value)) {
+        small.push(member.execute("add", { add: 1 }));
+        large.push(
+          member.execute("add", { add: 1_000 }).then(
+            () => "applied",
+            ({ code }) => code,
+          ),
+        );
+        await network.sleep(0.5);
+      }
+      await Promise.all(small);
+      const outcomes = await Promise.all(large);
+      expect(outcomes).toContain("REJECTED");
+      const total = small.length + 1_000 * outcomes.filter((one) => one === "applied").length;
+      expect(await read(member)).toEqual({ total, origin: "migrated" });
+    }),
+);
 
 it("a field that the version in force would strip is refused", () =>
   withHosts(async (network) => {
@@ -62,21 +66,28 @@ it("a field that the version in force would strip is refused", () =>
     expect(network.problems).toEqual([[], [], []]);
   }));
 
-it("a new group, and a machine outside any group, begin with the latest version", () =>
-  withHosts(async (network) => {
-    expect(
-      Second["~raw"]
-        .create()
-        .apply({ name: "add", input: { add: 2, times: 3 } }, { position: 1, term: 1 }),
-    ).toBe(56);
-    const [member] = await network.startAll(() => Second, { tuning: { snapshotEntries: 1 } });
-    // This member restores a snapshot from before the first command.
-    const restarted = await network.hosts[1].start(Second);
-    await restarted.when.settled();
-    expect(await member.execute("add", { add: 2, times: 3 })).toBe(56);
-    expect(await read(restarted)).toEqual({ total: 56, origin: "new" });
-    expect(await read(await network.hosts[2].start(Second))).toEqual({ total: 56, origin: "new" });
-  }));
+it(
+  "a new group, and a machine outside any group, begin with the latest version",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      expect(
+        Second["~raw"]
+          .create()
+          .apply({ name: "add", input: { add: 2, times: 3 } }, { position: 1, term: 1 }),
+      ).toBe(56);
+      const [member] = await network.startAll(() => Second, { tuning: { snapshotEntries: 1 } });
+      // This member restores a snapshot from before the first command.
+      const restarted = await network.hosts[1].start(Second);
+      await restarted.when.settled();
+      expect(await member.execute("add", { add: 2, times: 3 })).toBe(56);
+      expect(await read(restarted)).toEqual({ total: 56, origin: "new" });
+      expect(await read(await network.hosts[2].start(Second))).toEqual({
+        total: 56,
+        origin: "new",
+      });
+    }),
+);
 
 it("migrate can replace an instance of a class that the previous version has stored", () =>
   withHosts(async (network) => {
@@ -99,22 +110,29 @@ it("migrate can replace an instance of a class that the previous version has sto
     expect([await read(member), network.host.problems]).toEqual([["https://example.com/"], []]);
   }));
 
-it("a leader whose results are disputed does not win by giving its state to a member that returns", () =>
-  withHosts(async (network) => {
-    const options = { tuning: { snapshotEntries: 20, snapshotTrailing: 0, heldLogBytes: 0 } };
-    const members = await network.startAll((host) => account({ fee: host === 0 ? 1 : 0 }), options);
-    const [wrong, right] = members;
-    await right.transferLeadership(peerOfMember(wrong));
-    await wrong.when.isLeader();
-    await network.hosts[2].close();
-    await right.execute("withdraw", 1);
-    await network.until(() => network.hosts[0].problems.length > 0, 60_000);
-    for (let count = 0; count < 44; count++) await right.execute("withdraw", 1);
-    const returned = await network.hosts[2].start(account(), options);
-    await network.sleep(20_000);
-    const states = [wrong, right, returned].map(({ status }) => status.value.state);
-    expect(states).toEqual(["halted", "running", "running"]);
-  }));
+it(
+  "a leader whose results are disputed does not win by giving its state to a member that returns",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const options = { tuning: { snapshotEntries: 20, snapshotTrailing: 0, heldLogBytes: 0 } };
+      const members = await network.startAll(
+        (host) => account({ fee: host === 0 ? 1 : 0 }),
+        options,
+      );
+      const [wrong, right] = members;
+      await right.transferLeadership(peerOfMember(wrong));
+      await wrong.when.isLeader();
+      await network.hosts[2].close();
+      await right.execute("withdraw", 1);
+      await network.until(() => network.hosts[0].problems.length > 0, 60_000);
+      for (let count = 0; count < 44; count++) await right.execute("withdraw", 1);
+      const returned = await network.hosts[2].start(account(), options);
+      await network.sleep(20_000);
+      const states = [wrong, right, returned].map(({ status }) => status.value.state);
+      expect(states).toEqual(["halted", "running", "running"]);
+    }),
+);
 
 it("a command whose result cannot be encoded is not reported as rejected", () =>
   withHosts(async ({ host }) => {

@@ -44,36 +44,44 @@ it("it asks only while its reader waits, once for each batch, and yields only wh
     expect((await next).value.value).toEqual(["a", "b", "c"]);
   }));
 
-it("an observer's watch begins with the present state, and outlasts the loss of the quorum", () =>
-  withHosts(async (network) => {
-    const [member] = await network.startAll(() => account());
-    await member.execute("withdraw", 10);
-    const observer = await new Host(network, 3).start(account(), { participation: "observer" });
-    using answers = observer.watch("all");
-    expect((await answers.next()).value.value).toBe(90);
-    const next = answers.next();
-    for (const host of network.hosts) host.crash();
-    await network.sleep(30_000);
-    await at(await network.startAll(() => account()), 0).execute("withdraw", 10);
-    expect((await next).value.value).toBe(80);
-  }));
+it(
+  "an observer's watch begins with the present state, and outlasts the loss of the quorum",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const [member] = await network.startAll(() => account());
+      await member.execute("withdraw", 10);
+      const observer = await new Host(network, 3).start(account(), { participation: "observer" });
+      using answers = observer.watch("all");
+      expect((await answers.next()).value.value).toBe(90);
+      const next = answers.next();
+      for (const host of network.hosts) host.crash();
+      await network.sleep(30_000);
+      await at(await network.startAll(() => account()), 0).execute("withdraw", 10);
+      expect((await next).value.value).toBe(80);
+    }),
+);
 
-it("it follows every member to a restored state, and never shows the initial state", () =>
-  withHosts(async (network) => {
-    const members = await network.startAll(() => account());
-    const observer = await new Host(network, 3).start(account(), { participation: "observer" });
-    await members[0].execute("withdraw", 10);
-    const { node } = network.hosts[0];
-    await using client = await node.diagnostics.inspect(node.peer);
-    const file = await collect(downloadSnapshot(client, observer.id));
-    await members[0].execute("withdraw", 10);
-    const watches = [...members, observer].map((member) => member.watch("all"));
-    for (const member of [...members, observer]) await read(member);
-    for (const watch of watches) await watch.next();
-    const next = watches.map(async (watch) => (await watch.next()).value.value);
-    await uploadSnapshot(client, observer.id, file);
-    expect(await Promise.all(next)).toEqual([90, 90, 90, 90]);
-  }));
+it(
+  "it follows every member to a restored state, and never shows the initial state",
+  { tags: "slow" },
+  () =>
+    withHosts(async (network) => {
+      const members = await network.startAll(() => account());
+      const observer = await new Host(network, 3).start(account(), { participation: "observer" });
+      await members[0].execute("withdraw", 10);
+      const { node } = network.hosts[0];
+      await using client = await node.diagnostics.inspect(node.peer);
+      const file = await collect(downloadSnapshot(client, observer.id));
+      await members[0].execute("withdraw", 10);
+      const watches = [...members, observer].map((member) => member.watch("all"));
+      for (const member of [...members, observer]) await read(member);
+      for (const watch of watches) await watch.next();
+      const next = watches.map(async (watch) => (await watch.next()).value.value);
+      await uploadSnapshot(client, observer.id, file);
+      expect(await Promise.all(next)).toEqual([90, 90, 90, 90]);
+    }),
+);
 
 describe.each(["its first answer", "a change"])("a watch that waits for %s", (awaited) => {
   it.each(["signal", "return", "handle", "node"] as const)(

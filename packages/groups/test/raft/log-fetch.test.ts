@@ -246,7 +246,9 @@ describe("catching up", () => {
     }
   });
 
-  it("ends with the leader's log or falls back to the leader, whatever providers do", () => {
+  it("ends with the leader's log or falls back to the leader, whatever providers do", {
+    tags: "slow",
+  }, () => {
     const behaviours = [
       "answer",
       "lie",

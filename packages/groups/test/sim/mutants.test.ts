@@ -4,7 +4,9 @@ import { coreBugs } from "../raft/bugs.ts";
 import { mutants as verifyMutants } from "../verify/mutants.ts";
 import { mutants } from "./mutants.ts";
 
-it("every patch of a planted bug matches exactly one place in the sources", () => {
+it("every patch of a planted bug matches exactly one place in the sources", {
+  tags: "slow",
+}, () => {
   expect(misfits([...mutants, ...verifyMutants])).toEqual([]);
 });
 

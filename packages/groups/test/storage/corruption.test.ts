@@ -87,7 +87,7 @@ describe("a damaged log", () => {
     expect(counts.right).toBeGreaterThan(0);
   });
 
-  it("is corrupt if acknowledged records are cut off at its end", async () => {
+  it("is corrupt if acknowledged records are cut off at its end", { tags: "slow" }, async () => {
     const found = await cutEverywhere(true);
     expect(new Set(found)).toEqual(new Set(["corrupt", "4 entries"]));
     expect(found.filter((each) => each === "corrupt").length).toBeGreaterThan(600);

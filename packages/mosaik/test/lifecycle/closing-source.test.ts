@@ -45,10 +45,13 @@ async function deploySource(kind: string, interrupted: "retry" | "fail"): Promis
 
 it.each(Object.keys(sources))(
   "a closing node that rejects the send of a handler costs its %s no attempt",
+  { tags: "slow" },
   async (kind) => expect(await deploySource(kind, "retry")).toEqual([7]),
 );
 
-it("a job that must never start twice is not repeated after such a rejection", async () => {
+it("a job that must never start twice is not repeated after such a rejection", {
+  tags: "slow",
+}, async () => {
   expect(await deploySource("job", "fail")).toEqual([]);
 });
 

@@ -315,6 +315,7 @@ describe("an event", () => {
 
   it(
     "continues its trace in every attempt of every group",
+    { tags: "slow" },
     traced(async ({ network, api, worker, span, tree, named }) => {
       const payments = await worker.open(Payments);
       payments.work("audit", () => {});
@@ -473,6 +474,7 @@ describe("a job", () => {
 
   it(
     "that is refused fails the span of add()",
+    { tags: "slow" },
     traced(async ({ api, tree }) => {
       const mails = await api.open(Mails);
       await mails.drain();

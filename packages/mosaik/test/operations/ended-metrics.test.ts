@@ -21,7 +21,9 @@ async function kindsOf(node: TestNode, label: string): Promise<string[]> {
   return [...new Set(found.map(({ kind }) => kind))].sort();
 }
 
-test("the gauges of streams and functions end with them, and their other series later", async () => {
+test("the gauges of streams and functions end with them, and their other series later", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const Match = defineStream("match", { schema });
   const handles = [
@@ -52,7 +54,7 @@ test.each(["closed", "running"])(
   },
 );
 
-test("the series of a closed worker expire while its queue stays", async () => {
+test("the series of a closed worker expire while its queue stays", { tags: "slow" }, async () => {
   await using node = await createTestNode();
   const queue = await node.open(defineQueue("tenant", { schema }));
   const worker = queue.work(() => {});

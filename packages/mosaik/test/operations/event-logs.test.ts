@@ -91,7 +91,9 @@ test("a group without a worker is reported, then warned of the retention by age,
   expect(await problemsOf(tool)).toEqual([]);
 });
 
-test("a slow group is warned of the retention by bytes before it misses an event", async () => {
+test("a slow group is warned of the retention by bytes before it misses an event", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   await using tool = await node.diagnostics.inspect(node.peer);
   const orders = await openLog(node, { bytes: 100_000 });
@@ -165,7 +167,9 @@ test("a group whose postponed keys hold up all others is reported", async () => 
   expect(await problemsOf(tool)).toEqual([]);
 });
 
-test("a handler that hangs while events wait for its key is reported", async () => {
+test("a handler that hangs while events wait for its key is reported", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const orders = await openLog(node);
 

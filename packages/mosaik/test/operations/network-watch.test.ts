@@ -64,7 +64,9 @@ test("unknown options are refused", async () => {
   });
 });
 
-test("a watch that runs out of time returns what it knows, and names the silent node", async () => {
+test("a watch that runs out of time returns what it knows, and names the silent node", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   const frozen = await cluster.addNode({ name: "frozen" });
@@ -78,7 +80,9 @@ test("a watch that runs out of time returns what it knows, and names the silent 
   expect(problems).toMatchObject([{ causedBy: [frozen.peer] }]);
 });
 
-test("a watch and a report use the clock of a test node, also after time was skipped", async () => {
+test("a watch and a report use the clock of a test node, also after time was skipped", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   await cluster.advance(3_600_000);

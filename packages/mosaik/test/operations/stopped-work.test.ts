@@ -65,7 +65,9 @@ test("a failed attempt of a step counts, and its job shows the error until the s
   expect(await metricOf(node, "mosaik_queue_failures_total")).toEqual({ renewals: 2 });
 });
 
-test("a worker logs once that its hanging handler holds up a backlog, and a pause ends the problem", async () => {
+test("a worker logs once that its hanging handler holds up a backlog, and a pause ends the problem", {
+  tags: "slow",
+}, async () => {
   const warnings: unknown[] = [];
   const log = createLogger((level, _name, _message, facts) => {
     if (level === "warn") warnings.push(facts);
@@ -89,7 +91,9 @@ test("a worker logs once that its hanging handler holds up a backlog, and a paus
   expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 0 });
 });
 
-test("a handler that holds up its key is found behind hundreds that hold up nothing", async () => {
+test("a handler that holds up its key is found behind hundreds that hold up nothing", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode({ log: silentLogger });
   const queue = await openQueue(node, "mails");
   queue.work((_, run) => node.sleep(60 * minute, run.signal), { concurrency: 300 });
@@ -102,7 +106,7 @@ test("a handler that holds up its key is found behind hundreds that hold up noth
   expect(await metricOf(node, "mosaik_node_problems")).toEqual({ "worker.stalled": 1 });
 });
 
-test("attempts that each take ten minutes to time out are reported", async () => {
+test("attempts that each take ten minutes to time out are reported", { tags: "slow" }, async () => {
   await using node = await createTestNode();
   const queue = await openQueue(node, "mails");
   queue.work((_, run) => node.sleep(60 * minute, run.signal));
@@ -113,7 +117,9 @@ test("attempts that each take ten minutes to time out are reported", async () =>
   ]);
 });
 
-test("a queue whose idle worker gets no jobs is reported, and once in that worker's log", async () => {
+test("a queue whose idle worker gets no jobs is reported, and once in that worker's log", {
+  tags: "slow",
+}, async () => {
   const logged: unknown[] = [];
   const log = createLogger((level, _name, message, facts) => {
     if (level === "warn" && message.includes("has started nothing")) logged.push(facts);
@@ -135,7 +141,9 @@ test("a queue whose idle worker gets no jobs is reported, and once in that worke
   expect(logged).toEqual([{ queue: "scans" }]);
 });
 
-test("dead letters leave a network healthy, and do not crowd out a queue that has stopped", async () => {
+test("dead letters leave a network healthy, and do not crowd out a queue that has stopped", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   for (let number = 0; number < 16; number++) {
     const queue = await openQueue(node, `mails-${number}`);

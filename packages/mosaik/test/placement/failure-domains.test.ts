@@ -10,6 +10,7 @@ test.for([
   { holders: ["", "", "a"], other: "b", severities: [] },
 ])(
   "voters in the domains $holders beside a machine in $other give $severities",
+  { tags: "slow" },
   async ({ holders, other, severities }) => {
     await using cluster = await createTestCluster();
     for (const [at, node] of cluster.dataNodes.entries())

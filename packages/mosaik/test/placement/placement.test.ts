@@ -59,7 +59,9 @@ test("six data nodes hold more than three", { tags: "slow" }, async () => {
   expect(await fill()).toBeGreaterThanOrEqual(64);
 });
 
-test("the default space has three voters among seven data nodes, even if five have founded it", async () => {
+test("the default space has three voters among seven data nodes, even if five have founded it", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster({ dataNodes: 5 });
   await addNodes(cluster, 2, "default");
   const orders = await (await cluster.addNode()).open(mapIn("default"));
@@ -74,7 +76,9 @@ test("the default space has three voters among seven data nodes, even if five ha
   await orders.set("a", "paid");
 });
 
-test("a holder that stays dead is replaced, and deletes its files when it returns", async () => {
+test("a holder that stays dead is replaced, and deletes its files when it returns", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const [dead] = cluster.dataNodes as [TestNode];
   const fourth = await cluster.addNode({ space: "default" });
@@ -95,7 +99,9 @@ test("a holder that stays dead is replaced, and deletes its files when it return
   expect([heldBy(dead), dead.dataNode?.unreadySpace]).toEqual([[], undefined]);
 });
 
-test("a data node that has left is given nothing again, also after a restart", async () => {
+test("a data node that has left is given nothing again, also after a restart", {
+  tags: "slow",
+}, async () => {
   const spaces = ["default", "events"];
   await using cluster = await createTestCluster({ space: spaces, latencyMs: [20, 60] });
   const events = await (await cluster.addNode()).open(mapIn("events"));
@@ -135,7 +141,9 @@ test("a restore neither revives a drain that was undone, nor undoes a later one"
   expect(Object.keys(plan?.drains ?? {})).toEqual([later.peer]);
 });
 
-test("a holder that has missed the retirement of its space does not bring it back", async () => {
+test("a holder that has missed the retirement of its space does not bring it back", {
+  tags: "slow",
+}, async () => {
   const spaces = ["default", "events"];
   await using cluster = await createTestCluster({ space: spaces });
   const former = await cluster.addNode();

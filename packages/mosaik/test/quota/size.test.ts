@@ -186,7 +186,7 @@ describe("much data", () => {
     }),
   );
 
-  test("in a queue does not reach a node that adds one job", () =>
+  test("in a queue does not reach a node that adds one job", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const Mails = defineQueue("mails", { schema: z.string() });
       const node = await cluster.dataNode({ founders: "this-node" });
@@ -202,7 +202,8 @@ describe("much data", () => {
       const bytes = received.reduce((sum, count) => sum + count, 0);
       expect(bytes).toBeGreaterThan(0);
       expect(bytes).toBeLessThan(20_000);
-    }));
+    }),
+  );
 
   test("in 100 maps shares one entry of the log for the writes of one turn", () =>
     inCluster(async (cluster) => {

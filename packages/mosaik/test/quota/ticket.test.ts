@@ -34,17 +34,21 @@ test.each([{}, { delayMs: 1 }, { key: "ann" }])(
     }),
 );
 
-test("events count against the ticket of their appender until the retention removes them", () =>
-  withTenant(async (tenant, db, scene) => {
-    const Orders = defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } });
-    const [own, theirs] = [await tenant.open(Orders), await db.open(Orders)];
-    theirs.work("billing", () => {});
-    const append = () => own.append("x".repeat(3_800));
-    await expect(repeat(6, append)).rejects.toMatchObject(refusal);
-    await theirs.append("x".repeat(40_000));
-    await scene.world.sleep(62_000);
-    await repeat(3, append);
-  }));
+test(
+  "events count against the ticket of their appender until the retention removes them",
+  { tags: "slow" },
+  () =>
+    withTenant(async (tenant, db, scene) => {
+      const Orders = defineEventLog("orders", { schema: z.string(), retain: { forMs: 60_000 } });
+      const [own, theirs] = [await tenant.open(Orders), await db.open(Orders)];
+      theirs.work("billing", () => {});
+      const append = () => own.append("x".repeat(3_800));
+      await expect(repeat(6, append)).rejects.toMatchObject(refusal);
+      await theirs.append("x".repeat(40_000));
+      await scene.world.sleep(62_000);
+      await repeat(3, append);
+    }),
+);
 
 test("empty collections count against the ticket until they are dropped", { tags: "slow" }, () =>
   withTenant(async (tenant, db) => {
@@ -109,7 +113,7 @@ test("the history of a queue does not use up the quota of its producer", { tags:
   }),
 );
 
-test("the lines of a worker leave room for its results", () =>
+test("the lines of a worker leave room for its results", { tags: "slow" }, () =>
   withTenant(async (tenant, db, scene) => {
     const queue = await db.open(Emails);
     (await tenant.open(Emails)).work((_, run) => {
@@ -119,10 +123,12 @@ test("the lines of a worker leave room for its results", () =>
     await repeat(8, () => queue.add(""));
     await scene.world.sleep(5_000);
     expect(await queue.counts()).toMatchObject({ completed: 8 });
-  }));
+  }),
+);
 
 test.each(["plain", "transactional"])(
   "a job whose %s steps exceed the quota of its worker continues on another worker",
+  { tags: "slow" },
   (kind) =>
     withTenant(async (tenant, db, scene) => {
       const ran: string[] = [];

@@ -406,37 +406,45 @@ describe("a schedule", () => {
 });
 
 describe("a lease", () => {
-  test("cannot be renewed, ended or used as a fence by another node, whatever its grants are", () =>
-    withDataNode(async ({ db, client }) => {
-      const { lease } = await db.lock("invoice");
-      const { data } = await client("*");
-      const calls = [
-        call(leasesCollection, renewLeases, { holder: holderOf(lease.id) }),
-        call(leasesCollection, releaseLease, lease.id),
-        call(leasesCollection, abandonLease, lease.id),
-        lease.check,
-      ];
-      for (const stolen of calls) {
-        await expect(data.client.run<unknown>(stolen)).rejects.toThrow("belongs to another node");
-      }
-      await db.data.client.run(lease.check);
-    }));
+  test(
+    "cannot be renewed, ended or used as a fence by another node, whatever its grants are",
+    { tags: "slow" },
+    () =>
+      withDataNode(async ({ db, client }) => {
+        const { lease } = await db.lock("invoice");
+        const { data } = await client("*");
+        const calls = [
+          call(leasesCollection, renewLeases, { holder: holderOf(lease.id) }),
+          call(leasesCollection, releaseLease, lease.id),
+          call(leasesCollection, abandonLease, lease.id),
+          lease.check,
+        ];
+        for (const stolen of calls) {
+          await expect(data.client.run<unknown>(stolen)).rejects.toThrow("belongs to another node");
+        }
+        await db.data.client.run(lease.check);
+      }),
+  );
 
-  test("is lost with its grant, even behind many leases that its node may keep", () =>
-    withDataNode(async ({ scene, db }) => {
-      const node = await scene.visit([
-        { class: "join", grants: ["hold:lock:user:*"] },
-        { class: "join", grants: ["hold:lock:invoice"], expiresAt: scene.clock.now() + 5_000 },
-      ]);
-      const kept = await Promise.all(
-        Array.from({ length: 200 }, (_, at) => node.lock(`user:${at}`)),
-      );
-      const lost = await node.lock("invoice", { leaseMs: 60_000 });
-      await db.lock("invoice", { waitMs: 7_000 });
-      expect(lost.signal.reason.message).toContain('"hold:lock:invoice"');
-      await scene.world.sleep(5_000);
-      expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
-    }));
+  test(
+    "is lost with its grant, even behind many leases that its node may keep",
+    { tags: "slow" },
+    () =>
+      withDataNode(async ({ scene, db }) => {
+        const node = await scene.visit([
+          { class: "join", grants: ["hold:lock:user:*"] },
+          { class: "join", grants: ["hold:lock:invoice"], expiresAt: scene.clock.now() + 5_000 },
+        ]);
+        const kept = await Promise.all(
+          Array.from({ length: 200 }, (_, at) => node.lock(`user:${at}`)),
+        );
+        const lost = await node.lock("invoice", { leaseMs: 60_000 });
+        await db.lock("invoice", { waitMs: 7_000 });
+        expect(lost.signal.reason.message).toContain('"hold:lock:invoice"');
+        await scene.world.sleep(5_000);
+        expect(kept.filter(({ signal }) => signal.aborted)).toEqual([]);
+      }),
+  );
 
   test.each([5_000, 3_600_000])("may last as long as a ticket allows (%i ms)", (maxLeaseMs) =>
     withDataNode(async ({ scene }) => {
@@ -448,23 +456,29 @@ describe("a lease", () => {
     }),
   );
 
-  test("that a job has earned is cut to what the ticket of its worker allows", () =>
-    withDataNode(async ({ scene, db }) => {
-      const emails = await db.open(Emails);
-      const { id } = await emails.add("ann");
-      for (const maxLeaseMs of [15_000, 30_000]) {
-        const node = await scene.visit([{ class: "join", grants: ["*"], limits: { maxLeaseMs } }]);
-        const worker = (await node.open(Emails)).work(() => new Promise<string>(() => {}));
-        expect(await scene.comesTrue(() => worker.running === 1)).toBe(true);
-        scene.network.freeze(node.peer);
-        await scene.world.sleep(maxLeaseMs - 3_000);
-        expect(await emails.get(id)).toMatchObject({ state: "running" });
-        await scene.world.sleep(4_000);
-        expect(await emails.get(id)).toMatchObject({ state: "waiting" });
-        await worker.close();
-        scene.network.thaw(node.peer);
-      }
-    }));
+  test(
+    "that a job has earned is cut to what the ticket of its worker allows",
+    { tags: "slow" },
+    () =>
+      withDataNode(async ({ scene, db }) => {
+        const emails = await db.open(Emails);
+        const { id } = await emails.add("ann");
+        for (const maxLeaseMs of [15_000, 30_000]) {
+          const node = await scene.visit([
+            { class: "join", grants: ["*"], limits: { maxLeaseMs } },
+          ]);
+          const worker = (await node.open(Emails)).work(() => new Promise<string>(() => {}));
+          expect(await scene.comesTrue(() => worker.running === 1)).toBe(true);
+          scene.network.freeze(node.peer);
+          await scene.world.sleep(maxLeaseMs - 3_000);
+          expect(await emails.get(id)).toMatchObject({ state: "running" });
+          await scene.world.sleep(4_000);
+          expect(await emails.get(id)).toMatchObject({ state: "waiting" });
+          await worker.close();
+          scene.network.thaw(node.peer);
+        }
+      }),
+  );
 
   test("of a banned holder is not renewed, and passes on after the holder has stopped", () =>
     withDataNode(async ({ scene, db, client }) => {
@@ -505,24 +519,29 @@ test("a revocation ends watches and waits within a second, with the grant that t
     expect(await Promise.race([Promise.all(waits), scene.world.sleep(1_000)])).toEqual(grants);
   }));
 
-test("a node whose only ticket expires is told so by its watches, waits and requests", () =>
-  withDataNode(async ({ scene, db }) => {
-    await db.lock("invoice");
-    const expiresAt = scene.clock.now() + 5_000;
-    const node = await scene.visit([{ class: "join", grants: ["*"], expiresAt }]);
-    const prices = await node.open(Prices);
-    const outcome = (request: PromiseLike<unknown>) => request.then(String, ({ detail }) => detail);
-    const waits = [
-      (async () => {
-        for await (const _ of prices.watch());
-      })(),
-      node.lock("invoice", { leaseMs: 600_000, waitMs: 600_000 }),
-    ].map(outcome);
-    await scene.world.sleep(expiresAt - scene.clock.now());
-    const ended = await Promise.race([Promise.all(waits), scene.world.sleep(1_000)]);
-    expect(ended).toEqual(["not-admitted", "not-admitted"]);
-    expect(await outcome(prices.get("nail"))).toBe("not-admitted");
-  }));
+test(
+  "a node whose only ticket expires is told so by its watches, waits and requests",
+  { tags: "slow" },
+  () =>
+    withDataNode(async ({ scene, db }) => {
+      await db.lock("invoice");
+      const expiresAt = scene.clock.now() + 5_000;
+      const node = await scene.visit([{ class: "join", grants: ["*"], expiresAt }]);
+      const prices = await node.open(Prices);
+      const outcome = (request: PromiseLike<unknown>) =>
+        request.then(String, ({ detail }) => detail);
+      const waits = [
+        (async () => {
+          for await (const _ of prices.watch());
+        })(),
+        node.lock("invoice", { leaseMs: 600_000, waitMs: 600_000 }),
+      ].map(outcome);
+      await scene.world.sleep(expiresAt - scene.clock.now());
+      const ended = await Promise.race([Promise.all(waits), scene.world.sleep(1_000)]);
+      expect(ended).toEqual(["not-admitted", "not-admitted"]);
+      expect(await outcome(prices.get("nail"))).toBe("not-admitted");
+    }),
+);
 
 test("no client can take the name of one of mosaik's own collections", () =>
   withDataNode(async ({ client }) => {
@@ -549,7 +568,9 @@ describe("a node without keep:data", () => {
     });
   });
 
-  test("is not used by clients, and does not keep the key space from starting", () => {
+  test("is not used by clients, and does not keep the key space from starting", {
+    tags: "slow",
+  }, () => {
     const scene = new Scene();
     return scene.play(async () => {
       const client = await scene.start();

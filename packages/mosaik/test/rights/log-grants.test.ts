@@ -106,7 +106,7 @@ test.each<[Grant[], string[]]>([
   [["manage:log:orders"], ["read", "append", "billing", "audit", "manage"]],
   [["operate:node"], ["read", "append", "manage"]],
   [["manage:log:other", "manage:queue:*", "manage:collection:*", "list:data"], []],
-])("the grants %j allow exactly the calls %j", (grants, expected) =>
+])("the grants %j allow exactly the calls %j", { tags: "slow" }, (grants, expected) =>
   withGrants(grants, async (node) => {
     expect(await allowedCalls(node)).toEqual(expected);
   }),

@@ -6,7 +6,9 @@ import { insiders, Scene } from "./scene.ts";
 
 const Pay = defineFunction<number, number>("pay");
 
-it("a ban outlasts any number of revoked tickets, and a revocation without room fails", async () => {
+it("a ban outlasts any number of revoked tickets, and a revocation without room fails", {
+  tags: "slow",
+}, async () => {
   const scene = new Scene();
   await scene.play(async () => {
     const lost = await scene.visit([{ class: "join" }]);

@@ -42,6 +42,7 @@ async function optionsOf(accepted: readonly Keys[]) {
 
 test.each([1, 2, 3])(
   "all nodes call each other while the secret and the issuer change in any order: seed %d",
+  { tags: "slow" },
   async (seed) => {
     const world = new World({ seed });
     const random = world.random("rotation");

@@ -43,7 +43,7 @@ test("a test cluster has the bandwidth that it was last given", async () => {
   expect(() => cluster.throttle({ bytesPerSecond: 0 })).toThrow(/above 0/);
 });
 
-test("a producer that closes after its last send loses nothing", async () => {
+test("a producer that closes after its last send loses nothing", { tags: "slow" }, async () => {
   await using pair = await slowPair();
   const rows = collect(pair.client.streams.consume(Rows));
   const producer = pair.server.streams.produce(Rows);
@@ -62,7 +62,7 @@ test("a closing node keeps its deadline although its items are still moving", as
   expect(Math.ceil((pair.cluster.now() - startedAt) / 1_000)).toBe(5);
 });
 
-test("a closing node delivers what it has published", async () => {
+test("a closing node delivers what it has published", { tags: "slow" }, async () => {
   await using pair = await slowPair();
   const news = collect(await pair.client.topics.subscribe(News, "today"));
   for (let at = 0; at < 150; at++) await pair.server.topics.publish(News, "today", row);
@@ -78,7 +78,9 @@ test("a closing node delivers its large results", async () => {
   expect(results.map(({ length }) => length)).toEqual([300_000, 300_000, 300_000]);
 });
 
-test("a consumer gets a gap if the closing producer's count of the rest cannot reach it", async () => {
+test("a consumer gets a gap if the closing producer's count of the rest cannot reach it", {
+  tags: "slow",
+}, async () => {
   await using pair = await slowPair();
   const deliveries = collect(pair.client.streams.consume(Rows).deliveries());
   const producer = pair.server.streams.produce(Rows);
@@ -101,7 +103,9 @@ test("a loop that awaits each publish loses nothing while a distant connection w
   expect(received).toBe(4_000);
 });
 
-test("a peer stays in the catalog while its announcements wait for a minute behind a window from faster times", async () => {
+test("a peer stays in the catalog while its announcements wait for a minute behind a window from faster times", {
+  tags: "slow",
+}, async () => {
   await using pair = await slowPair();
   const { cluster, server, client } = pair;
   const rows = collect(client.streams.consume(Rows));

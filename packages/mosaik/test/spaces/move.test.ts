@@ -86,6 +86,7 @@ describe("a move", () => {
 
   test.each(["finished", "called off"])(
     "keeps the order of waiting writes when it is %s",
+    { tags: "slow" },
     async (end) => {
       const spaces = await twoSpaces();
       const { cluster, node } = spaces;
@@ -174,6 +175,7 @@ describe("a move", () => {
 
     test.each(["repeated", "called off"])(
       "is finished if the target serves, when it is %s",
+      { tags: "slow" },
       async (end) => {
         const spaces = await twoSpaces();
         const { client } = spaces.node.data;
@@ -185,14 +187,14 @@ describe("a move", () => {
       },
     );
 
-    test("is finished by its leader if the target serves", async () => {
+    test("is finished by its leader if the target serves", { tags: "slow" }, async () => {
       const spaces = await twoSpaces();
       await setBack(spaces, () => moveData(spaces.node.data.client, request));
       await spaces.cluster.advance(20_000);
       expect(await placesIn(spaces.node)).toEqual(["orders in events"]);
     });
 
-    test("fails and thaws the set if it had been called off", async () => {
+    test("fails and thaws the set if it had been called off", { tags: "slow" }, async () => {
       const spaces = await twoSpaces();
       await setBack(spaces, () => cancelMove(spaces.node.data.client, "default"));
       await expect(move(spaces, request)).rejects.toThrow("was restored");
@@ -224,7 +226,9 @@ describe("a move", () => {
     },
   );
 
-  test("keeps a write to two collections in its place, if the client has heard of only one", async () => {
+  test("keeps a write to two collections in its place, if the client has heard of only one", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const [orders] = [await node.open(Orders), await node.open(Mails)];
@@ -237,7 +241,9 @@ describe("a move", () => {
     expect(first?.version).toBeLessThan(second?.version ?? 0);
   });
 
-  test("fails an update at its own timeout, although it shares a commit with others", async () => {
+  test("fails an update at its own timeout, although it shares a commit with others", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const orders = await spaces.node.open(Orders);
     await orders.set("a", "");
@@ -252,7 +258,9 @@ describe("a move", () => {
     expect(await patient).toBe("3");
   });
 
-  test("fails a write after ten seconds without progress, and does not apply it", async () => {
+  test("fails a write after ten seconds without progress, and does not apply it", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;
     const orders = await node.open(Orders);
@@ -270,7 +278,9 @@ describe("a move", () => {
     expect(await orders.get("a")).toBeUndefined();
   });
 
-  test("that is abandoned while its target is silent leaves no copy there", async () => {
+  test("that is abandoned while its target is silent leaves no copy there", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node, events } = spaces;
     const orders = await node.open(Orders);
@@ -315,7 +325,9 @@ describe("a move", () => {
     expect(names).toEqual(["digest"]);
   });
 
-  test("keeps the offsets of a log and the place of its groups, there and back", async () => {
+  test("keeps the offsets of a log and the place of its groups, there and back", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const clicks = await spaces.node.open(defineEventLog("clicks", { schema }));
     const handled: string[] = [];
@@ -330,7 +342,9 @@ describe("a move", () => {
     expect(await placesIn(spaces.node)).toEqual(["clicks in events", "clicks#counter in events"]);
   });
 
-  test("keeps a lock exclusive, and its tokens rising, in both directions", async () => {
+  test("keeps a lock exclusive, and its tokens rising, in both directions", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const deployed = await cluster.addNode();
@@ -378,7 +392,7 @@ describe("a move", () => {
     },
   );
 
-  test("leaves a name that the tools find only at the target", async () => {
+  test("leaves a name that the tools find only at the target", { tags: "slow" }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     await node.open(Orders);
@@ -392,7 +406,7 @@ describe("a move", () => {
     ]);
   });
 
-  test("makes a lock look taken, so that waitMs holds", async () => {
+  test("makes a lock look taken, so that waitMs holds", { tags: "slow" }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     await interrupt(spaces, { to, locks: ["deploy"] }, "copying");
@@ -404,7 +418,9 @@ describe("a move", () => {
     expect(cluster.now() - startMs).toBeLessThan(500);
   });
 
-  test("takes an election and a schedule along, which runs no time twice", async () => {
+  test("takes an election and a schedule along, which runs no time twice", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node, home } = spaces;
     const [tokens, times]: [number[], number[]] = [[], []];
@@ -425,7 +441,7 @@ describe("a move", () => {
     expect(tokens[1]).toBeGreaterThan(tokens[0] ?? 0);
   });
 
-  test("holds back the timers of a frozen set, and no others", async () => {
+  test("holds back the timers of a frozen set, and no others", { tags: "slow" }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const [mails, others] = [
@@ -448,6 +464,7 @@ describe("a move", () => {
 
   test.each(["finishing-jobs", "finishing-locks", "copying", "switching"] as const)(
     "can be called off at %s, and made afterwards",
+    { tags: "slow" },
     async (step) => {
       const spaces = await twoSpaces();
       const { cluster, node } = spaces;
@@ -468,7 +485,9 @@ describe("a move", () => {
 });
 
 describe("a move refuses", () => {
-  test("to part what a transaction or a lock has joined, unless it is forced", async () => {
+  test("to part what a transaction or a lock has joined, unless it is forced", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { cluster, node } = spaces;
     const lock = await node.lock("invoice:7");
@@ -496,7 +515,9 @@ describe("a move refuses", () => {
     await pay({ lock: await node.lock("invoice:8") });
   });
 
-  test("to take a lock away from a collection that has too many partners to remember", async () => {
+  test("to take a lock away from a collection that has too many partners to remember", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const { node } = spaces;
     for (let at = 0; at < 17; at++) {
@@ -520,7 +541,7 @@ describe("a move refuses", () => {
     await expect(move(spaces, { to, collections: ["orders"] })).rejects.toThrow('with "stock"');
   });
 
-  test("to part what a transaction has only read", async () => {
+  test("to part what a transaction has only read", { tags: "slow" }, async () => {
     const spaces = await twoSpaces();
     const maps = [Orders, defineMap("prices", { schema })];
     for (const map of maps) await spaces.node.open(map);
@@ -531,7 +552,9 @@ describe("a move refuses", () => {
     );
   });
 
-  test("to part a parent from the child that it waits for, even if it is forced", async () => {
+  test("to part a parent from the child that it waits for, even if it is forced", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const parents = await spaces.node.open(defineQueue("parents", { schema }));
     const mails = await spaces.node.open(Mails);
@@ -547,7 +570,9 @@ describe("a move refuses", () => {
     expect(await parents.waitFor(id)).toBe("sent");
   });
 
-  test("to part a queue from the target of its failure notices, even if it is forced", async () => {
+  test("to part a queue from the target of its failure notices, even if it is forced", {
+    tags: "slow",
+  }, async () => {
     const spaces = await twoSpaces();
     const mails = await spaces.node.open(Mails);
     const Failures = defineQueue("failures", { schema: failureNoticeSchema });

@@ -50,6 +50,7 @@ test.each([
   [InEvents, AtHome],
 ])(
   "an old handle writes to where its dropped map has been created again (%#)",
+  { tags: "slow" },
   async (Old, New) => {
     const { cluster, node } = await twoSpaces();
     const old = await node.open(Old);
@@ -73,7 +74,9 @@ test("the writes that wait for a claim keep their order", { tags: "slow" }, asyn
   expect(values).toEqual([...pushes.keys()]);
 });
 
-test("a move takes the name of a collection that does not exist yet", async () => {
+test("a move takes the name of a collection that does not exist yet", {
+  tags: "slow",
+}, async () => {
   const { cluster, node, home } = await twoSpaces();
   await cluster.addNode({ space: "third" });
   await node.open(defineMap("clicks", { schema, space }));
@@ -129,7 +132,7 @@ describe("an election without a candidate", () => {
     return node.data.client.spaceOf({ name: "", subject, ...options });
   }
 
-  test("stays in its space", async () => {
+  test("stays in its space", { tags: "slow" }, async () => {
     const { cluster, node } = await twoSpaces();
     await cluster.advanceUntil(lead(node, {}));
     expect(await cluster.advanceUntil(lead(await cluster.addNode(), { space }))).toBe("default");
@@ -145,7 +148,7 @@ describe("an election without a candidate", () => {
   });
 });
 
-test("nothing is created while the default space is down", async () => {
+test("nothing is created while the default space is down", { tags: "slow" }, async () => {
   const { cluster, node, home } = await twoSpaces();
   const old = await node.open(InEvents);
   await node.data.drop("coupons");
@@ -156,7 +159,9 @@ test("nothing is created while the default space is down", async () => {
   expect(await placesIn(node)).toEqual([]);
 });
 
-test("a restored default space creates nothing until it has read the names of the others", async () => {
+test("a restored default space creates nothing until it has read the names of the others", {
+  tags: "slow",
+}, async () => {
   const spaces = await twoSpaces();
   const { cluster, node, home, events } = spaces;
   const restore = await backUp(spaces);
@@ -188,14 +193,14 @@ describe("when a space is retired", () => {
     return { move, retire, reopen };
   }
 
-  test("a name that had been moved into it is free again", async () => {
+  test("a name that had been moved into it is free again", { tags: "slow" }, async () => {
     const { move, retire, reopen } = await threeSpaces();
     await move(space);
     await retire(space);
     expect(await (await reopen()).setIfAbsent("WELCOME", "new")).toBe(true);
   });
 
-  test("a name that has passed through it is still found", async () => {
+  test("a name that has passed through it is still found", { tags: "slow" }, async () => {
     const { move, retire, reopen } = await threeSpaces();
     await move(space);
     await move("third");

@@ -46,7 +46,7 @@ describe("the option space", () => {
     await expect(node.lock("a", { space: "" })).rejects.toThrow(RangeError);
   });
 
-  test("names the spaces that exist if nobody serves it", async () => {
+  test("names the spaces that exist if nobody serves it", { tags: "slow" }, async () => {
     const { node } = await twoSpaces();
     const expected = {
       code: "UNAVAILABLE",
@@ -85,7 +85,7 @@ describe("the option space", () => {
     expect(await (await opening).size()).toBe(0);
   });
 
-  test("can change after a drop", async () => {
+  test("can change after a drop", { tags: "slow" }, async () => {
     const { cluster, node } = await twoSpaces();
     await (await cluster.addNode()).open(Clicks);
     await node.data.drop("clicks");
@@ -131,7 +131,7 @@ describe("a changed space", () => {
     expect(await (await opening).get("a")).toBe("1");
   });
 
-  test("finds the data from a data node that is still joining", async () => {
+  test("finds the data from a data node that is still joining", { tags: "slow" }, async () => {
     const { cluster, node, events } = await twoSpaces();
     await (await node.open(Orders)).set("a", "1");
     cluster.crash(events);
@@ -169,7 +169,9 @@ describe("a changed space", () => {
     expect(await placesIn(home)).toEqual(["orders in default"]);
   });
 
-  test("creates nothing while the former space is silent, or has left", async () => {
+  test("creates nothing while the former space is silent, or has left", {
+    tags: "slow",
+  }, async () => {
     const { cluster, node, events } = await twoSpaces();
     await node.open(Clicks);
     const Former = defineMap("clicks", { schema });
@@ -183,7 +185,9 @@ describe("a changed space", () => {
     await expect((await cluster.addNode()).open(Former)).rejects.toThrow('the space "events"');
   });
 
-  test("creates nothing even if the whole network has restarted without the former space", async () => {
+  test("creates nothing even if the whole network has restarted without the former space", {
+    tags: "slow",
+  }, async () => {
     const { cluster, node, home, events } = await twoSpaces();
     await node.open(Clicks);
     for (const one of [node, events, home]) cluster.crash(one);
@@ -193,7 +197,9 @@ describe("a changed space", () => {
     expect(await placesIn(home)).toEqual(["orders in default"]);
   });
 
-  test("elects one node, although two releases disagree about the space", async () => {
+  test("elects one node, although two releases disagree about the space", {
+    tags: "slow",
+  }, async () => {
     const { cluster, node } = await twoSpaces();
     const leaders: string[] = [];
     const lead =
@@ -231,7 +237,7 @@ describe("across spaces", () => {
     expect(await placesIn(node)).toEqual([]);
   });
 
-  test("a child is refused", async () => {
+  test("a child is refused", { tags: "slow" }, async () => {
     const { node } = await twoSpaces();
     const parents = await node.open(defineQueue("orders", { schema }));
     const Children = defineQueue("clicks", { schema, space });
@@ -243,7 +249,7 @@ describe("across spaces", () => {
   });
 });
 
-test("a space that is down delays nothing in another", async () => {
+test("a space that is down delays nothing in another", { tags: "slow" }, async () => {
   const { cluster, node, home } = await twoSpaces();
   const orders = await node.open(Orders);
   const Mails = defineQueue("mails", { schema, space });

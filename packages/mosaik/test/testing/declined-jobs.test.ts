@@ -76,7 +76,9 @@ test("a job that no worker could read for a week has a failure notice", async ()
   expect(await (await node.open(Failures)).counts()).toMatchObject({ waiting: 1 });
 });
 
-test("a dead letter whose steps are in effect keeps its successor waiting until it has been retried", async () => {
+test("a dead letter whose steps are in effect keeps its successor waiting until it has been retried", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const { orders, effects, deploy } = await declineOrder(node);
   await orders.add("desk", { id: "7", replace: true });

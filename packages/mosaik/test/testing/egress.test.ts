@@ -6,6 +6,7 @@ const Texts = defineStream<string>("texts");
 
 test.each([{ bytesPerSecond: 1_000 }, { bytesPerSecondEach: 1_000 }])(
   "no time is skipped while items wait under %j",
+  { tags: "slow" },
   async (egress) => {
     await using cluster = await createTestCluster();
     const producer = (await cluster.addNode()).streams.produce(Texts, { egress });

@@ -22,7 +22,9 @@ test("retries, dead letters and the retention of a log happen in virtual time", 
   expect(deadLetters).toMatchObject([{ value: 5, attempts: 3 }]);
 });
 
-test("the calls of a group and a reader advance time through an election", async () => {
+test("the calls of a group and a reader advance time through an election", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const payments = await (await cluster.addNode()).open(Payments);
   payments.work("bank", () => {});
@@ -36,7 +38,9 @@ test("the calls of a group and a reader advance time through an election", async
   expect((await reader.next()).value).toMatchObject({ value: 6 });
 });
 
-test("a handler can read and write in the transaction that acknowledges its event, while the leader is away", async () => {
+test("a handler can read and write in the transaction that acknowledges its event, while the leader is away", {
+  tags: "slow",
+}, async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
   const [payments, totals] = [await node.open(Payments), await node.open(Totals)];

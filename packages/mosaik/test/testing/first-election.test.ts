@@ -17,7 +17,9 @@ it.each([{}, { bootstrapDelayMs: 40_000 }])(
   },
 );
 
-it("a group whose founders never come does not keep a year from being skipped", async () => {
+it("a group whose founders never come does not keep a year from being skipped", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const options = { key: createGroupKey(), storage: memoryStorage(), founders: 3 };
   const group = await node.groups.join(noMachine, options);

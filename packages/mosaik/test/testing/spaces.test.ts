@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 const membersOf = (node: TestNode, space: string) =>
   node.dataNode?.spaces.get(space)?.group.status.value.members.map(({ peer }) => peer);
 
-test("each space has a group of its own data nodes", async () => {
+test("each space has a group of its own data nodes", { tags: "slow" }, async () => {
   await using cluster = await createTestCluster({ space: ["default", "jobs"] });
   const added = [];
   for (let count = 0; count < 3; count++) added.push(await cluster.addNode({ space: "events" }));

@@ -62,14 +62,18 @@ describe("a snapshot that loses the state", () => {
     { how: "crash", hasDisk: true, founders: 3, idleMs: 2_000 },
     { how: "close", hasDisk: false, founders: 3, idleMs: 0 },
     { how: "crash", hasDisk: false, founders: 3, idleMs: 0 },
-  ] as const)("shows after a $how (disk: $hasDisk, members: $founders)", async (row) => {
-    await using scene = await startGroup(Users, row);
-    await scene.group.execute("add", "ann");
-    await scene.group.execute("add", "bob");
-    await scene.cluster.advance(row.idleMs);
-    expect(await read(scene.group)).toBe(2);
-    expect(await read(await scene.restart(row.how))).toBe(0);
-  });
+  ] as const)(
+    "shows after a $how (disk: $hasDisk, members: $founders)",
+    { tags: "slow" },
+    async (row) => {
+      await using scene = await startGroup(Users, row);
+      await scene.group.execute("add", "ann");
+      await scene.group.execute("add", "bob");
+      await scene.cluster.advance(row.idleMs);
+      expect(await read(scene.group)).toBe(2);
+      expect(await read(await scene.restart(row.how))).toBe(0);
+    },
+  );
 
   test("shows on a member that is added later", async () => {
     await using scene = await startGroup(Users);
@@ -79,7 +83,7 @@ describe("a snapshot that loses the state", () => {
   });
 });
 
-test("a snapshot that throws fails the test of a restart", async () => {
+test("a snapshot that throws fails the test of a restart", { tags: "slow" }, async () => {
   const failure = nextUnhandled();
   const snapshot = () => [encode(1n)];
   const create = () => ({ snapshot, restore: () => {} });
@@ -104,7 +108,7 @@ describe("a release that changes a rule without a new version", () => {
       query: { read: (state) => state.balance },
     });
 
-  test("keeps an old withdrawal after a deploy", async () => {
+  test("keeps an old withdrawal after a deploy", { tags: "slow" }, async () => {
     await using scene = await startGroup(release(1_000));
     await scene.group.execute("withdraw", 800);
     const group = await scene.restart("close", release(500));
@@ -112,7 +116,7 @@ describe("a release that changes a rule without a new version", () => {
     expect(await read(group)).toBe(200);
   });
 
-  test("is refused after a crash, and the old release runs again", async () => {
+  test("is refused after a crash, and the old release runs again", { tags: "slow" }, async () => {
     await using scene = await startGroup(release(1_000));
     await scene.group.execute("withdraw", 800);
     await scene.cluster.advance(2_000);
@@ -132,20 +136,26 @@ test("concurrent commands that return the state get their own results", async ()
   expect(results).toEqual(range(50).map((number) => ({ number })));
 });
 
-test.each(["results", "states"])("differing %s are a problem within a minute", async (subject) => {
-  let lastId = 0;
-  const order = (ids: number[]) => (subject === "results" ? ++lastId : ids.push(++lastId));
-  const rules = { initial: (): number[] => [], apply: { order } };
-  await using scene = await startGroup(defineMachine("orders", rules), { founders: 3 });
-  await scene.group.execute("order", "a book");
-  await scene.cluster.advance(60_000);
-  for (const node of scene.nodes)
-    expect(JSON.stringify(node.status.value.problems)).toContain(
-      `${subject} of the members differ`,
-    );
-});
+test.each(["results", "states"])(
+  "differing %s are a problem within a minute",
+  { tags: "slow" },
+  async (subject) => {
+    let lastId = 0;
+    const order = (ids: number[]) => (subject === "results" ? ++lastId : ids.push(++lastId));
+    const rules = { initial: (): number[] => [], apply: { order } };
+    await using scene = await startGroup(defineMachine("orders", rules), { founders: 3 });
+    await scene.group.execute("order", "a book");
+    await scene.cluster.advance(60_000);
+    for (const node of scene.nodes)
+      expect(JSON.stringify(node.status.value.problems)).toContain(
+        `${subject} of the members differ`,
+      );
+  },
+);
 
-test("a snapshot from a generator does not include the commands that follow it", async () => {
+test("a snapshot from a generator does not include the commands that follow it", {
+  tags: "slow",
+}, async () => {
   let snapshots = 0;
   const machine = defineMachine("payments", {
     create: () => {
@@ -213,7 +223,7 @@ describe("the checks of a plain state", () => {
     await expect(node.close()).rejects.toBe(await failure);
   });
 
-  test("cover every command while the state is small", async () => {
+  test("cover every command while the state is small", { tags: "slow" }, async () => {
     const failure = nextUnhandled();
     const { node, group } = await startAlone(Shop);
     for (const _ of range(8)) await group.executeMany(range(250).map((at) => ["add", at % 30]));
@@ -225,16 +235,20 @@ describe("the checks of a plain state", () => {
   test.each([
     ["execute", "class", 11, `add('class') or an earlier command: state.items.get("class") is`],
     ["query", "sort", 1, "state.prices[0] in the query sort()"],
-  ] as const)("find %s(%j) after %i,000 commands", async (method, given, thousands, message) => {
-    const failure = nextUnhandled();
-    const { node, group } = await startAlone(Shop);
-    using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
-    await fill(group, thousands);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('"shop" is too large to check')]]);
-    await call[method](group, given);
-    await expect(node.close()).rejects.toThrow(message);
-    await failure;
-  });
+  ] as const)(
+    "find %s(%j) after %i,000 commands",
+    { tags: "slow" },
+    async (method, given, thousands, message) => {
+      const failure = nextUnhandled();
+      const { node, group } = await startAlone(Shop);
+      using warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+      await fill(group, thousands);
+      expect(warn.mock.calls).toEqual([[expect.stringContaining('"shop" is too large to check')]]);
+      await call[method](group, given);
+      await expect(node.close()).rejects.toThrow(message);
+      await failure;
+    },
+  );
 
   const nextShop = (till: object) =>
     defineMachine("shop", {

@@ -120,19 +120,23 @@ test("the job of a crashed worker runs again after its restart", { tags: "slow" 
   expect(await (await worker.open(Counts)).get("a")).toBeUndefined();
 });
 
-test.each([4_000, 5 * minute])("a paused node loses a lease of %d ms", async (leaseMs) => {
-  await using cluster = await createTestCluster({ dataNodes: 1 });
-  const [one, other] = [await cluster.addNode(), await cluster.addNode()];
-  const lost = await one.lock("a", { leaseMs });
-  cluster.pause(one);
-  await cluster.advance(hour);
-  await using lock = await other.lock("a", { waitMs: 0 });
-  cluster.resume(one);
-  expect(lost.lease.isHeld).toBe(false);
-  expect(lock.token).toBeGreaterThan(lost.token);
-});
+test.each([4_000, 5 * minute])(
+  "a paused node loses a lease of %d ms",
+  { tags: "slow" },
+  async (leaseMs) => {
+    await using cluster = await createTestCluster({ dataNodes: 1 });
+    const [one, other] = [await cluster.addNode(), await cluster.addNode()];
+    const lost = await one.lock("a", { leaseMs });
+    cluster.pause(one);
+    await cluster.advance(hour);
+    await using lock = await other.lock("a", { waitMs: 0 });
+    cluster.resume(one);
+    expect(lost.lease.isHeld).toBe(false);
+    expect(lock.token).toBeGreaterThan(lost.token);
+  },
+);
 
-test("the minority of a partition cannot write until it heals", async () => {
+test("the minority of a partition cannot write until it heals", { tags: "slow" }, async () => {
   await using cluster = await createTestCluster();
   const [lonely, other] = [await cluster.addNode(), await cluster.addNode()];
   const [here, there] = [await lonely.open(Counts), await other.open(Counts)];

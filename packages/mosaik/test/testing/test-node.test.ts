@@ -41,7 +41,9 @@ describe("time", () => {
     expect(new Date(node.now()).toISOString()).toBe("2031-05-06T07:08:09.000Z");
   });
 
-  test("advances through a workflow that sleeps for 30 days, and waits for the real work beside a wait", async () => {
+  test("advances through a workflow that sleeps for 30 days, and waits for the real work beside a wait", {
+    tags: "slow",
+  }, async () => {
     const told = explanations();
     await using node = await createTestNode();
     const reports = await node.open(Reports);
@@ -138,7 +140,9 @@ describe("time", () => {
     expect(await result).toBe("done");
   });
 
-  test("ten days run each schedule on time, keep all leases and warn of nothing", async () => {
+  test("ten days run each schedule on time, keep all leases and warn of nothing", {
+    tags: "slow",
+  }, async () => {
     const warnings: string[] = [];
     const log = createLogger((level, _, message) => {
       if (level === "warn" || level === "error") warnings.push(message);
@@ -233,7 +237,7 @@ describe("handlers that do real work", () => {
     await import("node:zlib");
   };
 
-  test("are not timed out, and advance() waits for them", async () => {
+  test("are not timed out, and advance() waits for them", { tags: "slow" }, async () => {
     await using node = await createTestNode();
     const [quick, counts] = [await node.open(Quick), await node.open(Counts)];
     quick.work(async (name, run) => {
@@ -251,7 +255,7 @@ describe("handlers that do real work", () => {
     expect(await counts.get("b")).toBe(1);
   });
 
-  test("answer calls, also with several items", async () => {
+  test("answer calls, also with several items", { tags: "slow" }, async () => {
     await using node = await createTestNode();
     const Count = defineFunction("count", { input: z.number(), output: itemsOf(z.number()) });
     node.functions.serve(Double, (n) => realWork().then(() => 2 * n));
@@ -264,7 +268,9 @@ describe("handlers that do real work", () => {
     expect(items).toEqual([1, 2]);
   });
 
-  test("keep time waiting beyond patienceMs while a real timer runs", async () => {
+  test("keep time waiting beyond patienceMs while a real timer runs", {
+    tags: "slow",
+  }, async () => {
     explanations();
     await using node = await createTestNode({ patienceMs: 20 });
     const quick = await node.open(Quick);
@@ -272,7 +278,7 @@ describe("handlers that do real work", () => {
     expect(await quick.waitFor(await quick.add("a", { timeoutMs: minute }))).toBe("done");
   });
 
-  test("reach a timeout that they would also reach in production", async () => {
+  test("reach a timeout that they would also reach in production", { tags: "slow" }, async () => {
     explanations();
     await using node = await createTestNode({ patienceMs: 20 });
     const quick = await node.open(Quick);
@@ -293,7 +299,7 @@ describe("handlers that do real work", () => {
 });
 
 describe("explanations", () => {
-  test("a handler that hangs is reported once, and then times out", async () => {
+  test("a handler that hangs is reported once, and then times out", { tags: "slow" }, async () => {
     const lines = explanations();
     await using node = await createTestNode({ patienceMs: 20 });
     const quick = await node.open(Quick);
@@ -305,13 +311,13 @@ describe("explanations", () => {
     ]);
   });
 
-  test("a test that waits while time stands still is told so", async () => {
+  test("a test that waits while time stands still is told so", { tags: "slow" }, async () => {
     const lines = explanations();
     await using _ = await createTestNode({ patienceMs: 20 });
     await expect.poll(() => lines.join()).toContain("Time stands still unless the test awaits");
   });
 
-  test("a job without a worker is named", async () => {
+  test("a job without a worker is named", { tags: "slow" }, async () => {
     const lines = explanations();
     await using node = await createTestNode({ patienceMs: 20 });
     const quick = await node.open(Quick);
@@ -370,7 +376,9 @@ test("bad arguments are refused", async () => {
   await expect(node.advance(1)).rejects.toThrow("after the node or cluster was closed");
 });
 
-test("by default a job and a step outlast an outage of an hour, and continue within two minutes of its end", async () => {
+test("by default a job and a step outlast an outage of an hour, and continue within two minutes of its end", {
+  tags: "slow",
+}, async () => {
   await using node = await createTestNode();
   const calls = await node.open(defineQueue("calls", { schema: z.boolean() }));
   const endMs = node.now() + 3_600_000;

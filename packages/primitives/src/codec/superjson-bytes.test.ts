@@ -55,7 +55,7 @@ describe("bytes in the default codec", () => {
     for (const value of places) expect(roundTrip(value)).toStrictEqual(value);
   });
 
-  it("come back from any value, as bytes and as text", () => {
+  it("come back from any value, as bytes and as text", { tags: "slow" }, () => {
     fc.assert(
       fc.property(binaryValue, (value) => {
         expect(roundTrip(value)).toEqual(value);

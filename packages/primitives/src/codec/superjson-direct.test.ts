@@ -20,7 +20,9 @@ library.registerCustom<Uint8Array, [string, string]>(
   "bytes",
 );
 
-it("common values are written byte for byte as the library writes them, and each reads the other", () => {
+it("common values are written byte for byte as the library writes them, and each reads the other", {
+  tags: "slow",
+}, () => {
   fc.assert(
     fc.property(richValue, richValue, (one, other) => {
       const value = { 7: [one, 1n], 4294967294: 2n, 4294967295: 3n, "08": 4n, other };
@@ -38,7 +40,9 @@ it("common values are written byte for byte as the library writes them, and each
   );
 });
 
-it("values with maps and sets have the library's bytes, and both read them alike, also from the cache", () => {
+it("values with maps and sets have the library's bytes, and both read them alike, also from the cache", {
+  tags: "slow",
+}, () => {
   fc.assert(
     fc.property(collectionValue, (part) => {
       for (const value of [part, { part, again: new Map([[part, part]]) }]) {

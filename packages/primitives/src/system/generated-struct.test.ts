@@ -40,7 +40,7 @@ function outcomeOf<Result>(run: () => Result): { result?: Result; path?: unknown
   }
 }
 
-test("generated code writes, reads and refuses exactly what the loops do", () => {
+test("generated code writes, reads and refuses exactly what the loops do", { tags: "slow" }, () => {
   const damage = fc.record({ at: fc.nat(), byte: fc.nat(255) });
   const property = fc.property(structs, damage, ({ fields, value }, { at, byte }) => {
     const loops: Layout<unknown> = layout.struct(fields);

@@ -109,7 +109,7 @@ describe.each(Object.entries(cases))("the %s decoder", (_name, { decode, valid, 
   });
 });
 
-it("no signature passes for changed bytes", { timeout: timeoutMs }, () => {
+it("no signature passes for changed bytes", { tags: "slow", timeout: timeoutMs }, () => {
   const [bytes = new Uint8Array()] = cases["signed message"]?.valid ?? [];
   fc.assert(
     fc.property(mutated([bytes]), (changed) => {

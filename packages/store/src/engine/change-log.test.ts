@@ -64,7 +64,9 @@ test("gives back exactly the changes that it covers, while it reuses its segment
   }
 });
 
-test("finds by key and by range what a pass over all changes finds, while buckets collide and slots are reused", () => {
+test("finds by key and by range what a pass over all changes finds, while buckets collide and slots are reused", {
+  tags: "slow",
+}, () => {
   const random = seededRandom(2);
   const log = new ChangeLog({ segmentBytes: 512, segments: 3, changes: 16 });
   const anyKey = () => ["", "a", "aq", "q", "\xff"][randomInteger(random, 0, 4)] ?? "";

@@ -23,21 +23,26 @@ describe("a client of the key space", () => {
       expect(await reader.data.list()).toEqual([{ ...prices, entries: 1, bytes: 5 }]);
     }));
 
-  test("splits a pool of writers into two frames, and answers them in order", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes();
-      const { client } = (await cluster.client()).data;
-      const versions: number[] = [];
-      const writeTwice = async (): Promise<void> => {
-        for (const byte of [1, 2]) versions.push((await client.write([put("nail", byte)])).version);
-      };
-      await Promise.all(Array.from({ length: 128 }, writeTwice));
-      // Each frame takes a version of its own, so the versions of writes jump where a frame begins.
-      const starts = versions.flatMap((one, at) => (versions[at - 1] === one - 1 ? [] : [at]));
-      expect(starts).toEqual([0, 128, 192]);
-    }));
+  test(
+    "splits a pool of writers into two frames, and answers them in order",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes();
+        const { client } = (await cluster.client()).data;
+        const versions: number[] = [];
+        const writeTwice = async (): Promise<void> => {
+          for (const byte of [1, 2])
+            versions.push((await client.write([put("nail", byte)])).version);
+        };
+        await Promise.all(Array.from({ length: 128 }, writeTwice));
+        // Each frame takes a version of its own, so the versions of writes jump where a frame begins.
+        const starts = versions.flatMap((one, at) => (versions[at - 1] === one - 1 ? [] : [at]));
+        expect(starts).toEqual([0, 128, 192]);
+      }),
+  );
 
-  test("applies each write once and in order while the leader is killed", () =>
+  test("applies each write once and in order while the leader is killed", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.dataNodes();
       const { client } = (await cluster.client()).data;
@@ -62,7 +67,8 @@ describe("a client of the key space", () => {
       expect(seen.map((change) => change.kind === "put" && change.entry.value[0])).toEqual([
         ...writes.keys(),
       ]);
-    }));
+    }),
+  );
 
   test(
     "applies the deferred writes of a frame with large outcomes once, and before later frames",
@@ -87,7 +93,7 @@ describe("a client of the key space", () => {
       }),
   );
 
-  test("refuses a write that only reads, and applies the next one", () =>
+  test("refuses a write that only reads, and applies the next one", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes();
       const { client } = (await cluster.client()).data;
@@ -97,7 +103,8 @@ describe("a client of the key space", () => {
         { reason: { code: "INVALID_VALUE" } },
         { status: "fulfilled" },
       ]);
-    }));
+    }),
+  );
 
   test("refuses an input that does not fit its layout, and names the field", () =>
     inCluster(async (cluster) => {
@@ -108,7 +115,7 @@ describe("a client of the key space", () => {
       });
     }));
 
-  test("does not read or count an entry whose TTL is over", () =>
+  test("does not read or count an entry whose TTL is over", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes();
       const node = await cluster.client();
@@ -118,7 +125,8 @@ describe("a client of the key space", () => {
       await cluster.sleep(110);
       expect(await read(node, "trial")).toBeUndefined();
       expect(await node.data.client.run(call(prices, countEntries, null))).toBe(0);
-    }));
+    }),
+  );
 
   test(
     "keeps a lease through a change of leader, and loses it when it is cut off",
@@ -171,20 +179,24 @@ describe("a client of the key space", () => {
       });
     }));
 
-  test("waits longer than ten seconds for a burst of large requests that keeps moving", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes(1);
-      const { client } = (await cluster.client()).data;
-      cluster.memory.change({ bytesPerSecond: 250_000 });
-      const write = call(prices, putEntry, { key: "large", value: new Uint8Array(100_000) });
-      for (const request of [write, call(prices, getEntry, "large")]) {
-        const startedMs = cluster.world.elapsedMs;
-        await Promise.all(Array.from({ length: 40 }, () => client.run<unknown>(request)));
-        expect(cluster.world.elapsedMs - startedMs).toBeGreaterThan(15_000);
-      }
-    }));
+  test(
+    "waits longer than ten seconds for a burst of large requests that keeps moving",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes(1);
+        const { client } = (await cluster.client()).data;
+        cluster.memory.change({ bytesPerSecond: 250_000 });
+        const write = call(prices, putEntry, { key: "large", value: new Uint8Array(100_000) });
+        for (const request of [write, call(prices, getEntry, "large")]) {
+          const startedMs = cluster.world.elapsedMs;
+          await Promise.all(Array.from({ length: 40 }, () => client.run<unknown>(request)));
+          expect(cluster.world.elapsedMs - startedMs).toBeGreaterThan(15_000);
+        }
+      }),
+  );
 
-  test("does not count a pause of its own process against the data nodes", () =>
+  test("does not count a pause of its own process against the data nodes", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const node = await cluster.client();
@@ -194,7 +206,8 @@ describe("a client of the key space", () => {
       await cluster.sleep(11_000);
       node.clock.resume();
       expect(await pending).toEqual([1, undefined]);
-    }));
+    }),
+  );
 
   test("says that there is no data node, and how to get one", () =>
     inCluster(async (cluster) => {
@@ -204,17 +217,21 @@ describe("a client of the key space", () => {
       });
     }));
 
-  test("says how many data nodes are missing, and that a write was not applied", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.dataNodes();
-      const node = await cluster.client();
-      for (const server of nodes.slice(1)) cluster.kill(server);
-      await cluster.sleep(15_000);
-      await expect(node.data.client.run(put("nail", 1))).rejects.toMatchObject({
-        code: "NO_QUORUM",
-        message: expect.stringMatching(/only 1 of [23] voting data nodes can be reached/),
-      });
-    }));
+  test(
+    "says how many data nodes are missing, and that a write was not applied",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.dataNodes();
+        const node = await cluster.client();
+        for (const server of nodes.slice(1)) cluster.kill(server);
+        await cluster.sleep(15_000);
+        await expect(node.data.client.run(put("nail", 1))).rejects.toMatchObject({
+          code: "NO_QUORUM",
+          message: expect.stringMatching(/only 1 of [23] voting data nodes can be reached/),
+        });
+      }),
+  );
 
   test("reports a new key space instead of reading empty data", () =>
     inCluster(async (cluster) => {

@@ -7,6 +7,7 @@ const Texts = defineMap("texts", { schema: z.string() });
 
 test.each(["write", "read"] as const)(
   "a %s that a closing leader has kept refusing goes to its successor without a pause",
+  { tags: "slow" },
   (kind) =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();

@@ -35,11 +35,12 @@ test("a read inside a data node does not overtake a subscription", () =>
     expect(events).toEqual(["subscribed"]);
   }));
 
-test("a leader that has lost its majority does not answer its own reads", () =>
+test("a leader that has lost its majority does not answer its own reads", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const nodes = await cluster.dataNodes();
     const leader = leaderOf(nodes);
     await leader.data.client.run(put);
     for (const node of nodes) if (node !== leader) cluster.kill(node);
     await expect(leader.data.client.run(get)).rejects.toMatchObject({ code: "NO_QUORUM" });
-  }));
+  }),
+);

@@ -216,22 +216,25 @@ describe("a write does not overtake a call that takes several requests", () => {
   );
 
   const inTransaction = Object.entries(cases).filter(([name]) => !/of a queue|append/.test(name));
-  test.each(inTransaction)("%s, in a transaction", (_, [writes, read, expected]) =>
-    withClients(async (node) => {
-      const handles = await openAll(node);
-      await node.transaction(async (tx) => {
-        // These cases use only the methods that both kinds of handles have.
-        const drafts = {
-          stock: tx.open(Stock),
-          set: tx.open(defineSet("set", { schema })),
-          list: tx.open(defineList("list", { schema })),
-          ranks: tx.open(definePriorityQueue("ranks", { schema })),
-        } as unknown as typeof handles;
-        for (const write of writes) void write(drafts);
-        expect(await read(drafts)).toEqual(expected);
-      });
-      expect(await read(handles)).toEqual(expected);
-    }),
+  test.each(inTransaction)(
+    "%s, in a transaction",
+    { tags: "slow" },
+    (_, [writes, read, expected]) =>
+      withClients(async (node) => {
+        const handles = await openAll(node);
+        await node.transaction(async (tx) => {
+          // These cases use only the methods that both kinds of handles have.
+          const drafts = {
+            stock: tx.open(Stock),
+            set: tx.open(defineSet("set", { schema })),
+            list: tx.open(defineList("list", { schema })),
+            ranks: tx.open(definePriorityQueue("ranks", { schema })),
+          } as unknown as typeof handles;
+          for (const write of writes) void write(drafts);
+          expect(await read(drafts)).toEqual(expected);
+        });
+        expect(await read(handles)).toEqual(expected);
+      }),
   );
 
   test("a write that was given up does not keep the writes behind it waiting", () =>
@@ -294,21 +297,25 @@ describe("a write does not overtake a call that takes several requests", () => {
       expect(await all(list)).toEqual(indexes.map(() => -1));
     }));
 
-  test("the second try of a compareAndSet passes a later batch that has begun", () =>
-    withClients(async (node) => {
-      const raw = await node.open(defineCell("point", { schema: z.unknown() }));
-      const point = await node.open(
-        defineCell("point", { schema: z.object({ x: schema, y: schema }) }),
-      );
-      const list = await node.open(defineList("list", { schema }));
-      await raw.set({ y: 2, x: 1 });
-      const swapping = point.compareAndSet({ x: 1, y: 2 }, { x: 3, y: 4 });
-      await Promise.all([
-        list.pushMany([...numbers, ...numbers, ...numbers]),
-        point.set({ x: 5, y: 6 }),
-      ]);
-      expect([await swapping, await point.get()]).toEqual([true, { x: 5, y: 6 }]);
-    }));
+  test(
+    "the second try of a compareAndSet passes a later batch that has begun",
+    { tags: "slow" },
+    () =>
+      withClients(async (node) => {
+        const raw = await node.open(defineCell("point", { schema: z.unknown() }));
+        const point = await node.open(
+          defineCell("point", { schema: z.object({ x: schema, y: schema }) }),
+        );
+        const list = await node.open(defineList("list", { schema }));
+        await raw.set({ y: 2, x: 1 });
+        const swapping = point.compareAndSet({ x: 1, y: 2 }, { x: 3, y: 4 });
+        await Promise.all([
+          list.pushMany([...numbers, ...numbers, ...numbers]),
+          point.set({ x: 5, y: 6 }),
+        ]);
+        expect([await swapping, await point.get()]).toEqual([true, { x: 5, y: 6 }]);
+      }),
+  );
 });
 
 describe("a read does not wait for a write to another key", () => {

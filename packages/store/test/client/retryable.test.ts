@@ -28,6 +28,7 @@ const batches: Record<string, (node: Client) => Promise<() => Promise<unknown>>>
 
 test.each(Object.entries(batches))(
   "%s is retryable only until a part has been written",
+  { tags: "slow" },
   (_, open) =>
     withClients(async (node) => {
       const write = await open(node);

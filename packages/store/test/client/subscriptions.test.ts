@@ -31,16 +31,20 @@ describe("a subscription to changes", () => {
       expect(ofPrefix).toEqual([["b"]]);
     }));
 
-  test("resumes after a version, and gets a resync for a version that is too old or does not exist", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes();
-      const node = await cluster.client();
-      const { version } = await node.data.client.write([put("a")]);
-      await node.data.client.write([put("b")]);
-      const seen = [version, 1, version + 1_000].map((after) => follow(node, { after }));
-      await cluster.until(() => seen.every((one) => one.length > 0));
-      expect(seen).toEqual([[["b"]], ["resync"], ["resync"]]);
-    }));
+  test(
+    "resumes after a version, and gets a resync for a version that is too old or does not exist",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes();
+        const node = await cluster.client();
+        const { version } = await node.data.client.write([put("a")]);
+        await node.data.client.write([put("b")]);
+        const seen = [version, 1, version + 1_000].map((after) => follow(node, { after }));
+        await cluster.until(() => seen.every((one) => one.length > 0));
+        expect(seen).toEqual([[["b"]], ["resync"], ["resync"]]);
+      }),
+  );
 
   test("beyond a peer's share of the same keys catches up by itself, and gets every change once", () =>
     inCluster(async (cluster) => {

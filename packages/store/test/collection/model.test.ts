@@ -101,7 +101,7 @@ function check(
   name: string,
   run: (model: Model, a: Client, b: Client, cluster: Cluster) => Promise<void>,
 ) {
-  test.each([1, 2, 3])(`${name} (seed %i)`, (seed) =>
+  test.each([1, 2, 3])(`${name} (seed %i)`, { tags: "slow" }, (seed) =>
     withClients((a, b, cluster) => run(new Model(seed), a, b, cluster), seed),
   );
 }

@@ -150,34 +150,38 @@ describe("a watcher", () => {
 });
 
 describe("a replica", () => {
-  test("shows only states that the map had, although it is loaded during writes", () =>
-    withClients(async (a, b, cluster) => {
-      const [writer, reader] = [await a.open(Prices), await b.open(Prices)];
-      const keys = Array.from({ length: 3_000 }, (_, number) => `${number}`.padStart(4, "0"));
-      await writer.setMany(keys.map((key) => [key, 0]));
-      let isWriting = true;
-      const writes: Promise<void>[] = [];
-      const writing = (async () => {
-        // Each write changes a new pair of keys, on the first page and on the last.
-        for (let round = 0; isWriting; round++) {
-          writes.push(
-            writer.setMany([
-              [keys[round] ?? "", 1],
-              [keys.at(-round - 1) ?? "", -1],
-            ]),
-          );
-          await cluster.sleep(1);
-        }
-      })();
-      await cluster.sleep(20);
-      using replica = await reader.replica();
-      const sum = () => [...replica.values()].reduce((total, value) => total + value, 0);
-      const changes = replica.changes();
-      for (let round = 0; round < 3; round++, await changes.next()) expect(sum()).toBe(0);
-      isWriting = false;
-      await Promise.all([writing, ...writes]);
-      expect(await all(reader)).toEqual([...replica]);
-    }));
+  test(
+    "shows only states that the map had, although it is loaded during writes",
+    { tags: "slow" },
+    () =>
+      withClients(async (a, b, cluster) => {
+        const [writer, reader] = [await a.open(Prices), await b.open(Prices)];
+        const keys = Array.from({ length: 3_000 }, (_, number) => `${number}`.padStart(4, "0"));
+        await writer.setMany(keys.map((key) => [key, 0]));
+        let isWriting = true;
+        const writes: Promise<void>[] = [];
+        const writing = (async () => {
+          // Each write changes a new pair of keys, on the first page and on the last.
+          for (let round = 0; isWriting; round++) {
+            writes.push(
+              writer.setMany([
+                [keys[round] ?? "", 1],
+                [keys.at(-round - 1) ?? "", -1],
+              ]),
+            );
+            await cluster.sleep(1);
+          }
+        })();
+        await cluster.sleep(20);
+        using replica = await reader.replica();
+        const sum = () => [...replica.values()].reduce((total, value) => total + value, 0);
+        const changes = replica.changes();
+        for (let round = 0; round < 3; round++, await changes.next()) expect(sum()).toBe(0);
+        isWriting = false;
+        await Promise.all([writing, ...writes]);
+        expect(await all(reader)).toEqual([...replica]);
+      }),
+  );
 
   test("is ready without a timer while other collections are written", () =>
     withClients(async (a, b, cluster) => {
@@ -205,26 +209,30 @@ describe("a replica", () => {
       expect(replica.get("dated")?.at).toEqual(new Date(5));
     }));
 
-  test("keeps answering without a quorum, hides what expires, and says how stale it is", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.dataNodes();
-      const prices = await (await cluster.client()).open(Prices);
-      await prices.set("nail", 1);
-      await prices.set("offer", 2, { ttlMs: 8_000 });
-      using replica = await prices.replica();
-      await cluster.sleep(2_000);
-      expect(replica.staleMs).toBeLessThan(500);
-      const away = nodes.filter((node) => node !== leaderOf(nodes));
-      for (const node of away) cluster.kill(node);
-      await cluster.sleep(5_000);
-      const late = follow(prices, { after: 0, prefix: "n" });
-      await expect(prices.replica()).rejects.toMatchObject({ code: "NO_QUORUM" });
-      expect([replica.size, [...replica]]).toEqual([1, [["nail", 1]]]);
-      expect(replica.staleMs).toBeGreaterThan(10_000);
-      await cluster.sleep(2_000);
-      for (const node of away) await cluster.restart(node);
-      await cluster.until(() => replica.staleMs < 500 && late.copy.size === 1, 20_000);
-    }));
+  test(
+    "keeps answering without a quorum, hides what expires, and says how stale it is",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.dataNodes();
+        const prices = await (await cluster.client()).open(Prices);
+        await prices.set("nail", 1);
+        await prices.set("offer", 2, { ttlMs: 8_000 });
+        using replica = await prices.replica();
+        await cluster.sleep(2_000);
+        expect(replica.staleMs).toBeLessThan(500);
+        const away = nodes.filter((node) => node !== leaderOf(nodes));
+        for (const node of away) cluster.kill(node);
+        await cluster.sleep(5_000);
+        const late = follow(prices, { after: 0, prefix: "n" });
+        await expect(prices.replica()).rejects.toMatchObject({ code: "NO_QUORUM" });
+        expect([replica.size, [...replica]]).toEqual([1, [["nail", 1]]]);
+        expect(replica.staleMs).toBeGreaterThan(10_000);
+        await cluster.sleep(2_000);
+        for (const node of away) await cluster.restart(node);
+        await cluster.until(() => replica.staleMs < 500 && late.copy.size === 1, 20_000);
+      }),
+  );
 
   test("and a watcher fail rather than show a key space that was lost", () =>
     inCluster(async (cluster) => {
@@ -262,7 +270,7 @@ test("hundreds of replicas and watchers share one subscription, one load and one
     expect(() => replicas[1]?.size).toThrow('the replica of "prices" is closed');
   }));
 
-test("watchers and replicas miss nothing when the leader is killed", () =>
+test("watchers and replicas miss nothing when the leader is killed", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const nodes = await cluster.dataNodes();
     const writer = await (await cluster.client()).open(Prices);
@@ -278,7 +286,8 @@ test("watchers and replicas miss nothing when the leader is killed", () =>
     await Promise.all(writes);
     await cluster.until(() => copy.get("visits") === 60);
     expect([kinds, replica.get("visits")]).toEqual([Array(60).fill("changed"), 60]);
-  }));
+  }),
+);
 
 test("running and resuming watchers and replicas follow a restore", () =>
   inCluster(async (cluster) => {

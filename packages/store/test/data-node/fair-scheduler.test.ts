@@ -124,12 +124,16 @@ async function bulkWrites(cluster: Cluster, politeEveryMs?: number): Promise<num
   return applied;
 }
 
-test("a bulk writer keeps nine tenths of its rate beside one request a second, and rests beside ten", () =>
-  inCluster(async (cluster) => {
-    const alone = await bulkWrites(cluster);
-    expect((await bulkWrites(cluster, 1_000)) / alone).toBeGreaterThan(0.9);
-    expect((await bulkWrites(cluster, 100)) / alone).toBeLessThan(0.5);
-  }));
+test(
+  "a bulk writer keeps nine tenths of its rate beside one request a second, and rests beside ten",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const alone = await bulkWrites(cluster);
+      expect((await bulkWrites(cluster, 1_000)) / alone).toBeGreaterThan(0.9);
+      expect((await bulkWrites(cluster, 100)) / alone).toBeLessThan(0.5);
+    }),
+);
 
 test.each([
   { cost: 6, rests: true },

@@ -74,6 +74,7 @@ test("a new space begins at the latest level, and tells a data node of the previ
 
 test.each(["disk", "memory"])(
   "a space refuses a backup of a later level, and a restore during a rollout keeps its level (%s)",
+  { tags: "slow" },
   async (where) => {
     const storage = () => (where === "memory" ? { storage: memoryStorage() } : {});
     let later: Uint8Array[] = [];
@@ -124,7 +125,7 @@ test("a backup of an earlier level rises to the level of its destination", () =>
     expect(levelOf(upgraded)).toBe(nextLevel);
   }));
 
-test("a set moves only to a space that has reached the level of its source", () =>
+test("a set moves only to a space that has reached the level of its source", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const source = await cluster.dataNode({ ...next, founders: 1 });
     const target = await cluster.dataNode({ founders: 1, space: "orders" });
@@ -136,7 +137,8 @@ test("a set moves only to a space that has reached the level of its source", () 
     const upgraded = await cluster.restart(target, {}, next);
     await cluster.until(() => levelOf(upgraded) === nextLevel, 20_000);
     expect(await move()).toMatchObject({ entries: 1 });
-  }));
+  }),
+);
 
 test("an unused key space in memory gives way to a key space of an earlier level", () =>
   inCluster(async (cluster) => {
@@ -153,60 +155,68 @@ test("an unused key space in memory gives way to a key space of an earlier level
     expect(levelOf(alone)).toBe(latestLevel);
   }));
 
-test("a leader that has stored a raise alone drops it when the others have gone back", () =>
-  inCluster(
-    async (cluster) => {
-      const nodes: Server[] = [await cluster.dataNode(next), await cluster.dataNode(next)];
-      const old = await cluster.dataNode();
-      await untilSettled(cluster, ...nodes, old);
-      await old.close();
+test(
+  "a leader that has stored a raise alone drops it when the others have gone back",
+  { tags: "slow" },
+  () =>
+    inCluster(
+      async (cluster) => {
+        const nodes: Server[] = [await cluster.dataNode(next), await cluster.dataNode(next)];
+        const old = await cluster.dataNode();
+        await untilSettled(cluster, ...nodes, old);
+        await old.close();
+        await cluster.sleep(5_000);
+        const leader = leaderOf(nodes);
+        const { status } = leader.dataNode.group;
+        const beforeRaise = status.value.lastPosition;
+        const others: Server[] = [
+          ...nodes.filter((one) => one !== leader),
+          await cluster.restart(old, {}, next),
+        ];
+        await cluster.until(() => status.value.lastPosition > beforeRaise, 20_000);
+        for (const node of others) cluster.kill(node);
+        await cluster.sleep(100);
+        cluster.kill(leader);
+        const back = await Promise.all(others.map((node) => cluster.restart(node, {}, previous)));
+        await cluster.within(30_000, Promise.all(back.map((node) => node.data.list())));
+        await expect(cluster.restart(leader, {}, previous)).rejects.toThrow("knows only level");
+
+        const returned = await cluster.restart(leader, {}, next);
+        await untilSettled(cluster, returned, ...back);
+        await returned.close();
+        back.push(await cluster.restart(leader, {}, previous));
+        await untilSettled(cluster, ...back);
+        expect(back.map(levelOf)).toEqual([latestLevel, latestLevel, latestLevel]);
+      },
+      { latencyMs: [20, 25] },
+    ),
+);
+
+test(
+  "a former member of the previous release is not added again, and is told why",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const old = await cluster.dataNode({ founders: 1, storage: memoryStorage() });
+      await untilSettled(cluster, old);
+      const start = () => cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() });
+      const nodes = [await start(), await start(), await start()];
+      await untilSettled(cluster, old, ...nodes);
       await cluster.sleep(5_000);
-      const leader = leaderOf(nodes);
-      const { status } = leader.dataNode.group;
-      const beforeRaise = status.value.lastPosition;
-      const others: Server[] = [
-        ...nodes.filter((one) => one !== leader),
-        await cluster.restart(old, {}, next),
-      ];
-      await cluster.until(() => status.value.lastPosition > beforeRaise, 20_000);
-      for (const node of others) cluster.kill(node);
-      await cluster.sleep(100);
-      cluster.kill(leader);
-      const back = await Promise.all(others.map((node) => cluster.restart(node, {}, previous)));
-      await cluster.within(30_000, Promise.all(back.map((node) => node.data.list())));
-      await expect(cluster.restart(leader, {}, previous)).rejects.toThrow("knows only level");
+      cluster.pause(old);
+      await cluster.until(() => nodes.every((node) => levelOf(node) === nextLevel), 120_000);
+      const sizes = new Set([3]);
+      leaderOf(nodes).dataNode.group.status.subscribe(({ members }) => sizes.add(members.length));
+      cluster.resume(old);
+      await cluster.sleep(30_000);
+      expect([...sizes]).toEqual([3]);
+      expect(old.dataNode.group.status.value.alarms[0]?.reason).toContain(
+        `the group is at level ${nextLevel}`,
+      );
+    }),
+);
 
-      const returned = await cluster.restart(leader, {}, next);
-      await untilSettled(cluster, returned, ...back);
-      await returned.close();
-      back.push(await cluster.restart(leader, {}, previous));
-      await untilSettled(cluster, ...back);
-      expect(back.map(levelOf)).toEqual([latestLevel, latestLevel, latestLevel]);
-    },
-    { latencyMs: [20, 25] },
-  ));
-
-test("a former member of the previous release is not added again, and is told why", () =>
-  inCluster(async (cluster) => {
-    const old = await cluster.dataNode({ founders: 1, storage: memoryStorage() });
-    await untilSettled(cluster, old);
-    const start = () => cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() });
-    const nodes = [await start(), await start(), await start()];
-    await untilSettled(cluster, old, ...nodes);
-    await cluster.sleep(5_000);
-    cluster.pause(old);
-    await cluster.until(() => nodes.every((node) => levelOf(node) === nextLevel), 120_000);
-    const sizes = new Set([3]);
-    leaderOf(nodes).dataNode.group.status.subscribe(({ members }) => sizes.add(members.length));
-    cluster.resume(old);
-    await cluster.sleep(30_000);
-    expect([...sizes]).toEqual([3]);
-    expect(old.dataNode.group.status.value.alarms[0]?.reason).toContain(
-      `the group is at level ${nextLevel}`,
-    );
-  }));
-
-test("a restore is refused if the level rises during its upload", () =>
+test("a restore is refused if the level rises during its upload", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const node = await startInspectable(cluster, { ...next, founders: 2 });
     const old = await cluster.dataNode({ founders: 2 });
@@ -223,13 +233,15 @@ test("a restore is refused if the level rises during its upload", () =>
     await expect(restore(node, slowly())).rejects.toThrow("has changed during this upload");
     await restore(node, backup);
     expect(levelOf(node)).toBe(nextLevel);
-  }));
+  }),
+);
 
 test.each([
   ["with a log", 1],
   ["without a log", 3],
 ])(
   "a restore on a data node %s waits for an old one, even across a restart",
+  { tags: "slow" },
   async (_, founders) => {
     let backup: Uint8Array[] = [];
     await inCluster(async (cluster) => {
@@ -259,6 +271,7 @@ test.each([
 
 test.each(["is upgraded", "gets a rival"])(
   "a space keeps its only replica until the old data node that could take it %s",
+  { tags: "slow" },
   (how) =>
     inCluster(async (cluster) => {
       const options = { founders: 1, replicas: 1 };
@@ -281,39 +294,47 @@ test.each(["is upgraded", "gets a rival"])(
     }),
 );
 
-test("an old holder that has missed a restore and the rise is told why it gets no copy", () =>
-  inCluster(async (cluster) => {
-    const node = await startInspectable(cluster, { ...next, founders: 2 });
-    const old = await cluster.dataNode({ founders: 2 });
-    await untilSettled(cluster, node, old);
-    const backup = await backUp(node);
-    cluster.kill(old);
-    await restore(node, backup);
-    await cluster.until(() => levelOf(node) === nextLevel, 90_000);
-    const lines: string[] = [];
-    const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
-    const returned = await cluster.restart(old, { log });
-    await cluster.sleep(70_000);
-    expect(lines.join()).toContain(`the group is at level ${nextLevel}`);
-    expect(lines.join()).not.toContain("start the other");
-    await returned.close();
-    const upgraded = await cluster.restart(old, {}, next);
-    await cluster.until(
-      () => upgraded.dataNode.spaces.get("default")?.group.status.value.online === true,
-      30_000,
-    );
-  }));
+test(
+  "an old holder that has missed a restore and the rise is told why it gets no copy",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const node = await startInspectable(cluster, { ...next, founders: 2 });
+      const old = await cluster.dataNode({ founders: 2 });
+      await untilSettled(cluster, node, old);
+      const backup = await backUp(node);
+      cluster.kill(old);
+      await restore(node, backup);
+      await cluster.until(() => levelOf(node) === nextLevel, 90_000);
+      const lines: string[] = [];
+      const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
+      const returned = await cluster.restart(old, { log });
+      await cluster.sleep(70_000);
+      expect(lines.join()).toContain(`the group is at level ${nextLevel}`);
+      expect(lines.join()).not.toContain("start the other");
+      await returned.close();
+      const upgraded = await cluster.restart(old, {}, next);
+      await cluster.until(
+        () => upgraded.dataNode.spaces.get("default")?.group.status.value.online === true,
+        30_000,
+      );
+    }),
+);
 
-test("an old data node in memory logs its refusal once, and does not ask for other members", () =>
-  inCluster(async (cluster) => {
-    await untilSettled(
-      cluster,
-      await cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() }),
-    );
-    const lines: string[] = [];
-    const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
-    await cluster.dataNode({ storage: memoryStorage() }, { log });
-    await cluster.sleep(70_000);
-    expect(lines.filter((line) => line.includes("is at level"))).toHaveLength(1);
-    expect(lines.join()).not.toContain("start the other");
-  }));
+test(
+  "an old data node in memory logs its refusal once, and does not ask for other members",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await untilSettled(
+        cluster,
+        await cluster.dataNode({ ...next, founders: 1, storage: memoryStorage() }),
+      );
+      const lines: string[] = [];
+      const log = createLogger((level, _name, text) => void (level === "warn" && lines.push(text)));
+      await cluster.dataNode({ storage: memoryStorage() }, { log });
+      await cluster.sleep(70_000);
+      expect(lines.filter((line) => line.includes("is at level"))).toHaveLength(1);
+      expect(lines.join()).not.toContain("start the other");
+    }),
+);

@@ -44,7 +44,7 @@ describe("a lone data node", () => {
       expect(await cluster.within(1, read(after))).toBe(1);
     }));
 
-  test("goes on when its only spare is killed", () =>
+  test("goes on when its only spare is killed", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const first = await foundAlone(cluster, "disk", 1);
       const spare = await cluster.dataNode({
@@ -55,21 +55,26 @@ describe("a lone data node", () => {
       await cluster.sleep(30_000);
       cluster.kill(spare);
       await cluster.within(10, write(first, 2));
-    }));
+    }),
+  );
 
-  test("in memory is replaced after a crash, although its spare cannot tell that from a partition", () =>
-    inCluster(async (cluster) => {
-      const first = await foundAlone(cluster, "memory", 1);
-      const later = () => cluster.dataNode({ founders: 1, storage: storageOf("memory") });
-      const spare = await later();
-      await cluster.until(() => spare.dataNode.settled);
-      cluster.kill(first);
-      const next = await later();
-      await cluster.sleep(20_000);
-      expect([next.dataNode.settled, spare.dataNode.settled]).toEqual([true, true]);
-      await write(next, 2);
-      expect(await read(spare)).toBe(2);
-    }));
+  test(
+    "in memory is replaced after a crash, although its spare cannot tell that from a partition",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const first = await foundAlone(cluster, "memory", 1);
+        const later = () => cluster.dataNode({ founders: 1, storage: storageOf("memory") });
+        const spare = await later();
+        await cluster.until(() => spare.dataNode.settled);
+        cluster.kill(first);
+        const next = await later();
+        await cluster.sleep(20_000);
+        expect([next.dataNode.settled, spare.dataNode.settled]).toEqual([true, true]);
+        await write(next, 2);
+        expect(await read(spare)).toBe(2);
+      }),
+  );
 
   test("hears nothing from a client that has no work", () =>
     inCluster(async (cluster) => {
@@ -158,15 +163,19 @@ describe("a newcomer", () => {
   );
 });
 
-test("a key space in memory without any write gives way, even to a younger one", () =>
-  inCluster(async (cluster) => {
-    const idle = await cluster.dataNode({ founders: "this-node", storage: storageOf("memory") });
-    await cluster.sleep(5_000);
-    const used = await foundAlone(cluster, "memory", 1);
-    await idle.connect(used.invite());
-    await cluster.sleep(30_000);
-    expect([await read(idle), problemsOf(idle), problemsOf(used)]).toEqual([1, [], []]);
-  }));
+test(
+  "a key space in memory without any write gives way, even to a younger one",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const idle = await cluster.dataNode({ founders: "this-node", storage: storageOf("memory") });
+      await cluster.sleep(5_000);
+      const used = await foundAlone(cluster, "memory", 1);
+      await idle.connect(used.invite());
+      await cluster.sleep(30_000);
+      expect([await read(idle), problemsOf(idle), problemsOf(used)]).toEqual([1, [], []]);
+    }),
+);
 
 test.each<[Kind, Kind]>([
   ["disk", "disk"],
@@ -174,6 +183,7 @@ test.each<[Kind, Kind]>([
   ["memory", "memory"],
 ])(
   "two key spaces (%s and %s) that meet late are both reported, and no client changes sides",
+  { tags: "slow" },
   (firstKind, kind) =>
     inCluster(async (cluster) => {
       const [left, right] = [

@@ -31,7 +31,7 @@ const settle = (cluster: Cluster, nodes: readonly Server[]) =>
   cluster.until(() => nodes.every(({ dataNode }) => dataNode.settled), 30_000);
 
 describe("`replicas`", () => {
-  test("of 1 lets the only copy of a space move to another machine", () =>
+  test("of 1 lets the only copy of a space move to another machine", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const options = { founders: 1, replicas: 1 };
       const [first] = (await start(cluster, 1, options)) as [Server];
@@ -44,16 +44,18 @@ describe("`replicas`", () => {
       expect(space.map((name) => holdersOf(nodes, name))).toEqual([[1], [1]]);
       await first.close();
       expect(await events.get("a")).toBe("kept");
-    }));
+    }),
+  );
 
-  test("is not lowered by one machine", () =>
+  test("is not lowered by one machine", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = [...(await start(cluster, 3)), ...(await start(cluster, 1, { replicas: 1 }))];
       await cluster.sleep(30_000);
       expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([3, 3]);
-    }));
+    }),
+  );
 
-  test("is three by default, and is raised by one restart", () =>
+  test("is three by default, and is raised by one restart", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await start(cluster, 5);
       await cluster.sleep(30_000);
@@ -66,10 +68,11 @@ describe("`replicas`", () => {
       cluster.kill(nodes[0]);
       await cluster.sleep(30_000);
       expect(space.map((name) => holdersOf(nodes, name).length)).toEqual([5, 5]);
-    }));
+    }),
+  );
 });
 
-test("a machine in a new failure domain takes a replica of every space", () =>
+test("a machine in a new failure domain takes a replica of every space", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const nodes = [
       ...(await start(cluster, 2, {}, ["failure-domain=a"])),
@@ -82,9 +85,10 @@ test("a machine in a new failure domain takes a replica of every space", () =>
       [2, 3],
       [2, 3],
     ]);
-  }));
+  }),
+);
 
-test("a data node stays ready while replicas arrive and leave", () =>
+test("a data node stays ready while replicas arrive and leave", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const nodes = await start(cluster, 3);
     await settle(cluster, nodes);
@@ -107,37 +111,46 @@ test("a data node stays ready while replicas arrive and leave", () =>
       return hasLeft;
     }, 30_000);
     expect([[...unready], leaves.dataNode.spaces.size]).toEqual([[undefined], 0]);
-  }));
+  }),
+);
 
-test("a new data node is not ready while a lost holder has not been replaced", () =>
-  inCluster(async (cluster) => {
-    const nodes = await start(cluster, 3);
-    await settle(cluster, nodes);
-    cluster.kill(nodes[0] as Server);
-    await cluster.sleep(10_000);
-    const [successor] = (await start(cluster, 1)) as [Server];
-    await cluster.within(150_000, Promise.resolve(successor.dataNode.when.ready()));
-    expect([...successor.dataNode.spaces.keys()]).toEqual(space);
-  }));
+test(
+  "a new data node is not ready while a lost holder has not been replaced",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const nodes = await start(cluster, 3);
+      await settle(cluster, nodes);
+      cluster.kill(nodes[0] as Server);
+      await cluster.sleep(10_000);
+      const [successor] = (await start(cluster, 1)) as [Server];
+      await cluster.within(150_000, Promise.resolve(successor.dataNode.when.ready()));
+      expect([...successor.dataNode.spaces.keys()]).toEqual(space);
+    }),
+);
 
-test("new machines found no second default space while one machine without a copy remembers the first", () =>
-  inCluster(async (cluster) => {
-    const holders = await start(cluster, 3, { space: "default" });
-    await settle(cluster, holders);
-    const [fourth] = (await start(cluster, 1, { space: "default" })) as [Server];
-    await settle(cluster, [fourth]);
-    for (const node of [...holders, fourth]) await node.close();
-    const nodes = [
-      await cluster.restart(fourth),
-      ...(await start(cluster, 3, { space: "default" })),
-    ];
-    await cluster.sleep(30_000);
-    const instances = nodes.map(
-      ({ dataNode }) => dataNode.spaces.get("default")?.group.status.value.instance,
-    );
-    expect(instances).toEqual([undefined, "", "", ""]);
-    await expect(nodes[1]?.data.list()).rejects.toThrow("has not been given a copy");
-  }));
+test(
+  "new machines found no second default space while one machine without a copy remembers the first",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const holders = await start(cluster, 3, { space: "default" });
+      await settle(cluster, holders);
+      const [fourth] = (await start(cluster, 1, { space: "default" })) as [Server];
+      await settle(cluster, [fourth]);
+      for (const node of [...holders, fourth]) await node.close();
+      const nodes = [
+        await cluster.restart(fourth),
+        ...(await start(cluster, 3, { space: "default" })),
+      ];
+      await cluster.sleep(30_000);
+      const instances = nodes.map(
+        ({ dataNode }) => dataNode.spaces.get("default")?.group.status.value.instance,
+      );
+      expect(instances).toEqual([undefined, "", "", ""]);
+      await expect(nodes[1]?.data.list()).rejects.toThrow("has not been given a copy");
+    }),
+);
 
 test("an empty founder with `joinOnly` starts no default space and says why, but still starts named spaces", () =>
   inCluster(async (cluster) => {
@@ -159,37 +172,43 @@ test("an empty founder with `joinOnly` starts no default space and says why, but
     expect([...again.dataNode.spaces.keys()]).toEqual(space);
   }));
 
-test("a default space that is founded again creates nothing until it has read the names of the others", () =>
-  inCluster(async (cluster) => {
-    const options = { founders: 1, replicas: 1 };
-    const [lost] = (await start(cluster, 1, { ...options, space: "default" })) as [Server];
-    await settle(cluster, [lost]);
-    const services = {
-      discovery: discovery(),
-      diagnostics: diagnostics(),
-      groups: groups(),
-      dataNode: wiredDataNode({
-        ...options,
-        space: "default",
-        engine: modelEngine,
-        storage: cluster.newStorage(),
-      }),
-      ...keyspaceClient(),
-      schedule: schedules(),
-    };
-    const successor = await cluster.start(services, { seededWith: "all" });
-    const [events] = (await start(cluster, 1, { ...options, space: "events" })) as [Server];
-    await (await events.open(Events)).set("a", "kept");
-    await settle(cluster, [successor, events]);
-    for (const node of [lost, events]) await node.close();
+test(
+  "a default space that is founded again creates nothing until it has read the names of the others",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const options = { founders: 1, replicas: 1 };
+      const [lost] = (await start(cluster, 1, { ...options, space: "default" })) as [Server];
+      await settle(cluster, [lost]);
+      const services = {
+        discovery: discovery(),
+        diagnostics: diagnostics(),
+        groups: groups(),
+        dataNode: wiredDataNode({
+          ...options,
+          space: "default",
+          engine: modelEngine,
+          storage: cluster.newStorage(),
+        }),
+        ...keyspaceClient(),
+        schedule: schedules(),
+      };
+      const successor = await cluster.start(services, { seededWith: "all" });
+      const [events] = (await start(cluster, 1, { ...options, space: "events" })) as [Server];
+      await (await events.open(Events)).set("a", "kept");
+      await settle(cluster, [successor, events]);
+      for (const node of [lost, events]) await node.close();
 
-    await using inspection = await successor.diagnostics.inspect(successor.peer);
-    await cluster.within(5_000, inspection.act(RecreateAction, { space: "default" }));
-    const AtHome = defineMap("events", { schema: z.string() });
-    await expect(successor.open(AtHome)).rejects.toThrow('has not yet read the names in "events"');
-    await cluster.restart(events);
-    expect(await (await successor.open(AtHome)).get("a")).toBe("kept");
-  }));
+      await using inspection = await successor.diagnostics.inspect(successor.peer);
+      await cluster.within(5_000, inspection.act(RecreateAction, { space: "default" }));
+      const AtHome = defineMap("events", { schema: z.string() });
+      await expect(successor.open(AtHome)).rejects.toThrow(
+        'has not yet read the names in "events"',
+      );
+      await cluster.restart(events);
+      expect(await (await successor.open(AtHome)).get("a")).toBe("kept");
+    }),
+);
 
 test("a data node finds its spaces without its file", () =>
   inCluster(async (cluster) => {
@@ -205,7 +224,7 @@ test("a data node finds its spaces without its file", () =>
     expect(await (await second.open(Events)).get("a")).toBe("kept");
   }));
 
-test("files that could not be deleted are deleted later", () =>
+test("files that could not be deleted are deleted later", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const disk = cluster.newStorage();
     let failures = 0;
@@ -221,24 +240,29 @@ test("files that could not be deleted are deleted later", () =>
     await start(cluster, 1, options);
     await cluster.within(30_000, leaver.dataNode.leave());
     expect([failures, await disk.has?.(id)]).toEqual([2, false]);
-  }));
+  }),
+);
 
-test("a late order of a former planner deletes no replica that has been written to since", () =>
-  inCluster(async (cluster) => {
-    const nodes = await start(cluster, 3);
-    await settle(cluster, nodes);
-    const [holder, formerPlanner] = nodes as [Server, Server];
-    const replica = holder.dataNode.spaces.get("events") ?? expect.unreachable();
-    const { instance, term, lastPosition: position } = replica.group.status.value;
-    await (await holder.open(Events)).set("a", "kept");
-    await cluster.until(() => replica.group.status.value.lastPosition > position, 5_000);
+test(
+  "a late order of a former planner deletes no replica that has been written to since",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const nodes = await start(cluster, 3);
+      await settle(cluster, nodes);
+      const [holder, formerPlanner] = nodes as [Server, Server];
+      const replica = holder.dataNode.spaces.get("events") ?? expect.unreachable();
+      const { instance, term, lastPosition: position } = replica.group.status.value;
+      await (await holder.open(Events)).set("a", "kept");
+      await cluster.until(() => replica.group.status.value.lastPosition > position, 5_000);
 
-    const link = await formerPlanner.data.client.context.open(placementProtocol, holder.peer);
-    const answered = Promise.withResolvers<unknown>();
-    link.listen({ message: answered.resolve, closed: answered.reject });
-    const completeAt = { instance, term, position };
-    const orders = [{ kind: "release" as const, space: "events", completeAt }];
-    link.send({ kind: "poll", poll: { records: [], orders, settled: [] } });
-    await cluster.within(5_000, answered.promise);
-    expect(holder.dataNode.spaces.get("events")).toBe(replica);
-  }));
+      const link = await formerPlanner.data.client.context.open(placementProtocol, holder.peer);
+      const answered = Promise.withResolvers<unknown>();
+      link.listen({ message: answered.resolve, closed: answered.reject });
+      const completeAt = { instance, term, position };
+      const orders = [{ kind: "release" as const, space: "events", completeAt }];
+      link.send({ kind: "poll", poll: { records: [], orders, settled: [] } });
+      await cluster.within(5_000, answered.promise);
+      expect(holder.dataNode.spaces.get("events")).toBe(replica);
+    }),
+);

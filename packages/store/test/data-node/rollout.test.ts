@@ -34,34 +34,39 @@ async function addReady(cluster: Cluster): Promise<Server> {
 }
 
 describe("a data node that has never been ready", () => {
-  test("waits for the replacement of a holder that is still closing", () =>
+  test("waits for the replacement of a holder that is still closing", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { first } = await startThree(cluster);
       first.beforeClose(() => cluster.sleep(8_000));
       const closing = first.close();
       expect(heldBy(await addReady(cluster))).toEqual(space);
       await closing;
-    }));
+    }),
+  );
 
-  test("goes on waiting after a restart, unlike a data node that has been ready", () =>
-    inCluster(async (cluster) => {
-      const { first, others } = await startThree(cluster);
-      const proven = await addReady(cluster);
-      cluster.kill(first);
-      const fresh = await cluster.dataNode(options);
-      await cluster.sleep(5_000);
-      await Promise.all([proven.close(), fresh.close()]);
-      const nodes = [...others, await cluster.restart(proven), await cluster.restart(fresh)];
-      await cluster.sleep(10_000);
-      expect(nodes.map(isReady)).toEqual([true, true, true, false]);
-      expect(nodes.map(({ dataNode }) => dataNode.awaitsHolders)).toEqual([
-        false,
-        false,
-        false,
-        true,
-      ]);
-      await cluster.until(() => nodes.every(isReady), 60_000);
-    }));
+  test(
+    "goes on waiting after a restart, unlike a data node that has been ready",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { first, others } = await startThree(cluster);
+        const proven = await addReady(cluster);
+        cluster.kill(first);
+        const fresh = await cluster.dataNode(options);
+        await cluster.sleep(5_000);
+        await Promise.all([proven.close(), fresh.close()]);
+        const nodes = [...others, await cluster.restart(proven), await cluster.restart(fresh)];
+        await cluster.sleep(10_000);
+        expect(nodes.map(isReady)).toEqual([true, true, true, false]);
+        expect(nodes.map(({ dataNode }) => dataNode.awaitsHolders)).toEqual([
+          false,
+          false,
+          false,
+          true,
+        ]);
+        await cluster.until(() => nodes.every(isReady), 60_000);
+      }),
+  );
 
   test("does not wait for the planner's next round if it is alone", () =>
     inCluster(async (cluster) => {
@@ -70,7 +75,7 @@ describe("a data node that has never been ready", () => {
       await cluster.within(100, Promise.resolve(dataNode.when.ready()));
     }));
 
-  test("becomes ready after a restart of all machines", () =>
+  test("becomes ready after a restart of all machines", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { first, others } = await startThree(cluster);
       const before = [first, ...others, await cluster.dataNode(options)];
@@ -78,9 +83,10 @@ describe("a data node that has never been ready", () => {
       const nodes: Server[] = [];
       for (const node of before) nodes.push(await cluster.restart(node));
       await cluster.until(() => nodes.every(isReady), 30_000);
-    }));
+    }),
+  );
 
-  test("becomes ready once a lost majority has been recovered", () =>
+  test("becomes ready once a lost majority has been recovered", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const survivor = await cluster.start({
         discovery: discovery(),
@@ -103,7 +109,8 @@ describe("a data node that has never been ready", () => {
       await cluster.until(() => isReady(early), 30_000);
       const late = await cluster.dataNode();
       await cluster.until(() => isReady(late), 30_000);
-    }));
+    }),
+  );
 
   test.each([2, 4])(
     "does not wait for machines that are yet to start, with %i replicas",
@@ -118,7 +125,7 @@ describe("a data node that has never been ready", () => {
 });
 
 describe("`leaveOnClose`", () => {
-  test("moves the replicas away, and a restart ends the drain", () =>
+  test("moves the replicas away, and a restart ends the drain", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { first, warnings } = await startThree(cluster, { leaveOnClose: true });
       const successor = await addReady(cluster);
@@ -127,12 +134,13 @@ describe("`leaveOnClose`", () => {
       const again = await cluster.restart(first, {}, { leaveOnClose: false });
       await cluster.within(30_000, successor.dataNode.leave());
       expect(heldBy(again)).toEqual(space);
-    }));
+    }),
+  );
 
   test.each([
     ["refused", 25_000, "needs another data node"],
     ["overdue", 1_000, "has not finished within 800 ms"],
-  ])("logs why a drain is %s, and closes with its data", (_, timeoutMs, reason) =>
+  ])("logs why a drain is %s, and closes with its data", { tags: "slow" }, (_, timeoutMs, reason) =>
     inCluster(async (cluster) => {
       const { first, warnings } = await startThree(cluster, { leaveOnClose: true });
       await cluster.within(timeoutMs, first.close({ timeoutMs }));
@@ -141,12 +149,13 @@ describe("`leaveOnClose`", () => {
     }),
   );
 
-  test("copies nothing to a machine that is closing too", () =>
+  test("copies nothing to a machine that is closing too", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { first, warnings } = await startThree(cluster, { leaveOnClose: true });
       const other = await addReady(cluster);
       other.beforeClose(() => cluster.sleep(8_000));
       await Promise.all([other.close(), first.close()]);
       expect(warnings).toEqual([expect.stringContaining("needs another data node")]);
-    }));
+    }),
+  );
 });

@@ -11,7 +11,7 @@ const problemsOf = ({ status }: Server) => status.value.problems.map(({ name }) 
 const servesEverySpace = ({ discovery }: Server) =>
   nodesOffering(discovery.catalog.value, everySpaceOffer).length > 0;
 
-test("founders of two spaces that start at once do not count each other", () =>
+test("founders of two spaces that start at once do not count each other", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const nodes = [];
     for (const space of ["default", "events", "default", "events"])
@@ -29,9 +29,10 @@ test("founders of two spaces that start at once do not count each other", () =>
     const [a, b, c, d] = nodes.map(({ peer }) => peer);
     expect(members("default")?.sort()).toEqual([a, c, both.peer].sort());
     expect(members("events")?.sort()).toEqual([b, d, both.peer].sort());
-  }));
+  }),
+);
 
-test("one space may be in memory while another is on disk", () =>
+test("one space may be in memory while another is on disk", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const onDisk = await cluster.dataNode({ founders: 1 });
     const inMemory = await cluster.dataNode({
@@ -42,7 +43,8 @@ test("one space may be in memory while another is on disk", () =>
     await cluster.sleep(30_000);
     expect([onDisk, inMemory].map((node) => node.dataNode.settled)).toEqual([true, true]);
     expect([onDisk, inMemory].flatMap(problemsOf)).toEqual([]);
-  }));
+  }),
+);
 
 test("a lone founder does not wait for the data nodes of another space", () =>
   inCluster(async (cluster) => {
@@ -55,22 +57,28 @@ test("a lone founder does not wait for the data nodes of another space", () =>
     expect([...node.discovery.catalog.value.me.tags]).toEqual([]);
   }));
 
-test("a space that cannot start leaves the others of its node working, and its problems name it", () =>
-  inCluster(async (cluster) => {
-    const node = await cluster.dataNode({ space: ["default", "events"] });
-    const others = [await cluster.dataNode(), await cluster.dataNode()];
-    await cluster.sleep(60_000);
-    const { spaces, settled, unreadySpace } = node.dataNode;
-    expect([...spaces].map(([name, space]) => [name, space.settled])).toEqual([["default", true]]);
-    expect([settled, unreadySpace]).toEqual([false, undefined]);
-    expect([node, ...others].flatMap(({ status }) => status.value.problems)).toMatchObject([
-      {
-        name: "data.placement",
-        message: expect.stringContaining("needs 3 founders"),
-        facts: { space: "events" },
-      },
-    ]);
-  }));
+test(
+  "a space that cannot start leaves the others of its node working, and its problems name it",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const node = await cluster.dataNode({ space: ["default", "events"] });
+      const others = [await cluster.dataNode(), await cluster.dataNode()];
+      await cluster.sleep(60_000);
+      const { spaces, settled, unreadySpace } = node.dataNode;
+      expect([...spaces].map(([name, space]) => [name, space.settled])).toEqual([
+        ["default", true],
+      ]);
+      expect([settled, unreadySpace]).toEqual([false, undefined]);
+      expect([node, ...others].flatMap(({ status }) => status.value.problems)).toMatchObject([
+        {
+          name: "data.placement",
+          message: expect.stringContaining("needs 3 founders"),
+          facts: { space: "events" },
+        },
+      ]);
+    }),
+);
 
 test("the spaces of a node share its capacity", () =>
   inCluster(async (cluster) => {
@@ -84,23 +92,27 @@ test("the spaces of a node share its capacity", () =>
     expect(members.map(({ machine }) => machine.quota.limitBytes)).toEqual([1_000_000, 1_000_000]);
   }));
 
-test("a data node stands in for every space until it has seen a data node of another", () =>
-  inCluster(async (cluster) => {
-    const laptop = await cluster.dataNode({
-      founders: "this-node",
-      servesEverySpace: true,
-    });
-    await cluster.dataNode({ founders: "another-node" });
-    await cluster.sleep(10_000);
-    expect(servesEverySpace(laptop)).toBe(true);
-    const other = await cluster.dataNode({ founders: 1, space: "events" });
-    await cluster.until(() => !servesEverySpace(laptop));
-    await other.close();
-    await cluster.sleep(60_000);
-    expect(servesEverySpace(laptop)).toBe(false);
-    await laptop.close();
-    expect(servesEverySpace(await cluster.restart(laptop))).toBe(false);
-  }));
+test(
+  "a data node stands in for every space until it has seen a data node of another",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const laptop = await cluster.dataNode({
+        founders: "this-node",
+        servesEverySpace: true,
+      });
+      await cluster.dataNode({ founders: "another-node" });
+      await cluster.sleep(10_000);
+      expect(servesEverySpace(laptop)).toBe(true);
+      const other = await cluster.dataNode({ founders: 1, space: "events" });
+      await cluster.until(() => !servesEverySpace(laptop));
+      await other.close();
+      await cluster.sleep(60_000);
+      expect(servesEverySpace(laptop)).toBe(false);
+      await laptop.close();
+      expect(servesEverySpace(await cluster.restart(laptop))).toBe(false);
+    }),
+);
 
 describe("options", () => {
   test.each([

@@ -26,24 +26,28 @@ describe("the time of the key space", () => {
       expect(await isLoggedIn(client)).toBe(false);
     }));
 
-  test("follows a jump that a majority makes, and keeps running when they jump back", () =>
-    inCluster(async (cluster) => {
-      const nodes = await cluster.dataNodes();
-      const client = await cluster.client();
-      await logIn(client, 60_000);
-      for (const { clock } of nodes) clock.step(yearMs);
-      await cluster.sleep(1_100);
-      expect(await isLoggedIn(client)).toBe(false);
-      for (const { clock } of nodes) clock.step(-yearMs);
-      await cluster.sleep(1_100);
-      await logIn(client, 5_000);
-      await cluster.sleep(4_900);
-      expect(await isLoggedIn(client)).toBe(true);
-      await cluster.sleep(200);
-      expect(await isLoggedIn(client)).toBe(false);
-    }));
+  test(
+    "follows a jump that a majority makes, and keeps running when they jump back",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const nodes = await cluster.dataNodes();
+        const client = await cluster.client();
+        await logIn(client, 60_000);
+        for (const { clock } of nodes) clock.step(yearMs);
+        await cluster.sleep(1_100);
+        expect(await isLoggedIn(client)).toBe(false);
+        for (const { clock } of nodes) clock.step(-yearMs);
+        await cluster.sleep(1_100);
+        await logIn(client, 5_000);
+        await cluster.sleep(4_900);
+        expect(await isLoggedIn(client)).toBe(true);
+        await cluster.sleep(200);
+        expect(await isLoggedIn(client)).toBe(false);
+      }),
+  );
 
-  test("counts the time during which all data nodes were down", () =>
+  test("counts the time during which all data nodes were down", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const nodes = await cluster.dataNodes();
       const client = await cluster.client();
@@ -53,5 +57,6 @@ describe("the time of the key space", () => {
       for (const node of nodes) await cluster.restart(node);
       expect(await isLoggedIn(client)).toBe(false);
       expect(await client.data.list()).toMatchObject([{ name: "logins" }]);
-    }));
+    }),
+  );
 });

@@ -93,14 +93,18 @@ test("a client says that it waits for a data node until one serves it", () =>
     expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
   }));
 
-test("a client stops saying that it waits for a space that it no longer needs", () =>
-  inCluster(async (cluster) => {
-    const { client } = await start(cluster);
-    const own = await client.diagnostics.inspect(client.peer);
-    const Misplaced = defineMap("stock", { schema: z.number(), space: "evnts" });
-    await expect(client.open(Misplaced)).rejects.toMatchObject({ code: "UNAVAILABLE" });
-    await cluster.sleep(waitingReportMs / 2);
-    expect(await own.read(ClientSection)).toMatchObject({ state: "waiting" });
-    await cluster.sleep(waitingReportMs);
-    expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
-  }));
+test(
+  "a client stops saying that it waits for a space that it no longer needs",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { client } = await start(cluster);
+      const own = await client.diagnostics.inspect(client.peer);
+      const Misplaced = defineMap("stock", { schema: z.number(), space: "evnts" });
+      await expect(client.open(Misplaced)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+      await cluster.sleep(waitingReportMs / 2);
+      expect(await own.read(ClientSection)).toMatchObject({ state: "waiting" });
+      await cluster.sleep(waitingReportMs);
+      expect(await own.read(ClientSection)).toMatchObject({ state: "served" });
+    }),
+);

@@ -39,7 +39,9 @@ function versionsOf(engine: DiskEngine): (number | undefined)[] {
 }
 
 describe("the disk engine", () => {
-  it("has the last checkpoint or the one being written after a power failure at any call to the disk", async () => {
+  it("has the last checkpoint or the one being written after a power failure at any call to the disk", {
+    tags: "slow",
+  }, async () => {
     const seen = new Set<string>();
     for (const outcome of ["dropped", "kept", "torn", "reordered"] as const) {
       const crashes: { disk: MemoryDisk; durable: number | undefined }[] = [];
@@ -109,7 +111,9 @@ describe("the disk engine", () => {
     expect([read?.value[0], ...Array.from(snapshot, ([, { value }]) => value[0])]).toEqual([1, 2]);
   });
 
-  it("takes no more memory with each checkpoint while its cache has room", async () => {
+  it("takes no more memory with each checkpoint while its cache has room", {
+    tags: "slow",
+  }, async () => {
     setFlagsFromString("--expose-gc");
     const rows = await modelRows(new MemoryDisk());
     // The cache holds everything, so no row is ever read again.
@@ -128,7 +132,9 @@ describe("the disk engine", () => {
     expect((await heapBytesAfter(400)) - before).toBeLessThan(1_000_000);
   });
 
-  it("never gives a wrong answer, whichever byte of its file is changed", async () => {
+  it("never gives a wrong answer, whichever byte of its file is changed", {
+    tags: "slow",
+  }, async () => {
     const disk = new MemoryDisk();
     await writeVersion(await open(await modelRows(disk)), 1);
     disk.kill();
@@ -261,7 +267,9 @@ describe("the disk engine on SQLite", () => {
     await reopened.close();
   });
 
-  it("reports a changed value, a file that was cut short and a file that is no database as damage", async () => {
+  it("reports a changed value, a file that was cut short and a file that is no database as damage", {
+    tags: "slow",
+  }, async () => {
     const { path } = newFile();
     const engine = await open(new SqliteRows(path), diskLimits);
     const value = seededRandom(1).bytes(100);

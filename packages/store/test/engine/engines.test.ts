@@ -133,7 +133,9 @@ describe.each(Object.entries(engines))("the %s engine", (_, open) => {
     expect(shown(read)).toEqual(shown(entries));
   });
 
-  it("undoes changes of values that are saved, being saved or new, with the entries that they returned", async () => {
+  it("undoes changes of values that are saved, being saved or new, with the entries that they returned", {
+    tags: "slow",
+  }, async () => {
     const subject = await open();
     const random = seededRandom(3);
     const model = new Map<Key, Entry | undefined>();

@@ -252,7 +252,7 @@ describe("the state machine of the key space", () => {
     expect(subject.content()).toEqual([["nail", 2]]);
   });
 
-  test("does not apply a frame again after it has forgotten the session", () => {
+  test("does not apply a frame again after it has forgotten the session", { tags: "slow" }, () => {
     const subject = new Subject();
     const frame = subject.frame([put("nail", 1)]);
     subject.apply(frame);
@@ -309,7 +309,9 @@ describe("the state machine of the key space", () => {
     expect(() => subject.read(call(prices, getEntry, "g"), point)).toThrow("too much has changed");
   });
 
-  test("loads a large value that is overwritten only if a snapshot may read it, at the same cost", () => {
+  test("loads a large value that is overwritten only if a snapshot may read it, at the same cost", {
+    tags: "slow",
+  }, () => {
     const subject = new Subject();
     const { engine } = subject;
     const { set } = engine;
@@ -384,7 +386,9 @@ describe("the state machine of the key space", () => {
     expect(subject.content()).toEqual([]);
   });
 
-  test("lets a read wait, and refuses a write, instead of stepping over a long run of expired entries", () => {
+  test("lets a read wait, and refuses a write, instead of stepping over a long run of expired entries", {
+    tags: "slow",
+  }, () => {
     const subject = new Subject();
     subject.write(...Array.from({ length: 5_000 }, (_, at) => put(`key ${at}`, 1, 100)));
     subject.now += 100;
@@ -398,16 +402,20 @@ describe("the state machine of the key space", () => {
     expect(subject.read(count).output).toBe(0);
   });
 
-  test.each(["expired", "cleared"])("removes only a few large %s entries in one command", (how) => {
-    const subject = new Subject();
-    const value = new Uint8Array(500 * 1_024);
-    for (let at = 0; at < 30; at++)
-      subject.write(call(prices, putEntry, { key: `key ${at}`, value, ttlMs: 100 }));
-    if (how === "cleared") subject.write(call(prices, clearEntries, null));
-    else subject.now += 100;
-    subject.tick();
-    expect(subject.largeEntries()).toBe(30 - 5);
-  });
+  test.each(["expired", "cleared"])(
+    "removes only a few large %s entries in one command",
+    { tags: "slow" },
+    (how) => {
+      const subject = new Subject();
+      const value = new Uint8Array(500 * 1_024);
+      for (let at = 0; at < 30; at++)
+        subject.write(call(prices, putEntry, { key: `key ${at}`, value, ttlMs: 100 }));
+      if (how === "cleared") subject.write(call(prices, clearEntries, null));
+      else subject.now += 100;
+      subject.tick();
+      expect(subject.largeEntries()).toBe(30 - 5);
+    },
+  );
 
   test("removes garbage as fast as writes add data, even without ticks", () => {
     const subject = new Subject();
@@ -499,7 +507,9 @@ describe("the state machine of the key space", () => {
     expect(subject.machine.store.nextExpiry).toBe(Number.POSITIVE_INFINITY);
   });
 
-  test("reads at an earlier point exactly what was there, whatever was written since", () => {
+  test("reads at an earlier point exactly what was there, whatever was written since", {
+    tags: "slow",
+  }, () => {
     const subject = new Subject();
     const random = seededRandom(1);
     const seen: { point: ReadPoint; content: unknown[] }[] = [];

@@ -98,7 +98,9 @@ test("a full frame ends at the same write with every wording", () => {
   expect(one).toBe(other);
 });
 
-test("a session forgets the same answers with every wording, also across a snapshot", () => {
+test("a session forgets the same answers with every wording, also across a snapshot", {
+  tags: "slow",
+}, () => {
   const sequences = [1, 101, 201, 301];
   for (const message of [short, long]) {
     const node = release(message);

@@ -13,22 +13,26 @@ import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 const sorted = (values: number[]) => values.toSorted((a, b) => a - b);
 
 describe("a consumer group", () => {
-  it("gives each event to one of its workers, and keeps nothing of it afterwards", () =>
-    withLog({}, async (log, cluster, node) => {
-      await append(log, range(0, 1_500));
-      const seen: [number[], number[], number[]] = [[], [], []];
-      log.work("g", (value) => seen[0].push(value));
-      log.work("g", (value) => seen[1].push(value));
-      log.work("other", (value) => seen[2].push(value));
-      await append(log, range(1_500, 3_000));
-      await untilDone(log, cluster);
-      await untilDone(log, cluster, "other");
-      expect(sorted([...seen[0], ...seen[1]])).toEqual(range(0, 3_000));
-      expect(Math.min(seen[0].length, seen[1].length)).toBeGreaterThan(500);
-      expect(seen[2]).toEqual(range(0, 3_000));
-      const group = (await node.data.list()).find(({ name }) => name === "events#g");
-      expect(group?.bytes).toBeLessThan(1_000);
-    }));
+  it(
+    "gives each event to one of its workers, and keeps nothing of it afterwards",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster, node) => {
+        await append(log, range(0, 1_500));
+        const seen: [number[], number[], number[]] = [[], [], []];
+        log.work("g", (value) => seen[0].push(value));
+        log.work("g", (value) => seen[1].push(value));
+        log.work("other", (value) => seen[2].push(value));
+        await append(log, range(1_500, 3_000));
+        await untilDone(log, cluster);
+        await untilDone(log, cluster, "other");
+        expect(sorted([...seen[0], ...seen[1]])).toEqual(range(0, 3_000));
+        expect(Math.min(seen[0].length, seen[1].length)).toBeGreaterThan(500);
+        expect(seen[2]).toEqual(range(0, 3_000));
+        const group = (await node.data.list()).find(({ name }) => name === "events#g");
+        expect(group?.bytes).toBeLessThan(1_000);
+      }),
+  );
 
   it(
     "handles the events of a key in order, whoever has appended them and however they fail",
@@ -60,23 +64,29 @@ describe("a consumer group", () => {
       }),
   );
 
-  it("repeats nothing after a restart, although an early event keeps failing", () =>
-    withLog({}, async (log, cluster, _node, server) => {
-      const done: number[] = [];
-      log.work("g", (value) => (value === 0 ? Promise.reject(new Error("no")) : done.push(value)));
-      await append(log, range(0, 500));
-      await cluster.sleep(5_000);
-      await server.close();
-      await cluster.restart(server);
-      await log.append(500);
-      await cluster.sleep(20_000);
-      expect(done).toEqual(range(1, 501));
-      expect(await log.consumerGroup("g").status()).toMatchObject({
-        lag: 1,
-        pending: 1,
-        nextOffset: 501,
-      });
-    }));
+  it(
+    "repeats nothing after a restart, although an early event keeps failing",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster, _node, server) => {
+        const done: number[] = [];
+        log.work("g", (value) =>
+          value === 0 ? Promise.reject(new Error("no")) : done.push(value),
+        );
+        await append(log, range(0, 500));
+        await cluster.sleep(5_000);
+        await server.close();
+        await cluster.restart(server);
+        await log.append(500);
+        await cluster.sleep(20_000);
+        expect(done).toEqual(range(1, 501));
+        expect(await log.consumerGroup("g").status()).toMatchObject({
+          lag: 1,
+          pending: 1,
+          nextOffset: 501,
+        });
+      }),
+  );
 
   it(
     "makes a dead letter of an event that crashes its workers, and of no other",
@@ -105,25 +115,29 @@ describe("a consumer group", () => {
       }),
   );
 
-  it("runs a retried dead letter only after the running event of its key, and can discard one", () =>
-    withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
-      const trace: string[] = [];
-      const handler = async (value: number, { attempt }: { attempt: number }) => {
-        if (value < 2 && attempt === 1) throw new PermanentError("no");
-        trace.push(`start ${value}`);
-        await cluster.sleep(1_000);
-        trace.push(`end ${value}`);
-      };
-      log.work("g", handler, { concurrency: 2 });
-      await append(log, [0, 1], () => "k");
-      await cluster.sleep(10_000); // the log no longer has them
-      await log.append(2, { key: "k" });
-      const group = log.consumerGroup("g");
-      expect([await group.retry([0]), await group.discard([1, 99])]).toEqual([1, [1]]);
-      await untilDone(log, cluster);
-      expect(trace).toEqual(["start 2", "end 2", "start 0", "end 0"]);
-      expect((await group.status())?.deadLetters).toBe(0);
-    }));
+  it(
+    "runs a retried dead letter only after the running event of its key, and can discard one",
+    { tags: "slow" },
+    () =>
+      withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
+        const trace: string[] = [];
+        const handler = async (value: number, { attempt }: { attempt: number }) => {
+          if (value < 2 && attempt === 1) throw new PermanentError("no");
+          trace.push(`start ${value}`);
+          await cluster.sleep(1_000);
+          trace.push(`end ${value}`);
+        };
+        log.work("g", handler, { concurrency: 2 });
+        await append(log, [0, 1], () => "k");
+        await cluster.sleep(10_000); // the log no longer has them
+        await log.append(2, { key: "k" });
+        const group = log.consumerGroup("g");
+        expect([await group.retry([0]), await group.discard([1, 99])]).toEqual([1, [1]]);
+        await untilDone(log, cluster);
+        expect(trace).toEqual(["start 2", "end 2", "start 0", "end 0"]);
+        expect((await group.status())?.deadLetters).toBe(0);
+      }),
+  );
 
   it("declines what it cannot read, and goes on with the other keys", () =>
     withLog({}, async (log, cluster, node) => {
@@ -138,7 +152,7 @@ describe("a consumer group", () => {
       expect(seen.slice(0, 2)).toEqual(["old 3", "attempt 1"]);
     }));
 
-  it("gives back the events that wait behind a handler which hangs", () =>
+  it("gives back the events that wait behind a handler which hangs", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const seen: number[] = [];
       const handler = (value: number, { attempt }: { attempt: number }) =>
@@ -149,7 +163,8 @@ describe("a consumer group", () => {
       log.work("g", handler);
       await cluster.sleep(1_000);
       expect(seen).toEqual(Array(1_199).fill(1));
-    }));
+    }),
+  );
 
   it(
     "repeats no event and uses up no attempt when its workers are replaced",
@@ -174,20 +189,24 @@ describe("a consumer group", () => {
 describe("acknowledging in a transaction", () => {
   const Sums = defineMap("sums", { schema: z.number() });
 
-  it("takes effect once, even if the worker dies or throws after the commit", () =>
-    withLog({}, async (log, cluster, node) => {
-      await append(log, [1, 10, 100]);
-      for (const member of [await cluster.client(), await cluster.client()]) {
-        (await member.open(numbers())).work("g", async (value, run) => {
-          await run.acknowledge((tx) => tx.open(Sums).increment("all", value));
-          if (value === 1) await run.acknowledge((tx) => tx.open(Sums).increment("all", value));
-          if (value === 10) cluster.kill(member);
-        });
-      }
-      await untilDone(log, cluster);
-      expect(await (await node.open(Sums)).get("all")).toBe(111);
-      expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
-    }));
+  it(
+    "takes effect once, even if the worker dies or throws after the commit",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster, node) => {
+        await append(log, [1, 10, 100]);
+        for (const member of [await cluster.client(), await cluster.client()]) {
+          (await member.open(numbers())).work("g", async (value, run) => {
+            await run.acknowledge((tx) => tx.open(Sums).increment("all", value));
+            if (value === 1) await run.acknowledge((tx) => tx.open(Sums).increment("all", value));
+            if (value === 10) cluster.kill(member);
+          });
+        }
+        await untilDone(log, cluster);
+        expect(await (await node.open(Sums)).get("all")).toBe(111);
+        expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
+      }),
+  );
 
   it("is waited for if the handler does not await it, and fails the attempt if it fails", () =>
     withLog({}, async (log, cluster, node) => {
@@ -213,7 +232,7 @@ describe("acknowledging in a transaction", () => {
       await expect(runs[0]?.acknowledge(() => {})).rejects.toThrow("after its handler had ended");
     }));
 
-  it("writes nothing for a run that has lost its event", () =>
+  it("writes nothing for a run that has lost its event", { tags: "slow" }, () =>
     withLog({}, async (log, cluster, node) => {
       const stale = await cluster.client();
       (await stale.open(numbers())).work("g", (value, run) =>
@@ -229,7 +248,8 @@ describe("acknowledging in a transaction", () => {
       cluster.resume(stale);
       await cluster.sleep(5_000);
       expect(await (await node.open(Sums)).get("stale")).toBeUndefined();
-    }));
+    }),
+  );
 });
 
 describe("a group that the retention overtakes", () => {
@@ -255,14 +275,15 @@ describe("a group that the retention overtakes", () => {
       ]);
     }));
 
-  it("handles events between its gaps, however slow it is", () =>
+  it("handles events between its gaps, however slow it is", { tags: "slow" }, () =>
     withLog({ retain: { bytes: 1_000 } }, async (log, cluster) => {
       const seen: string[] = [];
       const note = (what: string) => () => cluster.sleep(100).then(() => seen.push(what));
       log.work("g", note("event"), { onGap: note("gap") });
       for (const value of range(0, 400)) await log.append(value);
       expect(seen.join()).toContain("gap,event,gap,event");
-    }));
+    }),
+  );
 
   it("keeps an event that was running when the log lost it", () =>
     withLog({ retain }, async (log, cluster) => {
@@ -347,53 +368,61 @@ describe("managing a group", () => {
       }),
   );
 
-  it("keeps the events that only the group still has, and handles its later dead letters again", () =>
-    withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
-      const seen: (number | EventGap)[] = [];
-      let isDown = true;
-      const handler = (value: number) => {
-        if (!isDown) return void seen.push(value);
-        if (value === 0) throw new Error("the bank is down");
-        if (value === 2) throw new PermanentError("no");
-      };
-      log.work("g", handler, { onGap: (gap) => seen.push(gap) });
-      await append(log, [0, 1]);
-      await cluster.sleep(10_000);
-      await log.append(2);
-      await cluster.sleep(100);
-      isDown = false;
-      await log.consumerGroup("g").seek({ offset: 0 });
-      await untilDone(log, cluster);
-      expect(seen).toEqual([{ from: 1, to: 2 }, 2, 0]);
-      expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
-    }));
+  it(
+    "keeps the events that only the group still has, and handles its later dead letters again",
+    { tags: "slow" },
+    () =>
+      withLog({ retain: { forMs: 5_000 } }, async (log, cluster) => {
+        const seen: (number | EventGap)[] = [];
+        let isDown = true;
+        const handler = (value: number) => {
+          if (!isDown) return void seen.push(value);
+          if (value === 0) throw new Error("the bank is down");
+          if (value === 2) throw new PermanentError("no");
+        };
+        log.work("g", handler, { onGap: (gap) => seen.push(gap) });
+        await append(log, [0, 1]);
+        await cluster.sleep(10_000);
+        await log.append(2);
+        await cluster.sleep(100);
+        isDown = false;
+        await log.consumerGroup("g").seek({ offset: 0 });
+        await untilDone(log, cluster);
+        expect(seen).toEqual([{ from: 1, to: 2 }, 2, 0]);
+        expect((await log.consumerGroup("g").status())?.deadLetters).toBe(0);
+      }),
+  );
 
-  it("keeps the pending events and dead letters of a move back, if the retention comes before the group", () =>
-    withLog({ retain: { forMs: 60_000 } }, async (log, cluster) => {
-      const worker = log.work("g", (value) => {
-        if (value === 1) throw new PermanentError("no");
-        if (value > 2) throw new Error("the bank is down");
-      });
-      // More events wait for the key of the failing event than one write can copy.
-      await append(log, range(0, 300), () => "k");
-      await cluster.sleep(30_000);
-      await worker.close();
-      expect(await log.consumerGroup("g").seek("first")).toEqual({
-        from: 300,
-        to: 0,
-        discarded: 0,
-      });
-      await cluster.sleep(60_000);
-      expect((await log.status()).firstOffset).toBe(300);
-      const [seen, gaps]: [number[], EventGap[]] = [[], []];
-      log.work("g", (value) => seen.push(value), { onGap: (gap) => gaps.push(gap) });
-      await untilDone(log, cluster);
-      expect(seen).toEqual([1, ...range(3, 300)]);
-      expect(gaps).toEqual([
-        { from: 0, to: 1 },
-        { from: 2, to: 3 },
-      ]);
-    }));
+  it(
+    "keeps the pending events and dead letters of a move back, if the retention comes before the group",
+    { tags: "slow" },
+    () =>
+      withLog({ retain: { forMs: 60_000 } }, async (log, cluster) => {
+        const worker = log.work("g", (value) => {
+          if (value === 1) throw new PermanentError("no");
+          if (value > 2) throw new Error("the bank is down");
+        });
+        // More events wait for the key of the failing event than one write can copy.
+        await append(log, range(0, 300), () => "k");
+        await cluster.sleep(30_000);
+        await worker.close();
+        expect(await log.consumerGroup("g").seek("first")).toEqual({
+          from: 300,
+          to: 0,
+          discarded: 0,
+        });
+        await cluster.sleep(60_000);
+        expect((await log.status()).firstOffset).toBe(300);
+        const [seen, gaps]: [number[], EventGap[]] = [[], []];
+        log.work("g", (value) => seen.push(value), { onGap: (gap) => gaps.push(gap) });
+        await untilDone(log, cluster);
+        expect(seen).toEqual([1, ...range(3, 300)]);
+        expect(gaps).toEqual([
+          { from: 0, to: 1 },
+          { from: 2, to: 3 },
+        ]);
+      }),
+  );
 
   it("keeps the pending events of a move back, if a retention is configured afterwards", () =>
     withLog({}, async (log, cluster) => {
@@ -413,7 +442,7 @@ describe("managing a group", () => {
       expect([seen, gaps]).toEqual([[1, 2], [{ from: 0, to: 1 }]]);
     }));
 
-  it("keeps nothing of a move back once it has handled the events again", () =>
+  it("keeps nothing of a move back once it has handled the events again", { tags: "slow" }, () =>
     withLog({}, async (log, cluster, node) => {
       const failing = log.work("g", () => Promise.reject(new PermanentError("refused")));
       await append(log, range(0, 40));
@@ -424,9 +453,10 @@ describe("managing a group", () => {
       await untilDone(log, cluster);
       const group = (await node.data.list()).find(({ name }) => name === "events#g");
       expect(group?.bytes).toBeLessThan(600);
-    }));
+    }),
+  );
 
-  it("says what skipping forward and deleting discard", () =>
+  it("says what skipping forward and deleting discard", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const worker = log.work("g", (value) => {
         throw value === 0 ? new PermanentError("no") : new Error("not yet");
@@ -438,7 +468,8 @@ describe("managing a group", () => {
       const group = log.consumerGroup("g");
       expect(await group.seek({ offset: 5 })).toEqual({ from: 3, to: 5, discarded: 4 });
       expect(await group.delete()).toMatchObject({ lag: 1, pending: 0, deadLetters: 1 });
-    }));
+    }),
+  );
 
   it("replays a key only when its aborted handler has returned", () =>
     withLog({}, async (log, cluster) => {

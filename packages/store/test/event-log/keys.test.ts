@@ -54,6 +54,7 @@ describe("the events of one key", () => {
     { keyBatchSize: 1, least: 300, most: 300 },
   ])(
     "need $least to $most round trips with a keyBatchSize of $keyBatchSize",
+    { tags: "slow" },
     ({ keyBatchSize, least, most }) =>
       withLog({}, async (log, cluster) => {
         await append(log, range(0, 300), oneKey);
@@ -71,25 +72,29 @@ describe("the events of one key", () => {
       }),
   );
 
-  it("stop at a failure, and those behind it lose no attempt and get no copy", () =>
-    withLog({}, async (log, cluster, node) => {
-      await append(log, range(0, 600), oneKey);
-      const seen: string[] = [];
-      log.work("g", (value, { attempt }) => {
-        seen.push(`${value}/${attempt}`);
-        if (value === 300 && attempt === 1) throw new Error("not yet");
-      });
-      await cluster.until(() => seen.length > 300);
-      await cluster.sleep(100);
-      expect(await log.consumerGroup("g").status()).toMatchObject({ running: 0, pending: 300 });
-      expect(await bytesOfGroup(node)).toBeLessThan(4_000);
-      await untilDone(log, cluster);
-      expect(seen).toEqual(
-        range(0, 600)
-          .map((value) => `${value}/1`)
-          .toSpliced(301, 0, "300/2"),
-      );
-    }));
+  it(
+    "stop at a failure, and those behind it lose no attempt and get no copy",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster, node) => {
+        await append(log, range(0, 600), oneKey);
+        const seen: string[] = [];
+        log.work("g", (value, { attempt }) => {
+          seen.push(`${value}/${attempt}`);
+          if (value === 300 && attempt === 1) throw new Error("not yet");
+        });
+        await cluster.until(() => seen.length > 300);
+        await cluster.sleep(100);
+        expect(await log.consumerGroup("g").status()).toMatchObject({ running: 0, pending: 300 });
+        expect(await bytesOfGroup(node)).toBeLessThan(4_000);
+        await untilDone(log, cluster);
+        expect(seen).toEqual(
+          range(0, 600)
+            .map((value) => `${value}/1`)
+            .toSpliced(301, 0, "300/2"),
+        );
+      }),
+  );
 
   it(
     "are repeated in order after a crash, which counts against none of them",
@@ -120,7 +125,7 @@ describe("the events of one key", () => {
       }),
   );
 
-  it("are not repeated up to one that a transaction has acknowledged", () =>
+  it("are not repeated up to one that a transaction has acknowledged", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const Marks = defineMap("marks", { schema: z.number() });
       await append(log, range(0, 400), oneKey);
@@ -144,9 +149,10 @@ describe("the events of one key", () => {
       log.work("g", (value) => seen.push(value));
       await untilDone(log, cluster);
       expect(seen).toEqual(range(301, 400));
-    }));
+    }),
+  );
 
-  it("are not repeated when their worker closes in the middle of a batch", () =>
+  it("are not repeated when their worker closes in the middle of a batch", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       await append(log, range(0, 600), oneKey);
       const seen: number[] = [];
@@ -158,19 +164,21 @@ describe("the events of one key", () => {
       }
       await untilDone(log, cluster);
       expect(seen).toEqual(range(0, 600));
-    }));
+    }),
+  );
 
-  it("give back their slots if a handler before them hangs", () =>
+  it("give back their slots if a handler before them hangs", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       await append(log, range(0, 600), oneKey);
       log.work("g", (value) => value === 300 && hang(), { concurrency: 2 });
       await cluster.sleep(2_000);
       expect(await log.consumerGroup("g").status()).toMatchObject({ running: 1, pending: 299 });
-    }));
+    }),
+  );
 });
 
 describe("a blocked key", () => {
-  it("costs no more with a longer backlog, and holds up no other key", () => {
+  it("costs no more with a longer backlog, and holds up no other key", { tags: "slow" }, () => {
     lowerLimits(logLimits, { heldBytes: 100_000, cursorOffsets: 16, scannedEvents: 50 });
     return withLog({}, async (log, cluster, node) => {
       const seen: number[] = [];
@@ -190,7 +198,7 @@ describe("a blocked key", () => {
     });
   });
 
-  it("takes turns with the log while it catches up", () =>
+  it("takes turns with the log while it catches up", { tags: "slow" }, () =>
     withLog({}, async (log, cluster) => {
       const seen: number[] = [];
       const fix = failAtFirst(log, seen);
@@ -201,12 +209,13 @@ describe("a blocked key", () => {
       await log.append(-1);
       await untilDone(log, cluster);
       expect(seen.indexOf(-1)).toBeLessThan(2_000);
-    }));
+    }),
+  );
 
   it.each([
     { limits: { cursors: 3 }, nextOffset: 8 },
     { limits: { cursorOffsets: 1, cursorOverflows: 2 }, nextOffset: 12 },
-  ])("stops the group only at the limits $limits", ({ limits, nextOffset }) => {
+  ])("stops the group only at the limits $limits", { tags: "slow" }, ({ limits, nextOffset }) => {
     lowerLimits(logLimits, limits);
     return withLog({}, async (log, cluster) => {
       let isDown = true;
@@ -258,7 +267,7 @@ describe("a blocked key", () => {
 describe("a blocked key that the retention overtakes", () => {
   const retain = { forMs: 5_000 };
 
-  it("keeps its waiting events", () =>
+  it("keeps its waiting events", { tags: "slow" }, () =>
     withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
       const fix = failAtFirst(log, seen);
@@ -269,9 +278,10 @@ describe("a blocked key that the retention overtakes", () => {
       fix();
       await untilDone(log, cluster);
       expect(seen).toEqual(range(0, 601));
-    }));
+    }),
+  );
 
-  it("goes on after all of its waiting events were discarded", () => {
+  it("goes on after all of its waiting events were discarded", { tags: "slow" }, () => {
     lowerLimits(logLimits, { cursorOffsets: 4 });
     return withLog({ retain }, async (log, cluster) => {
       const seen: number[] = [];
@@ -287,7 +297,7 @@ describe("a blocked key that the retention overtakes", () => {
     });
   });
 
-  it("does not fill the key space with its copies", () =>
+  it("does not fill the key space with its copies", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNode({ founders: 1, quotaBytes: 1_000_000 });
       const Texts = defineEventLog("texts", { schema: z.string(), retain });
@@ -298,9 +308,12 @@ describe("a blocked key that the retention overtakes", () => {
         await cluster.sleep(2_000);
       }
       expect((await log.consumerGroup("g").status())?.missed).toBeGreaterThan(20);
-    }));
+    }),
+  );
 
-  it("gets one exact gap for those beyond the limit, while the other keys go on", () => {
+  it("gets one exact gap for those beyond the limit, while the other keys go on", {
+    tags: "slow",
+  }, () => {
     lowerLimits(logLimits, { savedBytes: 3 * logLimits.overheadBytes });
     return withLog({ retain }, async (log, cluster) => {
       const seen: (number | EventGap)[] = [];
@@ -318,7 +331,7 @@ describe("a blocked key that the retention overtakes", () => {
     });
   });
 
-  it("gets a dead letter for that gap if it has no onGap", () => {
+  it("gets a dead letter for that gap if it has no onGap", { tags: "slow" }, () => {
     lowerLimits(logLimits, { savedBytes: 0 });
     return withLog({ retain }, async (log, cluster) => {
       log.work(
@@ -335,7 +348,9 @@ describe("a blocked key that the retention overtakes", () => {
     });
   });
 
-  it("works off its copies without making more, so that it gets back to the log", () => {
+  it("works off its copies without making more, so that it gets back to the log", {
+    tags: "slow",
+  }, () => {
     lowerLimits(logLimits, { savedBytes: 5 * logLimits.overheadBytes });
     return withLog({ retain }, async (log, cluster) => {
       const seen: (number | EventGap)[] = [];

@@ -78,22 +78,24 @@ describe("a group in a small key space", () => {
     }),
   );
 
-  it("does not spend the reserve of the queues on dead letters", () =>
+  it("does not spend the reserve of the queues on dead letters", { tags: "slow" }, () =>
     inSmallSpace(async (log, cluster, node) => {
       const untilJobRan = await addLaterJob(node);
       await log.appendMany(texts(40, 20_000));
       log.work("g", () => Promise.reject(new PermanentError("no")));
       await cluster.within(11_000, untilJobRan());
-    }));
+    }),
+  );
 
-  it("does not make an append pay for its copies", () =>
+  it("does not make an append pay for its copies", { tags: "slow" }, () =>
     inSmallSpace(async (log, cluster) => {
       const groups = ["a", "b", "c", "d", "e"];
       for (const group of groups) log.work(group, () => {});
       await cluster.sleep(500);
       await log.append("x".repeat(100_000));
       for (const group of groups) await cluster.within(5_000, untilDone(log, cluster, group));
-    }));
+    }),
+  );
 });
 
 describe("the limits of a group", () => {
@@ -110,7 +112,9 @@ describe("the limits of a group", () => {
     });
   });
 
-  it("let the other keys pass a failing key that has more events than the group may hold", () => {
+  it("let the other keys pass a failing key that has more events than the group may hold", {
+    tags: "slow",
+  }, () => {
     lowerLimits(logLimits, { heldBytes: 1_000_000 });
     return inCluster(async (cluster) => {
       await cluster.dataNodes(1);
@@ -128,17 +132,21 @@ describe("the limits of a group", () => {
     });
   });
 
-  it("let it deliver events with the longest ids and keys that a data node accepts", () =>
-    withLog({}, async (log, cluster, node) => {
-      const value = new Values("events", z.number()).encode(1);
-      for (const from of [0, 128]) {
-        const names = range(from, from + 128).map((at) => encodeKey(`${at}`.padEnd(1_020, "x")));
-        const events = names.map((name) => ({ id: name, key: name, value }));
-        await node.data.client.run(call(numbers(), appendEvents, events));
-      }
-      log.work("g", () => {}, { concurrency: 1_000 });
-      await cluster.within(5_000, untilDone(log, cluster));
-    }));
+  it(
+    "let it deliver events with the longest ids and keys that a data node accepts",
+    { tags: "slow" },
+    () =>
+      withLog({}, async (log, cluster, node) => {
+        const value = new Values("events", z.number()).encode(1);
+        for (const from of [0, 128]) {
+          const names = range(from, from + 128).map((at) => encodeKey(`${at}`.padEnd(1_020, "x")));
+          const events = names.map((name) => ({ id: name, key: name, value }));
+          await node.data.client.run(call(numbers(), appendEvents, events));
+        }
+        log.work("g", () => {}, { concurrency: 1_000 });
+        await cluster.within(5_000, untilDone(log, cluster));
+      }),
+  );
 
   it("keep each write within its budget when large events are discarded", { tags: "slow" }, () =>
     inCluster(async (cluster) => {

@@ -140,24 +140,28 @@ describe("reading", () => {
       await expect(valuesOf(log, { offset: 9 })).rejects.toMatchObject({ code: "NOT_FOUND" });
     }));
 
-  it("begins a reader of the latest events between what was confirmed and what its node appends next", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes();
-      const leader = leaderOf(servers);
-      const lagging = servers.find((server) => server !== leader) ?? leader;
-      const [ahead, behind] = [await leader.open(numbers()), await lagging.open(numbers())];
-      const others = servers.filter((server) => server !== lagging).map(({ peer }) => peer);
-      const partition = cluster.memory.partitionOneWay(others, [lagging.peer]);
-      await ahead.append(0);
-      const reader = behind.read({ start: "latest" });
-      const appending = behind.append(1);
-      await cluster.sleep(50);
-      partition[Symbol.dispose]();
-      await appending;
-      await ahead.append(2);
-      expect((await reader.next()).value).toMatchObject({ value: 1 });
-      await reader.return?.();
-    }));
+  it(
+    "begins a reader of the latest events between what was confirmed and what its node appends next",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes();
+        const leader = leaderOf(servers);
+        const lagging = servers.find((server) => server !== leader) ?? leader;
+        const [ahead, behind] = [await leader.open(numbers()), await lagging.open(numbers())];
+        const others = servers.filter((server) => server !== lagging).map(({ peer }) => peer);
+        const partition = cluster.memory.partitionOneWay(others, [lagging.peer]);
+        await ahead.append(0);
+        const reader = behind.read({ start: "latest" });
+        const appending = behind.append(1);
+        await cluster.sleep(50);
+        partition[Symbol.dispose]();
+        await appending;
+        await ahead.append(2);
+        expect((await reader.next()).value).toMatchObject({ value: 1 });
+        await reader.return?.();
+      }),
+  );
 
   it("yields an event that is appended right after a reader of the latest events was made", () =>
     withLog({}, async (log) => {
@@ -235,14 +239,15 @@ describe("the retention", () => {
       await expect(valuesOf(log, after && { after })).rejects.toMatchObject({ code: "DATA_LOST" });
     }));
 
-  it("keeps the newest bytes", () =>
+  it("keeps the newest bytes", { tags: "slow" }, () =>
     withLog({ retain: { bytes: 1_000 } }, async (log) => {
       for (const value of range(0, 200)) await log.append(value);
       const { bytes, firstOffset } = await log.status();
       expect(bytes).toBeGreaterThanOrEqual(1_000);
       expect(bytes).toBeLessThan(1_050);
       expect(await valuesOf(log)).toEqual(range(firstOffset, 200));
-    }));
+    }),
+  );
 
   it("is set by a first transaction", () =>
     withLog({}, async (_log, cluster, node) => {

@@ -26,45 +26,53 @@ async function valuesOf(log: EventLog<number>): Promise<number[]> {
   return (await eventsOf(log)).map(({ value }) => value);
 }
 
-test("two recorders append each item once, in its producer's order and with its key", () =>
-  withLog({}, async (log, cluster) => {
-    const recorders = [await startRecorder(cluster), await startRecorder(cluster)];
-    const sources = [await viewer(cluster), await viewer(cluster)];
-    await Promise.all(
-      sources.map(async (node, at) => {
-        const producer = node.streams.produce(Numbers, { recent: {} });
-        for (const value of range(at * 1_000, at * 1_000 + 1_000)) {
-          await producer.send(value);
-          if (value % 10 === 0) await cluster.sleep(2);
-        }
-      }),
-    );
-    await cluster.sleep(2_000);
-    const events = await eventsOf(log);
-    const values = events.map(({ value }) => value);
-    expect(values.filter((value) => value < 1_000)).toEqual(range(0, 1_000));
-    expect(values.filter((value) => value >= 1_000)).toEqual(range(1_000, 2_000));
-    expect(events.every(({ key, value }) => key === `${value % 2}`)).toBe(true);
-    expect(recorders.flatMap(({ gaps }) => gaps)).toEqual([]);
-  }));
-
-test("a recorder that starts after the duplicate window repeats nothing, and reports only the real gap", () =>
-  withLog({}, async (log, cluster) => {
-    const options = { duplicateWindowMs: 1_000 };
-    const producer = (await viewer(cluster)).streams.produce(Numbers, { recent: { items: 4 } });
-    const recordOnce = async (values: number[]) => {
-      for (const value of values) await producer.send(value);
-      await cluster.sleep(5_000);
-      const { node, gaps } = await startRecorder(cluster, options);
+test(
+  "two recorders append each item once, in its producer's order and with its key",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const recorders = [await startRecorder(cluster), await startRecorder(cluster)];
+      const sources = [await viewer(cluster), await viewer(cluster)];
+      await Promise.all(
+        sources.map(async (node, at) => {
+          const producer = node.streams.produce(Numbers, { recent: {} });
+          for (const value of range(at * 1_000, at * 1_000 + 1_000)) {
+            await producer.send(value);
+            if (value % 10 === 0) await cluster.sleep(2);
+          }
+        }),
+      );
       await cluster.sleep(2_000);
-      await node.close();
-      return gaps;
-    };
-    expect(await recordOnce(range(0, 4))).toEqual([]);
-    expect(await recordOnce(range(4, 6))).toEqual([]);
-    expect(await recordOnce(range(6, 13))).toEqual([3]);
-    expect(await valuesOf(log)).toEqual([...range(0, 6), ...range(9, 13)]);
-  }));
+      const events = await eventsOf(log);
+      const values = events.map(({ value }) => value);
+      expect(values.filter((value) => value < 1_000)).toEqual(range(0, 1_000));
+      expect(values.filter((value) => value >= 1_000)).toEqual(range(1_000, 2_000));
+      expect(events.every(({ key, value }) => key === `${value % 2}`)).toBe(true);
+      expect(recorders.flatMap(({ gaps }) => gaps)).toEqual([]);
+    }),
+);
+
+test(
+  "a recorder that starts after the duplicate window repeats nothing, and reports only the real gap",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const options = { duplicateWindowMs: 1_000 };
+      const producer = (await viewer(cluster)).streams.produce(Numbers, { recent: { items: 4 } });
+      const recordOnce = async (values: number[]) => {
+        for (const value of values) await producer.send(value);
+        await cluster.sleep(5_000);
+        const { node, gaps } = await startRecorder(cluster, options);
+        await cluster.sleep(2_000);
+        await node.close();
+        return gaps;
+      };
+      expect(await recordOnce(range(0, 4))).toEqual([]);
+      expect(await recordOnce(range(4, 6))).toEqual([]);
+      expect(await recordOnce(range(6, 13))).toEqual([3]);
+      expect(await valuesOf(log)).toEqual([...range(0, 6), ...range(9, 13)]);
+    }),
+);
 
 test("the items of a producer's next run are recorded although their numbers repeat", () =>
   withLog({}, async (log, cluster) => {
@@ -129,11 +137,15 @@ test("a closing node records what its own producer has sent", () =>
     expect(await valuesOf(log)).toEqual(range(0, 500));
   }));
 
-test("a log that a recorder creates again after it was dropped has its retention", () =>
-  withLog({}, async (log, cluster) => {
-    const { node } = await startRecorder(cluster, { retain: { forMs: 1_000 } });
-    await node.data.drop("events");
-    await node.streams.produce(Numbers).send(1);
-    await cluster.sleep(5_000);
-    expect(await log.status()).toMatchObject({ firstOffset: 1, nextOffset: 1 });
-  }));
+test(
+  "a log that a recorder creates again after it was dropped has its retention",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const { node } = await startRecorder(cluster, { retain: { forMs: 1_000 } });
+      await node.data.drop("events");
+      await node.streams.produce(Numbers).send(1);
+      await cluster.sleep(5_000);
+      expect(await log.status()).toMatchObject({ firstOffset: 1, nextOffset: 1 });
+    }),
+);

@@ -4,7 +4,9 @@ import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { inCluster } from "../cluster.ts";
 import { numbers, range, withLog } from "./setup.ts";
 
-test("an event reaches a node once for all its readers, whenever and however they have begun", () => {
+test("an event reaches a node once for all its readers, whenever and however they have begun", {
+  tags: "slow",
+}, () => {
   let traffic = 0;
   const record = (_kind: string, _from: string, _to: string, bytes: Uint8Array): void => {
     traffic += bytes.length;

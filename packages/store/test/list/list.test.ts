@@ -128,25 +128,28 @@ describe("a list", () => {
     ["in the middle", (size: number) => size >> 1],
     ["after the first value", () => 1],
     ["before the last value", () => -1],
-  ])("keeps its order and its TTLs through hundreds of insertions %s", (_where, indexFor) =>
-    withClients(async (node, _other, cluster) => {
-      const list = await node.open(Numbers);
-      const compare = await follow(list);
-      const items = [{ value: -2 }, { value: -4 }];
-      await list.pushMany([-2, -4]);
-      const insert = (handle: ListHandle<number>, value: number) => {
-        const index = indexFor(items.length);
-        items.splice(index, 0, { value });
-        return handle.insert(index, value, { ttlMs: value % 2 === 0 ? undefined : 5_000 });
-      };
-      await Promise.all(upTo(300).map((value) => insert(list, value)));
-      await node.transaction((tx) =>
-        Promise.all(upTo(200).map((value) => insert(tx.open(Numbers), 300 + value))),
-      );
-      await compare(items);
-      await cluster.sleep(5_100);
-      await compare(items.filter(({ value }) => value % 2 === 0));
-    }),
+  ])(
+    "keeps its order and its TTLs through hundreds of insertions %s",
+    { tags: "slow" },
+    (_where, indexFor) =>
+      withClients(async (node, _other, cluster) => {
+        const list = await node.open(Numbers);
+        const compare = await follow(list);
+        const items = [{ value: -2 }, { value: -4 }];
+        await list.pushMany([-2, -4]);
+        const insert = (handle: ListHandle<number>, value: number) => {
+          const index = indexFor(items.length);
+          items.splice(index, 0, { value });
+          return handle.insert(index, value, { ttlMs: value % 2 === 0 ? undefined : 5_000 });
+        };
+        await Promise.all(upTo(300).map((value) => insert(list, value)));
+        await node.transaction((tx) =>
+          Promise.all(upTo(200).map((value) => insert(tx.open(Numbers), 300 + value))),
+        );
+        await compare(items);
+        await cluster.sleep(5_100);
+        await compare(items.filter(({ value }) => value % 2 === 0));
+      }),
   );
 
   test("gives each value to one of many concurrent callers, with one write each", () =>
@@ -159,7 +162,7 @@ describe("a list", () => {
       expect(writes).toHaveBeenCalledTimes(25);
     }));
 
-  test("reads, slices and truncates across pages", () =>
+  test("reads, slices and truncates across pages", { tags: "slow" }, () =>
     withClients(async (node) => {
       const list = await node.open(Numbers);
       const stored = upTo(2_500);
@@ -177,7 +180,8 @@ describe("a list", () => {
       expect(await node.transaction((tx) => read(tx.open(Numbers)))).toEqual(expected);
       expect(await list.truncate(3)).toBe(2_497);
       expect(await all(list)).toEqual([0, 1, 2]);
-    }));
+    }),
+  );
 
   test("refuses an index that is too far from both ends before it walks there", () => {
     const table = {

@@ -56,6 +56,7 @@ class Election {
 describe("node.elect", () => {
   test.each([1, 2, 3])(
     "moves within 11 seconds when its node is also the leading data node and is killed (seed %i)",
+    { tags: "slow" },
     (seed) =>
       inCluster(
         async (cluster) => {

@@ -70,33 +70,41 @@ describe("the leases of a node", () => {
         expect((await count(collection)).output).toBe(0);
     }));
 
-  test("each keep their own duration, and a release that has failed is repeated", () =>
-    inCluster(async (cluster) => {
-      const { server, node, cutOff } = await start(cluster);
-      const short = await node.lock("short", { leaseMs: 1_000 });
-      const long = await node.lock("long", { leaseMs: 40_000 });
-      const released = await node.lock("released", { leaseMs: 40_000 });
-      const cut = cutOff();
-      await cluster.within(1_100, server.lock("short"));
-      expect(short.signal.aborted).toBe(true);
-      await released.release();
-      cut[Symbol.dispose]();
-      await server.lock("released");
-      await cluster.sleep(40_000);
-      expect(long.signal.aborted).toBe(false);
-    }));
+  test(
+    "each keep their own duration, and a release that has failed is repeated",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { server, node, cutOff } = await start(cluster);
+        const short = await node.lock("short", { leaseMs: 1_000 });
+        const long = await node.lock("long", { leaseMs: 40_000 });
+        const released = await node.lock("released", { leaseMs: 40_000 });
+        const cut = cutOff();
+        await cluster.within(1_100, server.lock("short"));
+        expect(short.signal.aborted).toBe(true);
+        await released.release();
+        cut[Symbol.dispose]();
+        await server.lock("released");
+        await cluster.sleep(40_000);
+        expect(long.signal.aborted).toBe(false);
+      }),
+  );
 
-  test("all end when the node restarts, although one write cannot end so many", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNode({ founders: "this-node" });
-      const secretKey = new Uint8Array(32).fill(7);
-      const before = await cluster.client({ secretKey });
-      await takeMany(before, 2 * leaseBatchMax, () => 600_000);
-      cluster.kill(before);
-      await takeMany(await cluster.client({ secretKey }), 2 * leaseBatchMax, () => 4_000);
-    }));
+  test(
+    "all end when the node restarts, although one write cannot end so many",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNode({ founders: "this-node" });
+        const secretKey = new Uint8Array(32).fill(7);
+        const before = await cluster.client({ secretKey });
+        await takeMany(before, 2 * leaseBatchMax, () => 600_000);
+        cluster.kill(before);
+        await takeMany(await cluster.client({ secretKey }), 2 * leaseBatchMax, () => 4_000);
+      }),
+  );
 
-  test("do not keep the node from a lock whose release has failed", () =>
+  test("do not keep the node from a lock whose release has failed", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { node, cutOff } = await start(cluster);
       const lock = await node.lock("invoice", { leaseMs: 600_000 });
@@ -105,7 +113,8 @@ describe("the leases of a node", () => {
       await lock.release();
       cut[Symbol.dispose]();
       await node.lock("invoice", { waitMs: 0 });
-    }));
+    }),
+  );
 
   test("run out in time while schedules fill every entry of the log", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
@@ -213,7 +222,7 @@ describe("a lease that an operator ends", () => {
       }),
   );
 
-  test("may be one of more than fit into one answer", () =>
+  test("may be one of more than fit into one answer", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       await server.lock("invoice");
@@ -227,7 +236,8 @@ describe("a lease that an operator ends", () => {
       expect(await countLeases(server.data, { kind: "worker", name: "emails" })).toBe(260);
       expect(await countLeases(server.data, waiters)).toBe(260);
       expect(await endLeases(server.data, waiters)).toBe(260);
-    }));
+    }),
+  );
 
   test("takes the jobs from a worker", () =>
     inCluster(async (cluster) => {
@@ -285,14 +295,18 @@ describe("after a restore", () => {
       await server.lock("invoice", { waitMs: 10_000 });
     }));
 
-  test("a lock waits for its holder even if there were too many long leases to remember its name", () =>
-    inCluster(async (cluster) => {
-      const { server, node, cutOff, backUp } = await start(cluster);
-      const restore = await backUp();
-      const locks = await takeMany(node, longLocksMax + 1, () => 20_000);
-      cutOff();
-      await restore();
-      await server.lock(`user:${longLocksMax}`);
-      expect(locks.at(-1)?.signal.aborted).toBe(true);
-    }));
+  test(
+    "a lock waits for its holder even if there were too many long leases to remember its name",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { server, node, cutOff, backUp } = await start(cluster);
+        const restore = await backUp();
+        const locks = await takeMany(node, longLocksMax + 1, () => 20_000);
+        cutOff();
+        await restore();
+        await server.lock(`user:${longLocksMax}`);
+        expect(locks.at(-1)?.signal.aborted).toBe(true);
+      }),
+  );
 });

@@ -48,7 +48,7 @@ describe("node.lock", () => {
       expect(await leftovers(nodes[0])).toBe(0);
     }));
 
-  test("costs one round trip when it is free", () =>
+  test("costs one round trip when it is free", { tags: "slow" }, () =>
     inCluster(
       async (cluster) => {
         await cluster.dataNode(alone);
@@ -57,36 +57,41 @@ describe("node.lock", () => {
         await cluster.within(21, node.lock("invoice"));
       },
       { latencyMs: [10, 10] },
-    ));
+    ),
+  );
 
-  test("leaves nothing behind when a wait times out or is aborted, and is not re-entrant", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNode(alone);
-      const node = await cluster.client();
-      const held = await node.lock("invoice", { waitMs: 0 });
-      const timeout = { code: "TIMEOUT", message: expect.stringContaining('lock "invoice"') };
-      await expect(cluster.within(10, node.lock("invoice", { waitMs: 0 }))).rejects.toMatchObject(
-        timeout,
-      );
-      await expect(
-        cluster.within(510, node.lock("invoice", { waitMs: 500 })),
-      ).rejects.toMatchObject(timeout);
-      // The first two aborts come while the request is on its way, and the last comes while it waits in the queue.
-      for (const [name, afterMs] of [
-        ["free", 1],
-        ["invoice", 1],
-        ["invoice", 100],
-      ] as const) {
-        const abort = new AbortController();
-        const waiting = node.lock(name, { signal: abort.signal });
-        await cluster.sleep(afterMs);
-        abort.abort(new Error("enough"));
-        await expect(waiting).rejects.toThrow("enough");
-      }
-      await held.release();
-      await cluster.sleep(20);
-      expect(await leftovers(node)).toBe(0);
-    }));
+  test(
+    "leaves nothing behind when a wait times out or is aborted, and is not re-entrant",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNode(alone);
+        const node = await cluster.client();
+        const held = await node.lock("invoice", { waitMs: 0 });
+        const timeout = { code: "TIMEOUT", message: expect.stringContaining('lock "invoice"') };
+        await expect(cluster.within(10, node.lock("invoice", { waitMs: 0 }))).rejects.toMatchObject(
+          timeout,
+        );
+        await expect(
+          cluster.within(510, node.lock("invoice", { waitMs: 500 })),
+        ).rejects.toMatchObject(timeout);
+        // The first two aborts come while the request is on its way, and the last comes while it waits in the queue.
+        for (const [name, afterMs] of [
+          ["free", 1],
+          ["invoice", 1],
+          ["invoice", 100],
+        ] as const) {
+          const abort = new AbortController();
+          const waiting = node.lock(name, { signal: abort.signal });
+          await cluster.sleep(afterMs);
+          abort.abort(new Error("enough"));
+          await expect(waiting).rejects.toThrow("enough");
+        }
+        await held.release();
+        await cluster.sleep(20);
+        expect(await leftovers(node)).toBe(0);
+      }),
+  );
 
   test("is released when its node closes, whose waits end too", () =>
     inCluster(async (cluster) => {

@@ -133,21 +133,25 @@ test("a value of 500 KiB can be written, compared, watched and read", { tags: "s
   }),
 );
 
-test("many entries are written in parts and read in pages, in both directions", () =>
-  withClients(async (node) => {
-    const Seats = defineMap("seats", {
-      key: z.tuple([z.string(), z.number()]),
-      schema: z.number(),
-    });
-    const seats = await node.open(Seats);
-    const numbers = [...Array(1_100).keys()];
-    await seats.setMany(numbers.map((number) => [["hall", number], number]));
-    await seats.set(["hallway", 0], -1);
-    expect(await all(seats.values({ prefix: ["hall"] }))).toEqual(numbers);
-    const last = seats.values({ prefix: ["hall"], reverse: true, limit: 1_050 });
-    expect(await all(last)).toEqual(numbers.toReversed().slice(0, 1_050));
-    expect(await seats.deleteMany(numbers.map((number) => ["hall", number]))).toBe(1_100);
-  }));
+test(
+  "many entries are written in parts and read in pages, in both directions",
+  { tags: "slow" },
+  () =>
+    withClients(async (node) => {
+      const Seats = defineMap("seats", {
+        key: z.tuple([z.string(), z.number()]),
+        schema: z.number(),
+      });
+      const seats = await node.open(Seats);
+      const numbers = [...Array(1_100).keys()];
+      await seats.setMany(numbers.map((number) => [["hall", number], number]));
+      await seats.set(["hallway", 0], -1);
+      expect(await all(seats.values({ prefix: ["hall"] }))).toEqual(numbers);
+      const last = seats.values({ prefix: ["hall"], reverse: true, limit: 1_050 });
+      expect(await all(last)).toEqual(numbers.toReversed().slice(0, 1_050));
+      expect(await seats.deleteMany(numbers.map((number) => ["hall", number]))).toBe(1_100);
+    }),
+);
 
 test("setMany says how far it came if a later part fails", () =>
   withClients(async (node) => {
@@ -259,7 +263,7 @@ test("a handle is refused in the place of its definition", () =>
     await expect(node.transaction((tx) => tx.open(handle))).rejects.toThrow(message);
   }));
 
-test("waitFor waits for the first value, or says why it stopped waiting", () =>
+test("waitFor waits for the first value, or says why it stopped waiting", { tags: "slow" }, () =>
   withClients(async (a, b, cluster) => {
     const Currency = defineOnce("currency", { schema: z.string() });
     const [writer, reader] = [await a.open(Currency), await b.open(Currency)];
@@ -270,4 +274,5 @@ test("waitFor waits for the first value, or says why it stopped waiting", () =>
     await expect(impatient).rejects.toThrow("enough");
     await writer.setIfAbsent("EUR");
     expect([await patient, await writer.waitFor()]).toEqual(["EUR", "EUR"]);
-  }));
+  }),
+);

@@ -128,13 +128,18 @@ test("a data node founds a named space only as one of its committed founders", (
     ).toEqual([]);
   }));
 
-test("three targets that wait for their copies do not found the space among themselves", () =>
-  inCluster(async (cluster) => {
-    const targets = [await start(cluster), await start(cluster), await start(cluster)];
-    for (const { poll } of targets) await poll({ records: [record("founded")], orders: [hold] });
-    await cluster.sleep(5_000);
-    for (const { poll } of targets) expect((await poll()).holds).toMatchObject([{ instance: "" }]);
-  }));
+test(
+  "three targets that wait for their copies do not found the space among themselves",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const targets = [await start(cluster), await start(cluster), await start(cluster)];
+      for (const { poll } of targets) await poll({ records: [record("founded")], orders: [hold] });
+      await cluster.sleep(5_000);
+      for (const { poll } of targets)
+        expect((await poll()).holds).toMatchObject([{ instance: "" }]);
+    }),
+);
 
 test("a data node opens no replica of a space that it does not list, or that is retired", () =>
   inCluster(async (cluster) => {

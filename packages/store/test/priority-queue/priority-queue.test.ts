@@ -184,23 +184,27 @@ describe("a priority queue", () => {
       expect(writes).toHaveBeenCalledTimes(25);
     }));
 
-  test("reads and deletes across pages, and a transaction needs few requests for that", () =>
-    withClients(async (node) => {
-      const queue = await node.open(Scores);
-      const stored = numbered(1_500);
-      await queue.setMany(stored);
-      expect(await all(queue)).toEqual(stored);
-      const reads = vi.spyOn(node.data.client, "read");
-      const popped = await node.transaction(async (tx) => {
-        const inside = tx.open(Scores);
-        const first = await Promise.all(numbered(100).map(() => inside.popMin()));
-        return [...first, ...(await all(inside))];
-      });
-      expect(popped).toEqual(stored);
-      expect(reads.mock.calls.length).toBeLessThanOrEqual(12);
-      expect(await queue.deleteRange({ below: 1_499 })).toBe(1_399);
-      expect(await all(queue)).toEqual(stored.slice(-1));
-    }));
+  test(
+    "reads and deletes across pages, and a transaction needs few requests for that",
+    { tags: "slow" },
+    () =>
+      withClients(async (node) => {
+        const queue = await node.open(Scores);
+        const stored = numbered(1_500);
+        await queue.setMany(stored);
+        expect(await all(queue)).toEqual(stored);
+        const reads = vi.spyOn(node.data.client, "read");
+        const popped = await node.transaction(async (tx) => {
+          const inside = tx.open(Scores);
+          const first = await Promise.all(numbered(100).map(() => inside.popMin()));
+          return [...first, ...(await all(inside))];
+        });
+        expect(popped).toEqual(stored);
+        expect(reads.mock.calls.length).toBeLessThanOrEqual(12);
+        expect(await queue.deleteRange({ below: 1_499 })).toBe(1_399);
+        expect(await all(queue)).toEqual(stored.slice(-1));
+      }),
+  );
 
   test("keeps its entries when `keepHighest` is lowered, until the next write", () =>
     withClients(async (node) => {
@@ -212,28 +216,34 @@ describe("a priority queue", () => {
       expect(await all(smaller)).toEqual(numbered(5).slice(-2));
     }));
 
-  test("refuses bad input with the name of the priority queue, and changes nothing", () =>
-    withClients(async (node) => {
-      const queue = await node.open(Scores);
-      await queue.set("ann", 1, { priority: 1 });
-      for (const method of ["set", "setIfAbsent"] as const) {
-        // @ts-expect-error the priority is an option
-        const writing = queue[method](2, "bob", 1);
-        await expect(writing).rejects.toThrow(`write ${method}(key, value, { priority })`);
-      }
-      expect(() => defineScores(0)).toThrow(
-        'keepHighest of "scores" must be an integer of at least 1',
-      );
-      await expect(queue.set("bob", 1, { priority: Number.NaN })).rejects.toThrow(
-        'a priority of "scores" must be a finite number',
-      );
-      await expect(queue.set("k".repeat(1_530), 1, { priority: 1 })).rejects.toMatchObject({
-        code: "TOO_LARGE",
-        data: { collection: "scores", field: "key" },
-      });
-      await expect(queue.deleteRange({ to: 0 } as never)).rejects.toThrow('did you mean "atMost"');
-      await expect(queue.deleteRange(undefined as never)).rejects.toThrow(TypeError);
-      await expect(queue.deleteRange({ below: undefined })).rejects.toThrow("call clear()");
-      expect(await queue.size()).toBe(1);
-    }));
+  test(
+    "refuses bad input with the name of the priority queue, and changes nothing",
+    { tags: "slow" },
+    () =>
+      withClients(async (node) => {
+        const queue = await node.open(Scores);
+        await queue.set("ann", 1, { priority: 1 });
+        for (const method of ["set", "setIfAbsent"] as const) {
+          // @ts-expect-error the priority is an option
+          const writing = queue[method](2, "bob", 1);
+          await expect(writing).rejects.toThrow(`write ${method}(key, value, { priority })`);
+        }
+        expect(() => defineScores(0)).toThrow(
+          'keepHighest of "scores" must be an integer of at least 1',
+        );
+        await expect(queue.set("bob", 1, { priority: Number.NaN })).rejects.toThrow(
+          'a priority of "scores" must be a finite number',
+        );
+        await expect(queue.set("k".repeat(1_530), 1, { priority: 1 })).rejects.toMatchObject({
+          code: "TOO_LARGE",
+          data: { collection: "scores", field: "key" },
+        });
+        await expect(queue.deleteRange({ to: 0 } as never)).rejects.toThrow(
+          'did you mean "atMost"',
+        );
+        await expect(queue.deleteRange(undefined as never)).rejects.toThrow(TypeError);
+        await expect(queue.deleteRange({ below: undefined })).rejects.toThrow("call clear()");
+        expect(await queue.size()).toBe(1);
+      }),
+  );
 });

@@ -49,6 +49,7 @@ function checkWithIncrement(run: typeof incrementEntry.run): void {
 
 test.each(Array.from({ length: latestLevel }, (_, at) => at + 1))(
   "the log of level %i gives the recorded results, costs, state and stored texts",
+  { tags: "slow" },
   (level) => {
     const present = storedTextLines();
     expect(
@@ -59,7 +60,9 @@ test.each(Array.from({ length: latestLevel }, (_, at) => at + 1))(
   },
 );
 
-test("the latest recording has a success of every write operation, and every stored text", () => {
+test("the latest recording has a success of every write operation, and every stored text", {
+  tags: "slow",
+}, () => {
   const { used } = checkReplay(latestLevel);
   const missing = [...commonOperations, ...builtInKinds.flatMap(({ operations }) => operations)]
     .filter((operation) => operation.access === "write" && !used.has(operation))
@@ -71,7 +74,7 @@ test("the latest recording has a success of every write operation, and every sto
   expect(storedTextLines(), rulesChanged).toEqual(readRecording(latestLevel).texts);
 });
 
-test("a reworded refusal passes the replay", () => {
+test("a reworded refusal passes the replay", { tags: "slow" }, () => {
   let reworded = 0;
   checkWithIncrement((...parameters) => {
     try {

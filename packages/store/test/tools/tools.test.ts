@@ -264,39 +264,43 @@ async function see(opened: Opened, key: string | undefined) {
     changeIfUnchanged(opened, { key, revision }, change);
 }
 
-test("an entry of any kind is saved or deleted only if it is as it was seen", () =>
-  inCluster(async (cluster) => {
-    const { program, data, entries } = await start(cluster);
-    const numbers = { schema: z.number() };
-    await program.open(defineMap("map", numbers));
-    await program.open(defineSet("set", numbers));
-    await program.open(defineCell("cell", numbers));
-    await program.open(defineOnce("once", numbers));
-    await program.open(definePriorityQueue("ranked", numbers));
-    await (await program.open(defineList("list", numbers))).push(0);
-    const edits: Record<string, EntryEdit> = {
-      map: { key: "a", value: "1" },
-      set: { key: "1" },
-      cell: { value: "1" },
-      once: { value: "1" },
-      ranked: { key: "a", value: "1", priority: 2 },
-      list: { key: "0", value: "1" },
-    };
-    for (const [name, edit] of Object.entries(edits)) {
-      const opened = await openByName(data, name);
-      const save = (inside: Opened) => writeEntries(inside, [{ ...edit, ttlMs: 60_000 }]);
-      const remove = (inside: Opened) => removeEntry(inside, edit.key);
-      const before = await see(opened, edit.key);
-      expect(await before(save)).toBe(1);
-      await expect(before(save)).rejects.toMatchObject({ code: "REJECTED" });
-      await expect(before(remove)).rejects.toMatchObject({ code: "REJECTED" });
-      expect(await entries(name)).toMatchObject([{ expiresAt: expect.any(Number) }]);
-      const after = await see(opened, edit.key);
-      expect(await after(remove)).toBe(true);
-      await expect(after(save)).rejects.toThrow("was removed in the meantime");
-      expect(await entries(name)).toEqual([]);
-    }
-  }));
+test(
+  "an entry of any kind is saved or deleted only if it is as it was seen",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const { program, data, entries } = await start(cluster);
+      const numbers = { schema: z.number() };
+      await program.open(defineMap("map", numbers));
+      await program.open(defineSet("set", numbers));
+      await program.open(defineCell("cell", numbers));
+      await program.open(defineOnce("once", numbers));
+      await program.open(definePriorityQueue("ranked", numbers));
+      await (await program.open(defineList("list", numbers))).push(0);
+      const edits: Record<string, EntryEdit> = {
+        map: { key: "a", value: "1" },
+        set: { key: "1" },
+        cell: { value: "1" },
+        once: { value: "1" },
+        ranked: { key: "a", value: "1", priority: 2 },
+        list: { key: "0", value: "1" },
+      };
+      for (const [name, edit] of Object.entries(edits)) {
+        const opened = await openByName(data, name);
+        const save = (inside: Opened) => writeEntries(inside, [{ ...edit, ttlMs: 60_000 }]);
+        const remove = (inside: Opened) => removeEntry(inside, edit.key);
+        const before = await see(opened, edit.key);
+        expect(await before(save)).toBe(1);
+        await expect(before(save)).rejects.toMatchObject({ code: "REJECTED" });
+        await expect(before(remove)).rejects.toMatchObject({ code: "REJECTED" });
+        expect(await entries(name)).toMatchObject([{ expiresAt: expect.any(Number) }]);
+        const after = await see(opened, edit.key);
+        expect(await after(remove)).toBe(true);
+        await expect(after(save)).rejects.toThrow("was removed in the meantime");
+        expect(await entries(name)).toEqual([]);
+      }
+    }),
+);
 
 test("a write between the check and the save is not overwritten", () =>
   inCluster(async (cluster) => {

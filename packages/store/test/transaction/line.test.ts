@@ -38,21 +38,25 @@ function refuse(_tx: Transaction, number: number): never {
   throw new Error(`not ${number}`);
 }
 
-test("a burst on one key takes a few round trips, and each commit has its own watch event", () =>
-  withClients(async (node, _other, cluster) => {
-    const counters = await node.open(Counters);
-    using watch = counters.watch();
-    await counters.get("next");
-    const numbers = Array.from({ length: 200 }, (_, at) => at + 1);
-    const calls = numbers.map(() => node.transaction(numbered()));
-    expect(await cluster.within(200, Promise.all(calls))).toEqual(numbers);
-    const versions = new Set<number>();
-    for await (const event of watch) {
-      if (event.kind !== "changed") continue;
-      expect(event.changes).toMatchObject([{ value: versions.add(event.version).size }]);
-      if (versions.size === numbers.length) break;
-    }
-  }));
+test(
+  "a burst on one key takes a few round trips, and each commit has its own watch event",
+  { tags: "slow" },
+  () =>
+    withClients(async (node, _other, cluster) => {
+      const counters = await node.open(Counters);
+      using watch = counters.watch();
+      await counters.get("next");
+      const numbers = Array.from({ length: 200 }, (_, at) => at + 1);
+      const calls = numbers.map(() => node.transaction(numbered()));
+      expect(await cluster.within(200, Promise.all(calls))).toEqual(numbers);
+      const versions = new Set<number>();
+      for await (const event of watch) {
+        if (event.kind !== "changed") continue;
+        expect(event.changes).toMatchObject([{ value: versions.add(event.version).size }]);
+        if (versions.size === numbers.length) break;
+      }
+    }),
+);
 
 test("updates and transactions of one key stand in the same line", () =>
   withClients(async (node) => {
@@ -104,42 +108,51 @@ test("one that is fenced, aborted or out of time fails alone", () =>
     expect(await outcomesOf(calls)).toEqual([1, "stopped", 2, "LEASE_LOST", "CONFLICT", 3]);
   }));
 
-test("many refused commits share their round trips, and the few others take ten attempts at most", () =>
-  withClients(async (node, _other, cluster) => {
-    const attempts = Array<number>(120).fill(1);
-    const isValid = (at: number) => at % 20 === 0;
-    const steps = attempts.map(
-      (_, at): Step =>
-        (tx) => {
-          attempts[at] = (attempts[at] ?? 0) + 1;
-          return isValid(at) || tx.open(Small).set("a", "x".repeat(2_000));
-        },
-    );
-    expect(await cluster.within(600, lineUp(node, steps))).toEqual(
-      steps.map((_, at) => (isValid(at) ? 2 + at / 20 : "QUOTA_EXCEEDED")),
-    );
-    expect(Math.max(...attempts)).toBeLessThanOrEqual(10);
-  }));
+test(
+  "many refused commits share their round trips, and the few others take ten attempts at most",
+  { tags: "slow" },
+  () =>
+    withClients(async (node, _other, cluster) => {
+      const attempts = Array<number>(120).fill(1);
+      const isValid = (at: number) => at % 20 === 0;
+      const steps = attempts.map(
+        (_, at): Step =>
+          (tx) => {
+            attempts[at] = (attempts[at] ?? 0) + 1;
+            return isValid(at) || tx.open(Small).set("a", "x".repeat(2_000));
+          },
+      );
+      expect(await cluster.within(600, lineUp(node, steps))).toEqual(
+        steps.map((_, at) => (isValid(at) ? 2 + at / 20 : "QUOTA_EXCEEDED")),
+      );
+      expect(Math.max(...attempts)).toBeLessThanOrEqual(10);
+    }),
+);
 
-test("a line takes turns again when the refusals are over", () =>
+test("a line takes turns again when the refusals are over", { tags: "slow" }, () =>
   withClients(async (node, _other, cluster) => {
     const overfill: Step = (tx) => tx.open(Small).set("a", "x".repeat(2_000));
     const steps = [...Array(60).fill(overfill), ...Array(80).fill(nothing)];
     expect((await cluster.within(600, lineUp(node, steps))).at(-1)).toBe(81);
-  }));
+  }),
+);
 
-test("those that no longer write the key do not wait for each other's reads", () =>
-  withClients(async (node, _other, cluster) => {
-    const calls = Array.from({ length: 120 }, (_, at) =>
-      node.transaction(async (tx) => {
-        await tx.open(Counters).setIfAbsent("first", at);
-        await all(tx.open(Notes).keys({ prefix: `${at}/` }));
-        await tx.open(Notes).set(`${at}/a`, "");
-      }),
-    );
-    await cluster.within(250, Promise.all(calls));
-    expect(await (await node.open(Notes)).size()).toBe(120);
-  }));
+test(
+  "those that no longer write the key do not wait for each other's reads",
+  { tags: "slow" },
+  () =>
+    withClients(async (node, _other, cluster) => {
+      const calls = Array.from({ length: 120 }, (_, at) =>
+        node.transaction(async (tx) => {
+          await tx.open(Counters).setIfAbsent("first", at);
+          await all(tx.open(Notes).keys({ prefix: `${at}/` }));
+          await tx.open(Notes).set(`${at}/a`, "");
+        }),
+      );
+      await cluster.within(250, Promise.all(calls));
+      expect(await (await node.open(Notes)).size()).toBe(120);
+    }),
+);
 
 test("neither an error nor a result rests on a write that was refused", () =>
   withClients(async (node) => {

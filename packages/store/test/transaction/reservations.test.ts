@@ -109,42 +109,49 @@ describe("a transaction that keeps losing", () => {
     ["a range", (tx) => tx.open(Views).keys({ prefix: "page " }).next()],
     ["the last key", (tx) => tx.open(Views).keys({ reverse: true, limit: 1 }).next()],
     ["the size", (tx) => tx.open(Views).size()],
-  ])("commits within ten attempts if it reads %s while keys are added", (_what, read) =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes(1);
-      const node = await cluster.client();
-      const stop = await keepBusy(
-        cluster,
-        await cluster.client(),
-        (count) => `page ${1e6 + count}`,
-      );
-      const attempts = await attemptsOf(node, (tx) =>
-        read(tx).then(() => tx.open(Views).set("done", 1)),
-      );
-      expect(attempts).toBeLessThanOrEqual(10);
-      await stop();
-    }),
+  ])(
+    "commits within ten attempts if it reads %s while keys are added",
+    { tags: "slow" },
+    (_what, read) =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes(1);
+        const node = await cluster.client();
+        const stop = await keepBusy(
+          cluster,
+          await cluster.client(),
+          (count) => `page ${1e6 + count}`,
+        );
+        const attempts = await attemptsOf(node, (tx) =>
+          read(tx).then(() => tx.open(Views).set("done", 1)),
+        );
+        expect(attempts).toBeLessThanOrEqual(10);
+        await stop();
+      }),
   );
 
-  test("delays only the writes of its keys if it crashes, and only for the stated time", () =>
-    inCluster(async (cluster) => {
-      await cluster.dataNodes();
-      const [holder, writer] = [await cluster.client(), await cluster.client()];
-      const views = await writer.open(Views);
-      const reader = await (await cluster.client()).open(Views);
-      await holdHome(holder);
-      cluster.kill(holder);
-      await cluster.within(50, views.increment("other"));
-      const order: string[] = [];
-      const writes = ["home", "other"].map((key) =>
-        views.increment(key).then(() => order.push(key)),
-      );
-      expect(await cluster.within(50, reader.get("home"))).toBe(3);
-      await cluster.within(100, writer.lock("door"));
-      expect(order).toEqual([]);
-      await cluster.within(reservationMs, Promise.all(writes));
-      expect([order, await views.get("home")]).toEqual([["home", "other"], 4]);
-    }));
+  test(
+    "delays only the writes of its keys if it crashes, and only for the stated time",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        await cluster.dataNodes();
+        const [holder, writer] = [await cluster.client(), await cluster.client()];
+        const views = await writer.open(Views);
+        const reader = await (await cluster.client()).open(Views);
+        await holdHome(holder);
+        cluster.kill(holder);
+        await cluster.within(50, views.increment("other"));
+        const order: string[] = [];
+        const writes = ["home", "other"].map((key) =>
+          views.increment(key).then(() => order.push(key)),
+        );
+        expect(await cluster.within(50, reader.get("home"))).toBe(3);
+        await cluster.within(100, writer.lock("door"));
+        expect(order).toEqual([]);
+        await cluster.within(reservationMs, Promise.all(writes));
+        expect([order, await views.get("home")]).toEqual([["home", "other"], 4]);
+      }),
+  );
 
   test(
     "holds up no write for good, and applies it once, if the leader crashes meanwhile",
@@ -176,7 +183,7 @@ describe("a transaction that keeps losing", () => {
       await cluster.within(50, views.increment("home"));
     }));
 
-  test("reserves nothing if its attempts take longer than a reservation", () =>
+  test("reserves nothing if its attempts take longer than a reservation", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNodes(1);
       const node = await cluster.client();
@@ -187,7 +194,8 @@ describe("a transaction that keeps losing", () => {
         await cluster.sleep(reservationMs);
       };
       await expect(node.transaction(slow)).rejects.toMatchObject({ code: "CONFLICT" });
-    }));
+    }),
+  );
 });
 
 test("a client has only a few reservations, and cannot reserve a queue or the locks", () =>

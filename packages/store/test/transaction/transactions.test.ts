@@ -109,7 +109,7 @@ describe("a transaction", () => {
       }),
   );
 
-  test("spreads its attempts further apart if they are slow", () =>
+  test("spreads its attempts further apart if they are slow", { tags: "slow" }, () =>
     withNode(async (node, _accounts, cluster) => {
       const callback = vi.fn(async (tx: Transaction) => {
         await transfer(tx, "ann", "bob", 1);
@@ -118,9 +118,10 @@ describe("a transaction", () => {
       await Promise.all(Array.from({ length: 60 }, () => node.transaction(callback)));
       // With pauses of at most 250 ms, each transfer would need about twenty attempts.
       expect(callback.mock.calls.length).toBeLessThan(60 * 12);
-    }));
+    }),
+  );
 
-  test("applies each transfer once while the leader is killed", () =>
+  test("applies each transfer once while the leader is killed", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const node = await cluster.client();
@@ -135,7 +136,8 @@ describe("a transaction", () => {
         ["ann", -20],
         ["bob", 20],
       ]);
-    }));
+    }),
+  );
 
   test("pays nobody if the balance that it compared changes before the commit", () =>
     withNode(async (node, accounts) => {
@@ -311,69 +313,79 @@ describe("a transaction", () => {
       expect(await accounts.size()).toBe(0);
     }));
 
-  test("answers random calls as a sorted map does, whether or not they wait for each other", () =>
-    withNode(async (node, accounts) => {
-      const random = seededRandom(7);
-      const below = (limit: number) => randomInteger(random, 0, limit - 1);
-      const someKey = () => `k${below(300)}`;
-      let model = new Map<string, number>();
-      const sorted = () => [...model].sort(([a], [b]) => (a < b ? -1 : 1));
-      const step = (inside: Numbers): [actual: Promise<unknown>, expected: unknown] => {
-        const [key, other, choice] = [someKey(), someKey(), below(200)];
-        if (choice === 0) {
-          model = new Map();
-          return [inside.clear(), undefined];
-        }
-        if (choice < 70) return [inside.set(key, choice), void model.set(key, choice)];
-        if (choice < 100) return [inside.delete(key), model.delete(key)];
-        if (choice < 120) return [inside.get(key), model.get(key)];
-        if (choice < 135) return [inside.size(), model.size];
-        if (choice < 150)
-          return [
-            inside.add({ [key]: 1, [`${other}!`]: -1 }).catch(({ code }) => code),
-            "REJECTED",
-          ];
-        const [reverse, limit, end] = [
-          below(2) === 0,
-          1 + below(80),
-          below(2) === 0 ? other : undefined,
-        ];
-        const all = sorted().filter(([one]) => one >= key && (end === undefined || one < end));
-        return [
-          inside.page({ start: key, end, reverse, limit }),
-          (reverse ? all.reverse() : all).slice(0, limit),
-        ];
-      };
-      for (let round = 0; round < 60; round++) {
-        await node.transaction(async (tx) => {
-          const steps: ReturnType<typeof step>[] = [];
-          while (steps.length < 30) {
-            steps.push(step(tx.open(Accounts)));
-            if (below(4) === 0) await steps.at(-1)?.[0];
+  test(
+    "answers random calls as a sorted map does, whether or not they wait for each other",
+    { tags: "slow" },
+    () =>
+      withNode(async (node, accounts) => {
+        const random = seededRandom(7);
+        const below = (limit: number) => randomInteger(random, 0, limit - 1);
+        const someKey = () => `k${below(300)}`;
+        let model = new Map<string, number>();
+        const sorted = () => [...model].sort(([a], [b]) => (a < b ? -1 : 1));
+        const step = (inside: Numbers): [actual: Promise<unknown>, expected: unknown] => {
+          const [key, other, choice] = [someKey(), someKey(), below(200)];
+          if (choice === 0) {
+            model = new Map();
+            return [inside.clear(), undefined];
           }
-          expect(await Promise.all(steps.map(([actual]) => actual))).toEqual(
-            steps.map(([, expected]) => expected),
-          );
-        });
-        expect(await accounts.page()).toEqual(sorted());
-      }
-    }));
+          if (choice < 70) return [inside.set(key, choice), void model.set(key, choice)];
+          if (choice < 100) return [inside.delete(key), model.delete(key)];
+          if (choice < 120) return [inside.get(key), model.get(key)];
+          if (choice < 135) return [inside.size(), model.size];
+          if (choice < 150)
+            return [
+              inside.add({ [key]: 1, [`${other}!`]: -1 }).catch(({ code }) => code),
+              "REJECTED",
+            ];
+          const [reverse, limit, end] = [
+            below(2) === 0,
+            1 + below(80),
+            below(2) === 0 ? other : undefined,
+          ];
+          const all = sorted().filter(([one]) => one >= key && (end === undefined || one < end));
+          return [
+            inside.page({ start: key, end, reverse, limit }),
+            (reverse ? all.reverse() : all).slice(0, limit),
+          ];
+        };
+        for (let round = 0; round < 60; round++) {
+          await node.transaction(async (tx) => {
+            const steps: ReturnType<typeof step>[] = [];
+            while (steps.length < 30) {
+              steps.push(step(tx.open(Accounts)));
+              if (below(4) === 0) await steps.at(-1)?.[0];
+            }
+            expect(await Promise.all(steps.map(([actual]) => actual))).toEqual(
+              steps.map(([, expected]) => expected),
+            );
+          });
+          expect(await accounts.page()).toEqual(sorted());
+        }
+      }),
+  );
 
-  test("reads thousands of keys with a few requests, and writes blindly with none", () =>
-    withNode(async (node) => {
-      const keys = Array.from({ length: 3_000 }, (_, at) => `k${at}`);
-      const reads = vi.spyOn(node.data.client, "read");
-      await node.transaction((tx) => Promise.all(keys.map((key) => tx.open(Accounts).set(key, 1))));
-      expect(reads).toHaveBeenCalledTimes(0);
-      await node.transaction((tx) => Promise.all(keys.map((key) => tx.open(Accounts).get(key))));
-      expect(reads).toHaveBeenCalledTimes(3);
-      await node.transaction((tx) =>
-        tx.open(Accounts).add(Object.fromEntries(keys.map((key) => [key, 1]))),
-      );
-      expect(reads).toHaveBeenCalledTimes(6);
-      expect(await node.transaction((tx) => tx.open(Accounts).page())).toHaveLength(1_000);
-      expect(reads).toHaveBeenCalledTimes(10);
-    }));
+  test(
+    "reads thousands of keys with a few requests, and writes blindly with none",
+    { tags: "slow" },
+    () =>
+      withNode(async (node) => {
+        const keys = Array.from({ length: 3_000 }, (_, at) => `k${at}`);
+        const reads = vi.spyOn(node.data.client, "read");
+        await node.transaction((tx) =>
+          Promise.all(keys.map((key) => tx.open(Accounts).set(key, 1))),
+        );
+        expect(reads).toHaveBeenCalledTimes(0);
+        await node.transaction((tx) => Promise.all(keys.map((key) => tx.open(Accounts).get(key))));
+        expect(reads).toHaveBeenCalledTimes(3);
+        await node.transaction((tx) =>
+          tx.open(Accounts).add(Object.fromEntries(keys.map((key) => [key, 1]))),
+        );
+        expect(reads).toHaveBeenCalledTimes(6);
+        expect(await node.transaction((tx) => tx.open(Accounts).page())).toHaveLength(1_000);
+        expect(reads).toHaveBeenCalledTimes(10);
+      }),
+  );
 
   test("commits the calls that were not awaited, and refuses calls after its end", () =>
     withNode(async (node, accounts) => {

@@ -81,111 +81,135 @@ test("a watcher whose loop begins late is told that entries have changed since i
     expect((await changes.next()).value).toEqual({ changed: new Map(), isResync: true });
   }));
 
-test("a view waits for data nodes that start later, and outlasts their outage", () =>
-  inCluster(async (cluster) => {
-    const node = await viewer(cluster);
-    const view = node.views.fold(sums().Sums);
-    await cluster.sleep(30_000);
-    const server = await cluster.dataNode({ founders: 1 });
-    await view.when.ready();
-    const log = await node.open(numbers());
-    await log.append(1);
-    await server.close();
-    await cluster.sleep(30_000);
-    await cluster.restart(server);
-    await view.when.reaches((await log.append(3)).offset);
-    expect(view.get("odd")).toBe(4);
-  }));
+test(
+  "a view waits for data nodes that start later, and outlasts their outage",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const node = await viewer(cluster);
+      const view = node.views.fold(sums().Sums);
+      await cluster.sleep(30_000);
+      const server = await cluster.dataNode({ founders: 1 });
+      await view.when.ready();
+      const log = await node.open(numbers());
+      await log.append(1);
+      await server.close();
+      await cluster.sleep(30_000);
+      await cluster.restart(server);
+      await view.when.reaches((await log.append(3)).offset);
+      expect(view.get("odd")).toBe(4);
+    }),
+);
 
-test("a new node continues from the checkpoint, even if the retention has removed its events", () =>
-  withLog(minute, async (log, cluster) => {
-    const first = await viewer(cluster);
-    first.views.fold(sums(minute).Sums);
-    await append(log, range(0, 10));
-    await cluster.sleep(70_000);
-    await first.close();
-    await log.append(10);
+test(
+  "a new node continues from the checkpoint, even if the retention has removed its events",
+  { tags: "slow" },
+  () =>
+    withLog(minute, async (log, cluster) => {
+      const first = await viewer(cluster);
+      first.views.fold(sums(minute).Sums);
+      await append(log, range(0, 10));
+      await cluster.sleep(70_000);
+      await first.close();
+      await log.append(10);
 
-    const { Sums, folded } = sums(minute);
-    const view = (await viewer(cluster)).views.fold(Sums);
-    await view.when.ready();
-    expect([view.get("even"), view.missed, folded]).toEqual([30, 0, [10]]);
-  }));
+      const { Sums, folded } = sums(minute);
+      const view = (await viewer(cluster)).views.fold(Sums);
+      await view.when.ready();
+      expect([view.get("even"), view.missed, folded]).toEqual([30, 0, [10]]);
+    }),
+);
 
-test("a new version that accepts partial answers has its own checkpoint, and counts the events that are gone", () =>
-  withLog(minute, async (log, cluster) => {
-    const node = await viewer(cluster);
-    const old = node.views.fold(sums(minute).Sums);
-    await append(log, range(0, 10));
-    await cluster.sleep(70_000);
-    const view = node.views.fold(sums(minute, partial).Sums);
-    await view.when.ready();
-    await view.when.reaches((await log.append(10)).offset);
-    expect([view.get("even"), view.missed, view.partial]).toEqual([10, 10, true]);
-    await old.catchUp();
-    expect([old.get("even"), old.missed]).toEqual([30, 0]);
+test(
+  "a new version that accepts partial answers has its own checkpoint, and counts the events that are gone",
+  { tags: "slow" },
+  () =>
+    withLog(minute, async (log, cluster) => {
+      const node = await viewer(cluster);
+      const old = node.views.fold(sums(minute).Sums);
+      await append(log, range(0, 10));
+      await cluster.sleep(70_000);
+      const view = node.views.fold(sums(minute, partial).Sums);
+      await view.when.ready();
+      await view.when.reaches((await log.append(10)).offset);
+      expect([view.get("even"), view.missed, view.partial]).toEqual([10, 10, true]);
+      await old.catchUp();
+      expect([old.get("even"), old.missed]).toEqual([30, 0]);
 
-    await cluster.sleep(70_000);
-    const later = (await viewer(cluster)).views.fold(sums(minute, partial).Sums);
-    await later.when.ready();
-    expect([later.get("even"), later.missed]).toEqual([10, 10]);
+      await cluster.sleep(70_000);
+      const later = (await viewer(cluster)).views.fold(sums(minute, partial).Sums);
+      await later.when.ready();
+      expect([later.get("even"), later.missed]).toEqual([10, 10]);
 
-    const strict = (await viewer(cluster)).views.fold(sums(minute, { version: 2 }).Sums);
-    await expect(strict.when.ready()).rejects.toMatchObject({ code: "EVENTS_MISSED" });
-    expectNoAnswers(strict, "EVENTS_MISSED");
-  }));
+      const strict = (await viewer(cluster)).views.fold(sums(minute, { version: 2 }).Sums);
+      await expect(strict.when.ready()).rejects.toMatchObject({ code: "EVENTS_MISSED" });
+      expectNoAnswers(strict, "EVENTS_MISSED");
+    }),
+);
 
-test("a view that the retention has overtaken takes the checkpoint of another node", () =>
-  withLog(minute, async (log, cluster) => {
-    const [away, there] = [await viewer(cluster), await viewer(cluster)];
-    const view = away.views.fold(sums(minute).Sums);
-    there.views.fold(sums(minute).Sums);
-    await view.when.reaches((await log.append(2)).offset);
-    cluster.memory.partition([away.peer]);
-    await append(log, [4, 6]);
-    await cluster.sleep(70_000);
-    cluster.memory.heal();
-    await view.when.reaches((await log.append(8)).offset);
-    expect([view.get("even"), view.missed]).toEqual([20, 0]);
-  }));
+test(
+  "a view that the retention has overtaken takes the checkpoint of another node",
+  { tags: "slow" },
+  () =>
+    withLog(minute, async (log, cluster) => {
+      const [away, there] = [await viewer(cluster), await viewer(cluster)];
+      const view = away.views.fold(sums(minute).Sums);
+      there.views.fold(sums(minute).Sums);
+      await view.when.reaches((await log.append(2)).offset);
+      cluster.memory.partition([away.peer]);
+      await append(log, [4, 6]);
+      await cluster.sleep(70_000);
+      cluster.memory.heal();
+      await view.when.reaches((await log.append(8)).offset);
+      expect([view.get("even"), view.missed]).toEqual([20, 0]);
+    }),
+);
 
-test("a view begins again if its log is dropped, and does not use the former checkpoint", () =>
-  withLog({}, async (log, cluster, writer) => {
-    const view = (await viewer(cluster)).views.fold(sums().Sums);
-    await append(log, [2, 4, 6]);
-    await cluster.sleep(15_000);
-    await writer.data.drop("events");
-    await append(log, [1, 1, 1, 1]);
-    const other = (await viewer(cluster)).views.fold(sums().Sums);
-    for (const each of [view, other]) {
-      await each.catchUp();
-      expect([...each.entries()]).toEqual([["odd", 4]]);
-    }
+test(
+  "a view begins again if its log is dropped, and does not use the former checkpoint",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster, writer) => {
+      const view = (await viewer(cluster)).views.fold(sums().Sums);
+      await append(log, [2, 4, 6]);
+      await cluster.sleep(15_000);
+      await writer.data.drop("events");
+      await append(log, [1, 1, 1, 1]);
+      const other = (await viewer(cluster)).views.fold(sums().Sums);
+      for (const each of [view, other]) {
+        await each.catchUp();
+        expect([...each.entries()]).toEqual([["odd", 4]]);
+      }
 
-    await cluster.sleep(25_000);
-    const { Sums, folded } = sums();
-    const last = (await viewer(cluster)).views.fold(Sums);
-    await last.when.ready();
-    expect([last.get("odd"), folded]).toEqual([4, []]);
-  }));
+      await cluster.sleep(25_000);
+      const { Sums, folded } = sums();
+      const last = (await viewer(cluster)).views.fold(Sums);
+      await last.when.ready();
+      expect([last.get("odd"), folded]).toEqual([4, []]);
+    }),
+);
 
-test("a view whose codec would change its values saves no checkpoint, and is equal on all nodes", () =>
-  withLog({}, async (log, cluster) => {
-    const Seen = defineView("seen", {
-      from: numbers(),
-      version: 1,
-      codec: jsonCodec as Codec<Date>,
-      initial: () => new Date(0),
-      reduce: (date, value) => new Date(date.getTime() + value),
-    });
-    await append(log, [1, 2]);
-    const first = (await viewer(cluster)).views.fold(Seen);
-    await cluster.sleep(25_000);
-    const second = (await viewer(cluster)).views.fold(Seen);
-    await append(log, [3]);
-    await Promise.all([first.catchUp(), second.catchUp()]);
-    expect([first.get(), second.get()]).toEqual([new Date(6), new Date(6)]);
-  }));
+test(
+  "a view whose codec would change its values saves no checkpoint, and is equal on all nodes",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const Seen = defineView("seen", {
+        from: numbers(),
+        version: 1,
+        codec: jsonCodec as Codec<Date>,
+        initial: () => new Date(0),
+        reduce: (date, value) => new Date(date.getTime() + value),
+      });
+      await append(log, [1, 2]);
+      const first = (await viewer(cluster)).views.fold(Seen);
+      await cluster.sleep(25_000);
+      const second = (await viewer(cluster)).views.fold(Seen);
+      await append(log, [3]);
+      await Promise.all([first.catchUp(), second.catchUp()]);
+      expect([first.get(), second.get()]).toEqual([new Date(6), new Date(6)]);
+    }),
+);
 
 type Counters = { a: { count: number }; b: { count: number } };
 const counter = { count: 0 };
@@ -193,28 +217,31 @@ const counter = { count: 0 };
 test.for<[string, () => Counters]>([
   ["two references to one object", () => ({ a: counter, b: counter })],
   ["no prototype", () => Object.assign(Object.create(null), { a: { count: 0 }, b: { count: 0 } })],
-])("a value with %s is not saved, because the codec would change it", ([, initial]) =>
-  withLog({}, async (log, cluster) => {
-    const Counts = defineView("counts", {
-      from: numbers(),
-      version: 1,
-      initial,
-      reduce: (counters) => {
-        counters.a.count += "toString" in counters ? 1 : 100;
-        return counters;
-      },
-    });
-    await log.append(1);
-    const { warnings, log: logger } = collectWarnings();
-    const first = (await viewer(cluster, { log: logger })).views.fold(Counts);
-    await cluster.sleep(25_000);
-    const second = (await viewer(cluster)).views.fold(Counts);
-    await second.when.ready();
-    await log.append(2);
-    await Promise.all([first.catchUp(), second.catchUp()]);
-    expect(second.get()).toEqual(first.get());
-    expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
-  }),
+])(
+  "a value with %s is not saved, because the codec would change it",
+  { tags: "slow" },
+  ([, initial]) =>
+    withLog({}, async (log, cluster) => {
+      const Counts = defineView("counts", {
+        from: numbers(),
+        version: 1,
+        initial,
+        reduce: (counters) => {
+          counters.a.count += "toString" in counters ? 1 : 100;
+          return counters;
+        },
+      });
+      await log.append(1);
+      const { warnings, log: logger } = collectWarnings();
+      const first = (await viewer(cluster, { log: logger })).views.fold(Counts);
+      await cluster.sleep(25_000);
+      const second = (await viewer(cluster)).views.fold(Counts);
+      await second.when.ready();
+      await log.append(2);
+      await Promise.all([first.catchUp(), second.catchUp()]);
+      expect(second.get()).toEqual(first.get());
+      expect(warnings).toEqual([expect.stringContaining("cannot save its checkpoint")]);
+    }),
 );
 
 test("a release that reads an event with a fallback saves no checkpoint for the next release", () =>
@@ -255,37 +282,45 @@ test("a view with a version decodes each event once if its schema only checks", 
     expect([view.get(), decode.mock.calls.length]).toEqual([3, 2]);
   }));
 
-test("a field that the log converts on purpose does not prevent a checkpoint", () =>
-  withLog({}, async (log, cluster) => {
-    await log.append(-5);
-    const from = numbers({ schema: z.number().transform(Math.abs), convertedFields: [""] });
-    const { warnings, log: logger } = collectWarnings();
-    const options = { from, version: 1, initial: () => 0 };
-    const first = await viewer(cluster, { log: logger });
-    first.views.fold(defineView("last", { ...options, reduce: (_, value) => value }));
-    await cluster.sleep(25_000);
-    const view = (await viewer(cluster)).views.fold(
-      defineView("last", { ...options, reduce: () => 0 }),
-    );
-    await view.catchUp();
-    expect([view.get(), warnings]).toEqual([5, []]);
-  }));
+test(
+  "a field that the log converts on purpose does not prevent a checkpoint",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      await log.append(-5);
+      const from = numbers({ schema: z.number().transform(Math.abs), convertedFields: [""] });
+      const { warnings, log: logger } = collectWarnings();
+      const options = { from, version: 1, initial: () => 0 };
+      const first = await viewer(cluster, { log: logger });
+      first.views.fold(defineView("last", { ...options, reduce: (_, value) => value }));
+      await cluster.sleep(25_000);
+      const view = (await viewer(cluster)).views.fold(
+        defineView("last", { ...options, reduce: () => 0 }),
+      );
+      await view.catchUp();
+      expect([view.get(), warnings]).toEqual([5, []]);
+    }),
+);
 
-test("a view without a version stores nothing, so a changed reduce begins at the first event", () =>
-  withLog({}, async (log, cluster, writer) => {
-    const total = (reduce: (sum: number, value: number) => number) =>
-      defineView("total", { from: numbers(), initial: () => 0, reduce });
-    await append(log, [100, -30]);
-    const former = await viewer(cluster);
-    former.views.fold(total((sum, value) => sum + Math.abs(value)));
-    await cluster.sleep(25_000);
-    await former.close();
-    await log.append(-10);
-    const view = (await viewer(cluster)).views.fold(total((sum, value) => sum + value));
-    await view.catchUp();
-    expect(view.get()).toBe(60);
-    expect((await writer.data.list()).map(({ name }) => name)).toEqual(["events"]);
-  }));
+test(
+  "a view without a version stores nothing, so a changed reduce begins at the first event",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster, writer) => {
+      const total = (reduce: (sum: number, value: number) => number) =>
+        defineView("total", { from: numbers(), initial: () => 0, reduce });
+      await append(log, [100, -30]);
+      const former = await viewer(cluster);
+      former.views.fold(total((sum, value) => sum + Math.abs(value)));
+      await cluster.sleep(25_000);
+      await former.close();
+      await log.append(-10);
+      const view = (await viewer(cluster)).views.fold(total((sum, value) => sum + value));
+      await view.catchUp();
+      expect(view.get()).toBe(60);
+      expect((await writer.data.list()).map(({ name }) => name)).toEqual(["events"]);
+    }),
+);
 
 test("a view cannot be read before it is ready or after it is closed, except unchecked", () =>
   withLog({}, async (log, cluster) => {
@@ -300,23 +335,27 @@ test("a view cannot be read before it is ready or after it is closed, except unc
     expect([...view.unchecked.entries()]).toEqual([["even", 2]]);
   }));
 
-test("a view can be read as soon as it has reached an offset or a watcher hears of it", () =>
-  withLog({}, async (log, cluster) => {
-    const Count = (name: string) =>
-      defineView(name, { from: numbers(), initial: () => 0, reduce: (count) => count + 1 });
-    // These need several pages.
-    const padded = range(0, 6_000).map((value) => ({ value, key: "k".repeat(200) }));
-    await log.appendMany(padded);
-    const { views } = await viewer(cluster);
-    const [waited, watched] = [views.fold(Count("waited")), views.fold(Count("watched"))];
-    const [count, change] = await Promise.all([
-      waited.when.reaches(0).then(() => waited.get()),
-      watched.watch().next(),
-    ]);
-    expect([count, change.value.changed.get("")]).toEqual([6_000, 6_000]);
-  }));
+test(
+  "a view can be read as soon as it has reached an offset or a watcher hears of it",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const Count = (name: string) =>
+        defineView(name, { from: numbers(), initial: () => 0, reduce: (count) => count + 1 });
+      // These need several pages.
+      const padded = range(0, 6_000).map((value) => ({ value, key: "k".repeat(200) }));
+      await log.appendMany(padded);
+      const { views } = await viewer(cluster);
+      const [waited, watched] = [views.fold(Count("waited")), views.fold(Count("watched"))];
+      const [count, change] = await Promise.all([
+        waited.when.reaches(0).then(() => waited.get()),
+        watched.watch().next(),
+      ]);
+      expect([count, change.value.changed.get("")]).toEqual([6_000, 6_000]);
+    }),
+);
 
-test("a view that lags behind still answers", () =>
+test("a view that lags behind still answers", { tags: "slow" }, () =>
   withLog({}, async (log, cluster) => {
     const node = await viewer(cluster);
     const view = node.views.fold(sums({}, {}).Sums);
@@ -325,20 +364,25 @@ test("a view that lags behind still answers", () =>
     await log.append(4);
     await cluster.sleep(70_000);
     expect(view.get("even")).toBe(2);
-  }));
+  }),
+);
 
-test("a view that the retention has overtaken stops if no checkpoint covers the gap", () =>
-  withLog(minute, async (log, cluster) => {
-    const node = await viewer(cluster);
-    const view = node.views.fold(sums(minute).Sums);
-    await view.when.reaches((await log.append(2)).offset);
-    cluster.memory.partition([node.peer]);
-    await append(log, [4, 6]);
-    await cluster.sleep(70_000);
-    cluster.memory.heal();
-    await expect(view.when.reaches(2)).rejects.toMatchObject({ data: { from: 1, to: 3 } });
-    expectNoAnswers(view, "EVENTS_MISSED");
-  }));
+test(
+  "a view that the retention has overtaken stops if no checkpoint covers the gap",
+  { tags: "slow" },
+  () =>
+    withLog(minute, async (log, cluster) => {
+      const node = await viewer(cluster);
+      const view = node.views.fold(sums(minute).Sums);
+      await view.when.reaches((await log.append(2)).offset);
+      cluster.memory.partition([node.peer]);
+      await append(log, [4, 6]);
+      await cluster.sleep(70_000);
+      cluster.memory.heal();
+      await expect(view.when.reaches(2)).rejects.toMatchObject({ data: { from: 1, to: 3 } });
+      expectNoAnswers(view, "EVENTS_MISSED");
+    }),
+);
 
 test("a view of a log with a retention needs a version or acceptPartial, whatever the definition of the log says", () =>
   withLog(minute, async (_, cluster) => {
@@ -351,17 +395,21 @@ test("a view of a log with a retention needs a version or acceptPartial, whateve
     await views.fold(sums({}, { acceptPartial: true }).Sums).when.ready();
   }));
 
-test("a running view warns if its log is given a retention, and goes on while it is right", () =>
-  withLog({}, async (log, cluster) => {
-    const { warnings, log: logger } = collectWarnings();
-    const view = (await viewer(cluster, { log: logger })).views.fold(sums({}, {}).Sums);
-    await view.when.reaches((await log.append(2)).offset);
-    await log.configure(minute);
-    await cluster.sleep(130_000);
-    await view.when.reaches((await log.append(4)).offset);
-    expect(view.get("even")).toBe(6);
-    expect(warnings).toEqual([expect.stringContaining("will be refused when it is next folded")]);
-  }));
+test(
+  "a running view warns if its log is given a retention, and goes on while it is right",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const { warnings, log: logger } = collectWarnings();
+      const view = (await viewer(cluster, { log: logger })).views.fold(sums({}, {}).Sums);
+      await view.when.reaches((await log.append(2)).offset);
+      await log.configure(minute);
+      await cluster.sleep(130_000);
+      await view.when.reaches((await log.append(4)).offset);
+      expect(view.get("even")).toBe(6);
+      expect(warnings).toEqual([expect.stringContaining("will be refused when it is next folded")]);
+    }),
+);
 
 test.for([
   ["UNREADABLE_VALUE", z.number().max(2)],
@@ -393,29 +441,33 @@ test.for([
   }),
 );
 
-test("a stopped view stays a problem while a hundred other views stop and are closed", () =>
-  withLog({}, async (log, cluster) => {
-    const node = await viewer(cluster);
-    await append(log, [1]);
-    const reduce = (): number => {
-      throw new Error("it cannot be folded");
-    };
-    const stoppedView = async (name: string) => {
-      const view = node.views.fold(
-        defineView(name, { from: numbers({}), initial: () => 0, reduce }),
+test(
+  "a stopped view stays a problem while a hundred other views stop and are closed",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const node = await viewer(cluster);
+      await append(log, [1]);
+      const reduce = (): number => {
+        throw new Error("it cannot be folded");
+      };
+      const stoppedView = async (name: string) => {
+        const view = node.views.fold(
+          defineView(name, { from: numbers({}), initial: () => 0, reduce }),
+        );
+        await expect(view.catchUp()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+        return view;
+      };
+      await stoppedView("totals");
+      const tenants = await Promise.all(
+        Array.from({ length: 100 }, (_, n) => stoppedView(`tenant-${n}`)),
       );
-      await expect(view.catchUp()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
-      return view;
-    };
-    await stoppedView("totals");
-    const tenants = await Promise.all(
-      Array.from({ length: 100 }, (_, n) => stoppedView(`tenant-${n}`)),
-    );
-    await Promise.all(tenants.map((view) => view.close()));
-    expect(node.status.value.problems).toMatchObject([
-      { name: "view.stopped", facts: { view: "totals" } },
-    ]);
-  }));
+      await Promise.all(tenants.map((view) => view.close()));
+      expect(node.status.value.problems).toMatchObject([
+        { name: "view.stopped", facts: { view: "totals" } },
+      ]);
+    }),
+);
 
 test(
   "a large state is saved as it was at its offset, although reduce changes values in place",
@@ -450,26 +502,30 @@ test(
     }),
 );
 
-test("a checkpoint that does not fit into the key space leaves nothing behind, and the view goes on", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNode({ founders: 1, quotaBytes: 500_000 });
-    const node = await viewer(cluster);
-    const log = await node.open(numbers());
-    const padding = "x".repeat(1_000_000);
-    const view = node.views.fold(
-      defineView("large", {
-        from: numbers(),
-        version: 1,
-        initial: () => "",
-        reduce: (_, n) => n + padding,
-      }),
-    );
-    await log.append(1);
-    await cluster.sleep(5_000);
-    const stored = (await node.data.list()).find(({ name }) => name === "view.large.v1");
-    expect(stored?.bytes).toBeLessThan(100);
-    await view.when.reaches((await log.append(2)).offset);
-  }));
+test(
+  "a checkpoint that does not fit into the key space leaves nothing behind, and the view goes on",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1, quotaBytes: 500_000 });
+      const node = await viewer(cluster);
+      const log = await node.open(numbers());
+      const padding = "x".repeat(1_000_000);
+      const view = node.views.fold(
+        defineView("large", {
+          from: numbers(),
+          version: 1,
+          initial: () => "",
+          reduce: (_, n) => n + padding,
+        }),
+      );
+      await log.append(1);
+      await cluster.sleep(5_000);
+      const stored = (await node.data.list()).find(({ name }) => name === "view.large.v1");
+      expect(stored?.bytes).toBeLessThan(100);
+      await view.when.reaches((await log.append(2)).offset);
+    }),
+);
 
 test("a node that may only read the log folds it without a checkpoint, and one that may not is told so", () =>
   inCluster(async (cluster) => {

@@ -73,7 +73,7 @@ describe("a batch writer", () => {
     expect(writer.takeBatch()).toBeUndefined();
   });
 
-  it("uses buffers again, but none that a queue or a link still reads", () => {
+  it("uses buffers again, but none that a queue or a link still reads", { tags: "slow" }, () => {
     const step = fc.record({
       item: fc.uint8Array({ minLength: 20, maxLength: 40 }),
       takes: fc.subarray([0, 0, 1, 1]), // the queues that a link reads now

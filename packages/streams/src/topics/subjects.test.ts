@@ -28,7 +28,7 @@ it("lets * match exactly one token, and > at least one", () => {
   expect(matching("*.b")).toEqual(["a.b", "b.b"]);
 });
 
-it("finds exactly the patterns that match, while patterns come and go", () => {
+it("finds exactly the patterns that match, while patterns come and go", { tags: "slow" }, () => {
   const random = seededRandom(1);
   const textOf = (tokens: string): string[] =>
     Array.from({ length: randomInteger(random, 1, 3) }, () =>

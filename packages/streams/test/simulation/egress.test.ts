@@ -3,5 +3,7 @@ import { inCluster } from "../cluster.ts";
 import { egressStory } from "./egress-story.ts";
 
 describe("a producer keeps its bandwidth limits, and they cost no healthy consumer an item", () => {
-  it.each([1, 2, 3, 4])("seed %i", (seed) => inCluster(egressStory, { seed, latencyMs: [1, 30] }));
+  it.each([1, 2, 3, 4])("seed %i", { tags: "slow" }, (seed) =>
+    inCluster(egressStory, { seed, latencyMs: [1, 30] }),
+  );
 });

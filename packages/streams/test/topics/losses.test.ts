@@ -113,6 +113,7 @@ it.each(["another node", "its own loop"])(
 
 it.each(["pause", "kill"] as const)(
   "a burst is not delayed for a healthy node by the %s of another, and frees its room",
+  { tags: "slow" },
   (fault) =>
     inCluster(async (cluster) => {
       const publisher = await cluster.node({ topics: { queueBytes: 2e6, burstBytes: 11e6 } });
@@ -136,6 +137,7 @@ it.each(["pause", "kill"] as const)(
 
 it.each([1e6, 32e6])(
   "a publish waits only for earlier messages while a stream keeps a queue of %i bytes busy",
+  { tags: "slow" },
   (queueBytes) =>
     inCluster(
       async (cluster) => {
@@ -157,7 +159,7 @@ it.each([1e6, 32e6])(
     ),
 );
 
-it("a burst waits for all nodes that follow its subject, and for no other", () =>
+it("a burst waits for all nodes that follow its subject, and for no other", { tags: "slow" }, () =>
   inCluster(
     async (cluster) => {
       const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
@@ -175,7 +177,8 @@ it("a burst waits for all nodes that follow its subject, and for no other", () =
       expect(counts.received).toBeGreaterThan(650);
     },
     { bytesPerSecond: 5e6 },
-  ));
+  ),
+);
 
 it("rejects the part of a burst that a closing node has no time to send", () =>
   inCluster(
@@ -221,19 +224,27 @@ it("rejects what still waits if a burst blocks the publisher until its links bre
     expect(new Set(codes.slice(70))).toEqual(new Set(["UNKNOWN_OUTCOME"]));
   }));
 
-it("drops the oldest messages of a subscription that is not read, and of no other", () =>
-  inCluster(async (cluster) => {
-    const [publisher, node] = [await cluster.node(), await cluster.node()];
-    const unread = await node.topics.subscribe(Numbers, "a", { bufferBytes: 1_000 });
-    const healthy = await collect(node, "a");
-    for (const number of range(100)) await publisher.topics.publish(Numbers, "a", number);
-    await cluster.sleep(500);
-    expect(healthy.values).toEqual(range(100));
-    expect(unread.missed).toBe(97);
-    expect(await next(unread)).toMatchObject({ value: 97, missed: 97, publisher: publisher.peer });
-    expect(await next(unread)).toMatchObject({ value: 98, missed: 0 });
-    expect(node.logged).toEqual([expect.stringContaining("not read fast enough")]);
-  }));
+it(
+  "drops the oldest messages of a subscription that is not read, and of no other",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [publisher, node] = [await cluster.node(), await cluster.node()];
+      const unread = await node.topics.subscribe(Numbers, "a", { bufferBytes: 1_000 });
+      const healthy = await collect(node, "a");
+      for (const number of range(100)) await publisher.topics.publish(Numbers, "a", number);
+      await cluster.sleep(500);
+      expect(healthy.values).toEqual(range(100));
+      expect(unread.missed).toBe(97);
+      expect(await next(unread)).toMatchObject({
+        value: 97,
+        missed: 97,
+        publisher: publisher.peer,
+      });
+      expect(await next(unread)).toMatchObject({ value: 98, missed: 0 });
+      expect(node.logged).toEqual([expect.stringContaining("not read fast enough")]);
+    }),
+);
 
 it("bounds the buffers of a node together, at the expense of the largest", () =>
   inCluster(async (cluster) => {

@@ -9,20 +9,24 @@ function offered({ discovery }: Node): string[] {
   return Object.values(offerKinds).filter((kind) => offers.get(kind)?.size);
 }
 
-test("a subscriber goes with its last subscription, and its publisher after the idle time", () =>
-  inCluster(async (cluster) => {
-    const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
-    const subscription = await subscriber.topics.subscribe(Numbers, "a");
-    await publisher.topics.publish(Numbers, "a", 1);
-    await cluster.sleep(2.5 * idleNameMs);
-    await subscription.close();
-    await cluster.sleep(1);
-    expect(offered(subscriber)).toEqual([]);
-    await cluster.sleep(idleNameMs - 1_000);
-    expect(offered(publisher)).toEqual([offerKinds.publish]);
-    await cluster.sleep(2_000);
-    expect(offered(publisher)).toEqual([]);
-  }));
+test(
+  "a subscriber goes with its last subscription, and its publisher after the idle time",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
+      const subscription = await subscriber.topics.subscribe(Numbers, "a");
+      await publisher.topics.publish(Numbers, "a", 1);
+      await cluster.sleep(2.5 * idleNameMs);
+      await subscription.close();
+      await cluster.sleep(1);
+      expect(offered(subscriber)).toEqual([]);
+      await cluster.sleep(idleNameMs - 1_000);
+      expect(offered(publisher)).toEqual([offerKinds.publish]);
+      await cluster.sleep(2_000);
+      expect(offered(publisher)).toEqual([]);
+    }),
+);
 
 test("a released topic still refuses a definition with other allow rules", () =>
   inCluster(async (cluster) => {
@@ -53,20 +57,24 @@ test.each(["is withdrawn", "is taken over by the next publisher"])(
     }),
 );
 
-test("the next publisher tells a subscriber that was cut off of what a released publisher has sent", () =>
-  inCluster(async (cluster) => {
-    const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
-    const seen = await collect(subscriber, "a");
-    {
-      using _ = cluster.memory.partition([subscriber.peer], [publisher.peer]);
-      await publisher.topics.publish(Numbers, "a", 1);
-      await cluster.until(() => offered(publisher).length === 0, 6 * idleNameMs);
-    }
-    await cluster.sleep(2 * idleNameMs);
-    await publisher.topics.publish(Numbers, "a", 2);
-    await cluster.sleep(1_000);
-    expect(seen).toMatchObject({ values: [2], losses: [{ reason: "disconnected" }] });
-  }));
+test(
+  "the next publisher tells a subscriber that was cut off of what a released publisher has sent",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
+      const seen = await collect(subscriber, "a");
+      {
+        using _ = cluster.memory.partition([subscriber.peer], [publisher.peer]);
+        await publisher.topics.publish(Numbers, "a", 1);
+        await cluster.until(() => offered(publisher).length === 0, 6 * idleNameMs);
+      }
+      await cluster.sleep(2 * idleNameMs);
+      await publisher.topics.publish(Numbers, "a", 2);
+      await cluster.sleep(1_000);
+      expect(seen).toMatchObject({ values: [2], losses: [{ reason: "disconnected" }] });
+    }),
+);
 
 test.each(["before", "during"])(
   "a subscription that began %s a partition is told of what a released publisher has sent",
@@ -92,6 +100,7 @@ test.each([
   { catalog: undefined, topics: 70, isolated: "subscriber" },
 ] as const)(
   "a released publisher finds a subscriber that its catalog does not list: %o",
+  { tags: "slow" },
   ({ catalog, topics, isolated }) =>
     inCluster(async (cluster) => {
       const source = await cluster.node();

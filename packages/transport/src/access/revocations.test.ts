@@ -107,7 +107,7 @@ it("the id of a ticket does not depend on how its signature is written", () => {
   expect(ticketId("opaque")).not.toBe(ticketId("opaqua"));
 });
 
-it("decoding never throws, whatever the bytes are", () => {
+it("decoding never throws, whatever the bytes are", { tags: "slow" }, () => {
   const revocations = create();
   const valid = signed();
   fc.assert(

@@ -183,7 +183,9 @@ describe("control messages", () => {
     );
   });
 
-  it("that were changed or cut are refused or are other messages, and never throw", () => {
+  it("that were changed or cut are refused or are other messages, and never throw", {
+    tags: "slow",
+  }, () => {
     fc.assert(
       fc.property(message, fc.nat(), fc.nat(255), fc.nat(), (sent, at, value, length) => {
         const bytes = ControlProtocol.message.encode(sent);
@@ -196,7 +198,7 @@ describe("control messages", () => {
     );
   });
 
-  it("of garbage never throw", () => {
+  it("of garbage never throw", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         ControlProtocol.message.decode(bytes);

@@ -55,7 +55,9 @@ function greedy(costsMs: readonly (() => number)[], forMs: number) {
 }
 
 describe("the work for inspectors", () => {
-  test("takes no more than its share of the time, however many are greedy, and what an answer costs", () => {
+  test("takes no more than its share of the time, however many are greedy, and what an answer costs", {
+    tags: "slow",
+  }, () => {
     const cost = fc.double({ min: 0, max: answerCostMaxMs, noNaN: true });
     fc.assert(
       fc.property(fc.array(cost, { minLength: 1, maxLength: 20 }), (costs) => {

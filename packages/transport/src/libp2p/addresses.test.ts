@@ -210,7 +210,7 @@ describe("where an address is", () => {
 
 const seeds = fc.uint8Array({ minLength: 32, maxLength: 32 });
 
-it("the key of an identity is the one that libp2p makes of its secret", () =>
+it("the key of an identity is the one that libp2p makes of its secret", { tags: "slow" }, () =>
   fc.assert(
     fc.asyncProperty(seeds, async (secret) => {
       const key = privateKeyOf(ed25519.identity(secret));
@@ -219,7 +219,8 @@ it("the key of an identity is the one that libp2p makes of its secret", () =>
       expect(await key.publicKey.verify(message, await key.sign(message))).toBe(true);
     }),
     { numRuns: 20 },
-  ));
+  ),
+);
 
 it("a peer has one name here and one in libp2p", () => {
   const { peer } = ed25519.identity(new Uint8Array(32).fill(7));

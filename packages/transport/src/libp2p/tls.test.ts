@@ -34,7 +34,7 @@ describe("the peer of a certificate", () => {
     },
   );
 
-  it("is unknown where a byte is changed or missing", async () => {
+  it("is unknown where a byte is changed or missing", { tags: "slow" }, async () => {
     const key = await generateKeyPair("Ed25519");
     const whole = await certificateOf(key);
     const changed = Array.from(whole, (byte, at) => whole.with(at, byte ^ (1 << (at % 8))));

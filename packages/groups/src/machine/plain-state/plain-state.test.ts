@@ -75,18 +75,22 @@ function build(graph: number[][], copies: number) {
   return nodes.slice(0, graph.length);
 }
 
-test.each([restore, copy, copyAnswer])("values, orders and hashes survive (%o)", (clone) => {
-  fc.assert(
-    fc.property(trees, (state) => {
-      const cloned = clone(state);
-      if (isNode) expect(show(cloned)).toBe(show(state));
-      expect(hash(cloned)).toBe(hash(state));
-      expect(findDifference(state, cloned)).toBeUndefined();
-      if (clone === copyAnswer) return; // the bytes also show which objects are shared
-      expect([...encodeState(cloned)]).toEqual([...encodeState(state)]);
-    }),
-  );
-});
+test.each([restore, copy, copyAnswer])(
+  "values, orders and hashes survive (%o)",
+  { tags: "slow" },
+  (clone) => {
+    fc.assert(
+      fc.property(trees, (state) => {
+        const cloned = clone(state);
+        if (isNode) expect(show(cloned)).toBe(show(state));
+        expect(hash(cloned)).toBe(hash(state));
+        expect(findDifference(state, cloned)).toBeUndefined();
+        if (clone === copyAnswer) return; // the bytes also show which objects are shared
+        expect([...encodeState(cloned)]).toEqual([...encodeState(state)]);
+      }),
+    );
+  },
+);
 
 test.each([restore, copy])("shared objects and cycles survive (%o)", (clone) => {
   fc.assert(
@@ -115,7 +119,7 @@ function spoil(value: unknown): void {
     }
 }
 
-test("a recording gives the snapshot and the hash of the state as it was", () => {
+test("a recording gives the snapshot and the hash of the state as it was", { tags: "slow" }, () => {
   fc.assert(
     fc.property(trees, graphs, (tree, graph) => {
       const before = { tree, again: [...tree], nodes: build(graph, 2) };
@@ -176,7 +180,7 @@ test("comparisons ignore which equal objects are shared, but no changed value", 
   );
 });
 
-test("a long ring with exponentially many paths is walked to its end", () => {
+test("a long ring with exponentially many paths is walked to its end", { tags: "slow" }, () => {
   const last: unknown[] = [];
   const state = range(20_000).reduce((next) => [next, next], last);
   expect(hash(restore(state))).toBe(hash(state));
@@ -245,7 +249,7 @@ test("an answer may have a cycle, or exponentially many paths", () => {
 
 const entries = range(20_000).map((at) => [`key ${at}`, at] as const);
 
-test("only a large state takes several steps", () => {
+test("only a large state takes several steps", { tags: "slow" }, () => {
   expect([...hashState({ total: 1 })]).toEqual([]);
   for (const state of [entries, new Map(entries), Object.fromEntries(entries)]) {
     const chunks = [...encodeState(state)];
@@ -256,7 +260,9 @@ test("only a large state takes several steps", () => {
   }
 });
 
-test("the stream ends and decodes even if a collection changes between steps", () => {
+test("the stream ends and decodes even if a collection changes between steps", {
+  tags: "slow",
+}, () => {
   const [shrinking, growing, array] = [new Map(entries), new Set<unknown>(entries), [...entries]];
   for (const [state, change] of [
     [shrinking, () => shrinking.clear()],

@@ -5,6 +5,7 @@ import { slowLinks } from "./workload.ts";
 // In even seeds, the link turns slow in mid-flow. More seeds: pnpm sim slow-links --seeds 200
 test.each([1, 2, 3, 4, 7, 22, 230, 278, 538, 361205064])(
   "a slow link loses nothing and raises no alarm (seed %i)",
+  { tags: "slow" },
   async (seed) => {
     const { violations, errors, counts } = await simulate([slowLinks], seed);
     expect([...errors, ...violations]).toEqual([]);

@@ -28,7 +28,7 @@ describe("the duplicate window", () => {
       expect(runs).toBe(300);
     }));
 
-  it("counts from the first add, and is not prolonged by repetitions", () =>
+  it("counts from the first add, and is not prolonged by repetitions", { tags: "slow" }, () =>
     withQueue({ ...forgetful, duplicateWindowMs: 60_000 }, async (queue, cluster) => {
       const worker = queue.work(echo);
       await run(queue, 1, "a");
@@ -37,7 +37,8 @@ describe("the duplicate window", () => {
       expect(await queue.add(2, { id: "a" })).toMatchObject({ isNew: false });
       await cluster.sleep(10_000);
       expect(await queue.add(3, { id: "a" })).toMatchObject({ isNew: true });
-    }));
+    }),
+  );
 
   it("tells a duplicate how the removed job has ended, but has no result for it", () =>
     withQueue(forgetful, async (queue) => {

@@ -50,24 +50,32 @@ test("a workflow has one notice, which is handled after its compensations", () =
     expect(effects).toEqual(["refund", "notice"]);
   }));
 
-test("no notice is lost in a full key space, without a worker, and without any retention", () =>
-  inCluster(async (cluster) => {
-    await cluster.dataNode({ founders: 1, quotaBytes: 100_000 });
-    const node = await cluster.client();
-    const queue = await node.open(
-      numbers({ totalTimeoutMs: 30_000, retainFailed: { jobs: 0 }, duplicateWindowMs: 3_600_000 }),
-    );
-    let added = 0;
-    await expect(async () => {
-      for (; ; added += 10) await queue.addMany(Array(10).fill({ value: 1 }));
-    }).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
-    await queue.sendFailuresTo(Failures);
-    await cluster.sleep(31_000);
-    const handled = new Set<string>();
-    (await node.open(Failures)).work(({ id }) => void handled.add(id), { concurrency: 100 });
-    await cluster.sleep(5_000);
-    expect(handled.size).toBe(added);
-  }));
+test(
+  "no notice is lost in a full key space, without a worker, and without any retention",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      await cluster.dataNode({ founders: 1, quotaBytes: 100_000 });
+      const node = await cluster.client();
+      const queue = await node.open(
+        numbers({
+          totalTimeoutMs: 30_000,
+          retainFailed: { jobs: 0 },
+          duplicateWindowMs: 3_600_000,
+        }),
+      );
+      let added = 0;
+      await expect(async () => {
+        for (; ; added += 10) await queue.addMany(Array(10).fill({ value: 1 }));
+      }).rejects.toMatchObject({ code: "QUOTA_EXCEEDED" });
+      await queue.sendFailuresTo(Failures);
+      await cluster.sleep(31_000);
+      const handled = new Set<string>();
+      (await node.open(Failures)).work(({ id }) => void handled.add(id), { concurrency: 100 });
+      await cluster.sleep(5_000);
+      expect(handled.size).toBe(added);
+    }),
+);
 
 test("another target is refused until the first is removed", () =>
   withQueue({}, async (queue) => {

@@ -6,27 +6,31 @@ import { collect, withQueue } from "../setup.ts";
 
 const Card = defineSignal("card", { schema: z.string() });
 
-it("a job is followed from before it exists to its end, even if the retention removes it at once", () =>
-  withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue, cluster) => {
-    const result = "x".repeat(200_000);
-    const seen = collect(queue.follow("a"));
-    await cluster.sleep(1_000);
-    await queue.addMany(["a", "ab"].map((id) => ({ id, value: 1 })));
-    queue.work(async (_, run) => {
-      run.progress("half");
-      await cluster.sleep(100);
-      run.progress("all");
-      return result;
-    });
-    expect(await seen).toMatchObject([
-      undefined,
-      { id: "a", state: "waiting" },
-      { state: "running", progress: undefined },
-      { state: "running", progress: "half" },
-      { state: "completed", progress: "all", result },
-    ]);
-    await expect(collect(queue.follow("a"))).rejects.toMatchObject({ code: "NOT_FOUND" });
-  }));
+it(
+  "a job is followed from before it exists to its end, even if the retention removes it at once",
+  { tags: "slow" },
+  () =>
+    withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue, cluster) => {
+      const result = "x".repeat(200_000);
+      const seen = collect(queue.follow("a"));
+      await cluster.sleep(1_000);
+      await queue.addMany(["a", "ab"].map((id) => ({ id, value: 1 })));
+      queue.work(async (_, run) => {
+        run.progress("half");
+        await cluster.sleep(100);
+        run.progress("all");
+        return result;
+      });
+      expect(await seen).toMatchObject([
+        undefined,
+        { id: "a", state: "waiting" },
+        { state: "running", progress: undefined },
+        { state: "running", progress: "half" },
+        { state: "completed", progress: "all", result },
+      ]);
+      await expect(collect(queue.follow("a"))).rejects.toMatchObject({ code: "NOT_FOUND" });
+    }),
+);
 
 it("following a job that add() has returned fails if the job is gone, although its id has left no trace", () =>
   withQueue({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 }, async (queue) => {
@@ -77,34 +81,41 @@ it.each<[string, (run: JobRun) => unknown]>([
   ["completed", () => "result"],
   ["delayed", () => Promise.reject(new Error("again"))],
   ["failed", () => Promise.reject(new PermanentError("never"))],
-])("a job that is %s has the progress that it reported at the last moment", (state, end) =>
-  withQueue({ retry: { backoffMs: 600_000 } }, async (queue, cluster) => {
-    queue.work((_, run) => {
-      run.progress("please update your card");
-      return end(run);
-    });
-    const { id } = await queue.add(1);
-    await cluster.sleep(60_000);
-    expect(await queue.get(id)).toMatchObject({ state, progress: "please update your card" });
-  }),
+])(
+  "a job that is %s has the progress that it reported at the last moment",
+  { tags: "slow" },
+  (state, end) =>
+    withQueue({ retry: { backoffMs: 600_000 } }, async (queue, cluster) => {
+      queue.work((_, run) => {
+        run.progress("please update your card");
+        return end(run);
+      });
+      const { id } = await queue.add(1);
+      await cluster.sleep(60_000);
+      expect(await queue.get(id)).toMatchObject({ state, progress: "please update your card" });
+    }),
 );
 
-it("a replay does not set the progress back, whether it was reported in a step or outside", () =>
-  withQueue({}, async (queue, cluster) => {
-    queue.work(async (_, run) => {
-      for (const day of [1, 3, 5]) {
-        run.progress(day);
-        await cluster.sleep(100);
-        await run.step(`remind:${day}`, () => run.progress(day + 1));
-        await run.sleep(`pause:${day}`, 60_000);
-      }
-    });
-    const seen = await collect(queue.follow((await queue.add(1)).id));
-    const values = seen.map((job) => job?.progress);
-    expect(values.filter((value, at) => value !== values[at - 1])).toEqual([1, 2, 3, 4, 5, 6]);
-  }));
+it(
+  "a replay does not set the progress back, whether it was reported in a step or outside",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work(async (_, run) => {
+        for (const day of [1, 3, 5]) {
+          run.progress(day);
+          await cluster.sleep(100);
+          await run.step(`remind:${day}`, () => run.progress(day + 1));
+          await run.sleep(`pause:${day}`, 60_000);
+        }
+      });
+      const seen = await collect(queue.follow((await queue.add(1)).id));
+      const values = seen.map((job) => job?.progress);
+      expect(values.filter((value, at) => value !== values[at - 1])).toEqual([1, 2, 3, 4, 5, 6]);
+    }),
+);
 
-it("a replay that takes another course stores its progress", () =>
+it("a replay that takes another course stores its progress", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     let isPaid = false;
     queue.work(async (_, run) => {
@@ -116,7 +127,8 @@ it("a replay that takes another course stores its progress", () =>
     });
     const seen = await collect(queue.follow((await queue.add(1)).id));
     expect(seen.at(-1)).toMatchObject({ state: "completed", progress: "paid" });
-  }));
+  }),
+);
 
 it("cancelling and retrying keep the progress, and a restart clears it", () =>
   withQueue({}, async (queue, cluster) => {

@@ -272,7 +272,7 @@ describe("failures", () => {
       ]);
     }));
 
-  it("beyond the limit of groups share one group, and follow the retention", () =>
+  it("beyond the limit of groups share one group, and follow the retention", { tags: "slow" }, () =>
     withQueue({ ...once, retainFailed: { jobs: 300 } }, async (queue, cluster) => {
       const word = (value: number) =>
         `${value}`.replaceAll(/\d/g, (digit) => "abcdefghij".charAt(+digit));
@@ -289,11 +289,12 @@ describe("failures", () => {
       const left = await queue.failures();
       expect(left.reduce((sum, { jobs }) => sum + jobs, 0)).toBe(300);
       expect(left[0]).toMatchObject({ error: word(299) });
-    }));
+    }),
+  );
 });
 
 describe("the history", () => {
-  it("has every minute, including those in which nothing was written", () =>
+  it("has every minute, including those in which nothing was written", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 2, backoffMs: 0 } }, async (queue, cluster) => {
       const { client } = (await cluster.client()).data;
       await cluster.sleep(70_000 - (client.inSpace().time().now % 60_000));
@@ -317,9 +318,10 @@ describe("the history", () => {
       await queue.removeMany({ state: "completed" });
       expect((await queue.status()).totals).toEqual(totals);
       expect(await queue.history({ minutes: 5 })).toEqual(history);
-    }));
+    }),
+  );
 
-  it("does not keep a full key space from recognizing a duplicate", () =>
+  it("does not keep a full key space from recognizing a duplicate", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       await cluster.dataNode({ founders: 1, quotaBytes: 200_000 });
       const node = await cluster.client();
@@ -335,7 +337,8 @@ describe("the history", () => {
         { reason: { code: "QUOTA_EXCEEDED" } },
         { value: { isNew: false } },
       ]);
-    }));
+    }),
+  );
 });
 
 it("a job tells its parent, its restarts, its signals, and how it will end", () =>

@@ -54,20 +54,23 @@ it.each([
   }),
 );
 
-it.each(["cancelMany", "removeMany"] as const)("%s starts none of its jobs", (method) =>
-  withQueue({}, async (queue, cluster) => {
-    const started: number[] = [];
-    await queue.addMany(range(600).map((value) => ({ value, id: `${value}`, key: "ann" })));
-    queue.work((value) => started.push(value) && hang(), { concurrency: 5 });
-    await cluster.until(() => started.length === 1);
-    const ended = await queue[method](range(600).map(String));
-    expect(typeof ended === "number" ? ended : ended.length).toBe(600);
-    await cluster.sleep(100);
-    expect(started).toEqual([0]);
-  }),
+it.each(["cancelMany", "removeMany"] as const)(
+  "%s starts none of its jobs",
+  { tags: "slow" },
+  (method) =>
+    withQueue({}, async (queue, cluster) => {
+      const started: number[] = [];
+      await queue.addMany(range(600).map((value) => ({ value, id: `${value}`, key: "ann" })));
+      queue.work((value) => started.push(value) && hang(), { concurrency: 5 });
+      await cluster.until(() => started.length === 1);
+      const ended = await queue[method](range(600).map(String));
+      expect(typeof ended === "number" ? ended : ended.length).toBe(600);
+      await cluster.sleep(100);
+      expect(started).toEqual([0]);
+    }),
 );
 
-it("keys take turns, and the jobs without a key together have one turn", () =>
+it("keys take turns, and the jobs without a key together have one turn", { tags: "slow" }, () =>
   withQueue({ perKey: { concurrency: 10 } }, async (queue, cluster) => {
     await addAll(queue, range(600, 1_000));
     await addAll(queue, range(600, 2_000), { key: "large" });
@@ -75,7 +78,8 @@ it("keys take turns, and the jobs without a key together have one turn", () =>
     expect(await firstStarts(queue, cluster, 10)).toEqual([
       1_000, 2_000, 1, 1_001, 2_001, 2, 1_002, 2_002, 1_003, 2_003,
     ]);
-  }));
+  }),
+);
 
 it("a key has the priority of its first job, and only keys of equal priority take turns", () =>
   withQueue({}, async (queue, cluster) => {
@@ -134,18 +138,21 @@ it("a job that is due or is retried by hand waits for the holder, and then goes 
     expect(started).toEqual([1, 3, 3, 1, 2, 4]);
   }));
 
-it.each(["cancel", "remove"] as const)("%s frees the key of a running job", (change) =>
-  withQueue({}, async (queue, cluster) => {
-    const started: number[] = [];
-    queue.work((value) => (started.push(value) === 1 ? hang() : undefined), { concurrency: 4 });
-    await queue.add(1, { key: "ann", id: "first" });
-    await queue.add(2, { key: "ann" });
-    await cluster.sleep(1_000);
-    expect(started).toEqual([1]);
-    await queue[change]("first");
-    await untilIdle(queue, cluster);
-    expect(started).toEqual([1, 2]);
-  }),
+it.each(["cancel", "remove"] as const)(
+  "%s frees the key of a running job",
+  { tags: "slow" },
+  (change) =>
+    withQueue({}, async (queue, cluster) => {
+      const started: number[] = [];
+      queue.work((value) => (started.push(value) === 1 ? hang() : undefined), { concurrency: 4 });
+      await queue.add(1, { key: "ann", id: "first" });
+      await queue.add(2, { key: "ann" });
+      await cluster.sleep(1_000);
+      expect(started).toEqual([1]);
+      await queue[change]("first");
+      await untilIdle(queue, cluster);
+      expect(started).toEqual([1, 2]);
+    }),
 );
 
 it("the replacement of a running job goes to the end of the line of its key", () =>
@@ -161,7 +168,7 @@ it("the replacement of a running job goes to the end of the line of its key", ()
     expect(started).toEqual([1, 2, 3, 4]);
   }));
 
-it("a job that is lost with its workers keeps its key, also as a suspect", () =>
+it("a job that is lost with its workers keeps its key, also as a suspect", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     await addAll(queue, [1, 2], { key: "ann" });
     const started: number[] = [];
@@ -176,7 +183,8 @@ it("a job that is lost with its workers keeps its key, also as a suspect", () =>
     queue.work((value) => void started.push(value), { concurrency: 4 });
     await untilIdle(queue, cluster);
     expect(started).toEqual([1, 1, 1, 1, 2]);
-  }));
+  }),
+);
 
 it("a key that has reached its rate limit holds up no other job", () =>
   withQueue({ perKey: { rate: { jobs: 2, perMs: 3_000 } } }, async (queue, cluster) => {
@@ -196,19 +204,22 @@ it("a key that has reached its rate limit holds up no other job", () =>
 it.each([
   { before: 1, after: 2, running: 600 },
   { before: 2, after: 1, running: 301 },
-])("a new worker changes the concurrency of all keys from $before to $after", (test) =>
-  withQueue({ perKey: { concurrency: test.before } }, async (queue, cluster) => {
-    const addRound = () => queue.addMany(range(300).map((value) => ({ value, key: `${value}` })));
-    await addRound();
-    queue.work(hang, { concurrency: 300 });
-    await cluster.sleep(1_000);
-    await addRound();
-    if (test.after === 1) await queue.add(0, { key: "behind all the others" });
-    const release = numbers({ perKey: { concurrency: test.after } });
-    (await (await cluster.client()).open(release)).work(hang, { concurrency: 1_000 });
-    await cluster.sleep(1_000);
-    expect((await queue.counts()).running).toBe(test.running);
-  }),
+])(
+  "a new worker changes the concurrency of all keys from $before to $after",
+  { tags: "slow" },
+  (test) =>
+    withQueue({ perKey: { concurrency: test.before } }, async (queue, cluster) => {
+      const addRound = () => queue.addMany(range(300).map((value) => ({ value, key: `${value}` })));
+      await addRound();
+      queue.work(hang, { concurrency: 300 });
+      await cluster.sleep(1_000);
+      await addRound();
+      if (test.after === 1) await queue.add(0, { key: "behind all the others" });
+      const release = numbers({ perKey: { concurrency: test.after } });
+      (await (await cluster.client()).open(release)).work(hang, { concurrency: 1_000 });
+      await cluster.sleep(1_000);
+      expect((await queue.counts()).running).toBe(test.running);
+    }),
 );
 
 it("an idle key takes no space, once its starts no longer count", { tags: "slow" }, () => {

@@ -42,26 +42,29 @@ it("a job runs once on one of the workers, which take turns, and its result reac
 it.each([
   { jobs: "quick", runMs: 0, shares: [0, 8] },
   { jobs: "slow", runMs: 50, shares: [4, 4] },
-])("workers that have seen $jobs jobs get $shares of the next eight", ({ runMs, shares }) =>
-  withQueue({}, async (queue, cluster) => {
-    const counts = [0, 0];
-    for (const at of [0, 1]) {
-      const handler = async () => {
-        counts[at] = (counts[at] ?? 0) + 1;
-        if (runMs > 0) await cluster.sleep(runMs);
+])(
+  "workers that have seen $jobs jobs get $shares of the next eight",
+  { tags: "slow" },
+  ({ runMs, shares }) =>
+    withQueue({}, async (queue, cluster) => {
+      const counts = [0, 0];
+      for (const at of [0, 1]) {
+        const handler = async () => {
+          counts[at] = (counts[at] ?? 0) + 1;
+          if (runMs > 0) await cluster.sleep(runMs);
+        };
+        queue.work(handler, { concurrency: 64 });
+      }
+      await untilWorkers(queue, cluster, 2);
+      const run = async (count: number) => {
+        counts.fill(0);
+        const jobs = await Promise.all(Array.from({ length: count }, () => queue.add(1)));
+        await Promise.all(jobs.map((job) => queue.waitFor(job)));
       };
-      queue.work(handler, { concurrency: 64 });
-    }
-    await untilWorkers(queue, cluster, 2);
-    const run = async (count: number) => {
-      counts.fill(0);
-      const jobs = await Promise.all(Array.from({ length: count }, () => queue.add(1)));
-      await Promise.all(jobs.map((job) => queue.waitFor(job)));
-    };
-    await run(128);
-    await run(8);
-    expect(counts.sort()).toEqual(shares);
-  }),
+      await run(128);
+      await run(8);
+      expect(counts.sort()).toEqual(shares);
+    }),
 );
 
 it("adds of one turn share a write, keep their place among other writes, and fail alone", () =>
@@ -87,7 +90,7 @@ it("adds of one turn share a write, keep their place among other writes, and fai
     expect((await collect(queue.jobs("waiting"))).map(({ value }) => value)).toEqual([3, 1, 5]);
   }));
 
-it("a job that is added just before its node closes is stored", () =>
+it("a job that is added just before its node closes is stored", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const client = await cluster.client();
     const own = await client.open(numbers());
@@ -95,9 +98,10 @@ it("a job that is added just before its node closes is stored", () =>
     const adding = own.add(1);
     await client.close();
     expect(await queue.get((await adding).id)).toMatchObject({ value: 1 });
-  }));
+  }),
+);
 
-it("a job is a plain object, and its id makes it unique", () =>
+it("a job is a plain object, and its id makes it unique", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     const job = await queue.add(1, { id: "one" });
     expect(job).toMatchObject({ id: "one", state: "waiting", value: 1, attempt: 0, isNew: true });
@@ -124,9 +128,10 @@ it("a job is a plain object, and its id makes it unique", () =>
       { id: "one", isNew: false },
       { id: expect.any(String), isNew: true },
     ]);
-  }));
+  }),
+);
 
-it("jobs start by priority, then in order, and not before their time", () =>
+it("jobs start by priority, then in order, and not before their time", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const clock = cluster.world.clock();
     const startMs = clock.now();
@@ -148,43 +153,57 @@ it("jobs start by priority, then in order, and not before their time", () =>
     queue.work((value) => ran.push(`${value} at ${Math.floor((clock.now() - startMs) / 1_000)}`));
     await cluster.until(() => ran.length === 6, 10_000);
     expect(ran).toEqual(["4 at 0", "2 at 0", "6 at 0", "1 at 0", "5 at 5", "3 at 9"]);
-  }));
+  }),
+);
 
-it("more jobs than one write handles are added, listed, woken, started and removed", () =>
-  withQueue({ retain: { forMs: 20_000 } }, async (queue, cluster) => {
-    const jobs = Array.from({ length: 600 }, (_, value) => ({ value, delayMs: 1_000 }));
-    expect(await queue.addMany(jobs)).toHaveLength(600);
-    const listed = await collect(queue.jobs("delayed", { limit: 300 }));
-    expect(listed.map(({ value }) => value)).toEqual(jobs.slice(0, 300).map(({ value }) => value));
-    await cluster.sleep(2_000);
-    const done = Promise.withResolvers<void>();
-    const worker = queue.work(() => done.promise, { concurrency: 1_000 });
-    await cluster.until(() => worker.running === 600);
-    done.resolve();
-    await worker.close();
-    expect(await queue.counts()).toMatchObject({ completed: 600 });
-    await cluster.sleep(21_000);
-    expect(await queue.counts()).toMatchObject({ completed: 0 });
-  }));
+it(
+  "more jobs than one write handles are added, listed, woken, started and removed",
+  { tags: "slow" },
+  () =>
+    withQueue({ retain: { forMs: 20_000 } }, async (queue, cluster) => {
+      const jobs = Array.from({ length: 600 }, (_, value) => ({ value, delayMs: 1_000 }));
+      expect(await queue.addMany(jobs)).toHaveLength(600);
+      const listed = await collect(queue.jobs("delayed", { limit: 300 }));
+      expect(listed.map(({ value }) => value)).toEqual(
+        jobs.slice(0, 300).map(({ value }) => value),
+      );
+      await cluster.sleep(2_000);
+      const done = Promise.withResolvers<void>();
+      const worker = queue.work(() => done.promise, { concurrency: 1_000 });
+      await cluster.until(() => worker.running === 600);
+      done.resolve();
+      await worker.close();
+      expect(await queue.counts()).toMatchObject({ completed: 600 });
+      await cluster.sleep(21_000);
+      expect(await queue.counts()).toMatchObject({ completed: 0 });
+    }),
+);
 
-it("a schedule adds one job at each of its times, however many nodes have stored it", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    for (const each of [queue, await node.open(numbers())]) {
-      await each.schedule("tick", "*/20 * * * * *", 1, { priority: 2, overlap: "allow" });
-    }
-    await node.close();
-    await cluster.sleep(50_000);
-    expect(await collect(queue.jobs("waiting"))).toMatchObject([
-      { id: "tick@2026-01-01T00:00:20.000Z", value: 1, priority: 2 },
-      { id: "tick@2026-01-01T00:00:40.000Z", value: 1, priority: 2 },
-    ]);
-    expect(await collect(queue.schedules())).toMatchObject([{ name: "tick", queue: "jobs" }]);
-    expect([await queue.unschedule("tick"), await queue.unschedule("tick")]).toEqual([true, false]);
-    await cluster.sleep(20_000);
-    expect(await queue.counts()).toMatchObject({ waiting: 2 });
-    await expect(queue.schedule("bad", "61 * * * *", 1)).rejects.toThrow(RangeError);
-  }));
+it(
+  "a schedule adds one job at each of its times, however many nodes have stored it",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      for (const each of [queue, await node.open(numbers())]) {
+        await each.schedule("tick", "*/20 * * * * *", 1, { priority: 2, overlap: "allow" });
+      }
+      await node.close();
+      await cluster.sleep(50_000);
+      expect(await collect(queue.jobs("waiting"))).toMatchObject([
+        { id: "tick@2026-01-01T00:00:20.000Z", value: 1, priority: 2 },
+        { id: "tick@2026-01-01T00:00:40.000Z", value: 1, priority: 2 },
+      ]);
+      expect(await collect(queue.schedules())).toMatchObject([{ name: "tick", queue: "jobs" }]);
+      expect([await queue.unschedule("tick"), await queue.unschedule("tick")]).toEqual([
+        true,
+        false,
+      ]);
+      await cluster.sleep(20_000);
+      expect(await queue.counts()).toMatchObject({ waiting: 2 });
+      await expect(queue.schedule("bad", "61 * * * *", 1)).rejects.toThrow(RangeError);
+    }),
+);
 
 it("a paused queue starts nothing, and a draining queue accepts nothing", () =>
   withQueue({}, async (queue, cluster) => {
@@ -323,40 +342,48 @@ it("replacing a delayed job debounces it, and all who wait get the last result",
     expect(await queue.counts()).toMatchObject({ delayed: 0, completed: 1 });
   }));
 
-it("waitFor finds the result of a job that has replaced a completed job, and was replaced in turn", () =>
-  withQueue({}, async (queue, cluster) => {
-    queue.work((value) => value);
-    const jobs = [];
-    for (const value of [1, 2, 3]) {
-      jobs.push(await queue.add(value, { id: "same", replace: true }));
-      await cluster.sleep(100);
-    }
-    expect(await Promise.all(jobs.map((job) => queue.waitFor(job)))).toEqual([1, 2, 3]);
-  }));
-
-it("dead letters and cancelled jobs are kept up to a number and a time, and leave nothing behind", () =>
-  withQueue(
-    {
-      retry: { attempts: 2, backoffMs: 0 },
-      retain: { jobs: 1, forMs: 5_000 },
-      retainFailed: { jobs: 2, forMs: 9_000 },
-    },
-    async (queue, cluster) => {
-      const node = await cluster.client();
-      queue.work(() => Promise.reject(new Error("broken")));
+it(
+  "waitFor finds the result of a job that has replaced a completed job, and was replaced in turn",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      queue.work((value) => value);
+      const jobs = [];
       for (const value of [1, 2, 3]) {
-        await queue.waitFor(await queue.add(value)).catch(() => {});
-        await queue.cancel((await queue.add(value, { delayMs: 1_000 })).id);
+        jobs.push(await queue.add(value, { id: "same", replace: true }));
+        await cluster.sleep(100);
       }
-      expect(await collect(queue.jobs("failed"))).toMatchObject([{ value: 2 }, { value: 3 }]);
-      expect(await collect(queue.jobs("cancelled"))).toMatchObject([{ value: 3 }]);
-      await cluster.sleep(6_000);
-      expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
-      await cluster.sleep(4_000);
-      // The head of the queue, and the six entries of its worker.
-      expect(await entriesOf(node, "jobs")).toBe(7);
-    },
-  ));
+      expect(await Promise.all(jobs.map((job) => queue.waitFor(job)))).toEqual([1, 2, 3]);
+    }),
+);
+
+it(
+  "dead letters and cancelled jobs are kept up to a number and a time, and leave nothing behind",
+  { tags: "slow" },
+  () =>
+    withQueue(
+      {
+        retry: { attempts: 2, backoffMs: 0 },
+        retain: { jobs: 1, forMs: 5_000 },
+        retainFailed: { jobs: 2, forMs: 9_000 },
+      },
+      async (queue, cluster) => {
+        const node = await cluster.client();
+        queue.work(() => Promise.reject(new Error("broken")));
+        for (const value of [1, 2, 3]) {
+          await queue.waitFor(await queue.add(value)).catch(() => {});
+          await queue.cancel((await queue.add(value, { delayMs: 1_000 })).id);
+        }
+        expect(await collect(queue.jobs("failed"))).toMatchObject([{ value: 2 }, { value: 3 }]);
+        expect(await collect(queue.jobs("cancelled"))).toMatchObject([{ value: 3 }]);
+        await cluster.sleep(6_000);
+        expect(await queue.counts()).toMatchObject({ failed: 2, cancelled: 0 });
+        await cluster.sleep(4_000);
+        // The head of the queue, and the six entries of its worker.
+        expect(await entriesOf(node, "jobs")).toBe(7);
+      },
+    ),
+);
 
 it("the status has the age of the oldest waiting job, whatever its priority", () =>
   withQueue({}, async (queue, cluster) => {
@@ -489,17 +516,21 @@ it("a bad job is refused at the call, and the jobs beside it are added", () =>
     expect(await queue.counts()).toMatchObject({ waiting: 2 });
   }));
 
-it("the largest value is run and the largest result is stored, and a larger value is refused", () =>
-  inCluster(async (cluster) => {
-    const [node] = await cluster.dataNodes(1);
-    const queue = await node?.open(defineQueue("texts", { schema: z.string() }));
-    if (queue === undefined) throw new Error("no data node");
-    queue.work((text) => text.slice(0, 256 * 1_024 - 20), { concurrency: 2 });
-    const text = "x".repeat(500 * 1_024 - 20);
-    const jobs = [await queue.add(text, { id: "€".repeat(256) }), await queue.add(text)];
-    for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(256 * 1_024 - 20);
-    await expect(queue.add(text + text)).rejects.toMatchObject({ code: "TOO_LARGE" });
-  }));
+it(
+  "the largest value is run and the largest result is stored, and a larger value is refused",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [node] = await cluster.dataNodes(1);
+      const queue = await node?.open(defineQueue("texts", { schema: z.string() }));
+      if (queue === undefined) throw new Error("no data node");
+      queue.work((text) => text.slice(0, 256 * 1_024 - 20), { concurrency: 2 });
+      const text = "x".repeat(500 * 1_024 - 20);
+      const jobs = [await queue.add(text, { id: "€".repeat(256) }), await queue.add(text)];
+      for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(256 * 1_024 - 20);
+      await expect(queue.add(text + text)).rejects.toMatchObject({ code: "TOO_LARGE" });
+    }),
+);
 
 it("a definition refuses bad options, and takes undefined for the default", () => {
   expect(() => numbers({ retry: { backoffMs: undefined } })).not.toThrow();
@@ -586,49 +617,57 @@ it(
     }),
 );
 
-it("later calls do not overtake calls that take several writes, and an error ends only its own call", () =>
-  withQueue({ capacity: 1_000 }, async (queue) => {
-    const jobs = (from: number, count: number) =>
-      Array.from({ length: count }, (_, at) => ({ id: `${from + at}`, value: from + at }));
-    const outcomes = await Promise.all([
-      queue.addMany(jobs(0, 600)),
-      queue.add(600),
-      // Its second write does not fit. Its third would, but must not leave a gap.
-      queue.addMany(jobs(601, 513)).catch((error) => error.code),
-      queue.add(857),
-      queue.cancelMany(jobs(0, 300).map(({ id }) => id)),
-      queue.retry("299"),
-      queue.drain(),
-    ]);
-    expect(outcomes).toMatchObject([{ length: 600 }, {}, "REJECTED", {}, 300, true, true]);
-    const values = (await collect(queue.jobs("waiting"))).map(({ value }) => value);
-    expect(values).toEqual(jobs(299, 559).map(({ value }) => value));
-  }));
+it(
+  "later calls do not overtake calls that take several writes, and an error ends only its own call",
+  { tags: "slow" },
+  () =>
+    withQueue({ capacity: 1_000 }, async (queue) => {
+      const jobs = (from: number, count: number) =>
+        Array.from({ length: count }, (_, at) => ({ id: `${from + at}`, value: from + at }));
+      const outcomes = await Promise.all([
+        queue.addMany(jobs(0, 600)),
+        queue.add(600),
+        // Its second write does not fit. Its third would, but must not leave a gap.
+        queue.addMany(jobs(601, 513)).catch((error) => error.code),
+        queue.add(857),
+        queue.cancelMany(jobs(0, 300).map(({ id }) => id)),
+        queue.retry("299"),
+        queue.drain(),
+      ]);
+      expect(outcomes).toMatchObject([{ length: 600 }, {}, "REJECTED", {}, 300, true, true]);
+      const values = (await collect(queue.jobs("waiting"))).map(({ value }) => value);
+      expect(values).toEqual(jobs(299, 559).map(({ value }) => value));
+    }),
+);
 
-it("an addMany that is withdrawn or cut off halfway does not hold up later calls", () =>
-  withQueue({}, async (_queue, cluster) => {
-    const node = await cluster.client();
-    const queue = await node.open(numbers());
-    const jobs = Array.from({ length: 600 }, (_, value) => ({ value }));
-    await queue.counts();
-    const stop = new AbortController();
-    {
-      using _ = cluster.memory.partition([node.peer]);
-      const calls = Promise.allSettled([
-        queue.addMany(jobs, { signal: stop.signal }),
-        queue.addMany(jobs),
-        queue.addMany(jobs),
-      ]);
-      await cluster.sleep(100);
-      stop.abort("stopped");
-      expect(await cluster.within(11_000, calls)).toMatchObject([
-        { reason: "stopped" },
-        { reason: { code: "UNKNOWN_OUTCOME" } },
-        { reason: { code: "UNAVAILABLE" } },
-      ]);
-    }
-    expect(await queue.add(1)).toMatchObject({ isNew: true });
-  }));
+it(
+  "an addMany that is withdrawn or cut off halfway does not hold up later calls",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (_queue, cluster) => {
+      const node = await cluster.client();
+      const queue = await node.open(numbers());
+      const jobs = Array.from({ length: 600 }, (_, value) => ({ value }));
+      await queue.counts();
+      const stop = new AbortController();
+      {
+        using _ = cluster.memory.partition([node.peer]);
+        const calls = Promise.allSettled([
+          queue.addMany(jobs, { signal: stop.signal }),
+          queue.addMany(jobs),
+          queue.addMany(jobs),
+        ]);
+        await cluster.sleep(100);
+        stop.abort("stopped");
+        expect(await cluster.within(11_000, calls)).toMatchObject([
+          { reason: "stopped" },
+          { reason: { code: "UNKNOWN_OUTCOME" } },
+          { reason: { code: "UNAVAILABLE" } },
+        ]);
+      }
+      expect(await queue.add(1)).toMatchObject({ isNew: true });
+    }),
+);
 
 it("the highest priority starts first, however many jobs are due together", () =>
   withQueue({}, async (queue, cluster) => {

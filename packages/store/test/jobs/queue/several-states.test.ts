@@ -29,7 +29,7 @@ it("lists and pages the jobs of several states, one state after the other", () =
     expect(() => queue.jobs({ state: [] })).toThrow("at least one state");
   }));
 
-it("has each job once on a page while jobs fall due", () =>
+it("has each job once on a page while jobs fall due", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     const values = Array.from({ length: 40 }, (_, value) => value);
     await queue.addMany(values.map((value) => ({ value, delayMs: 20 + 3 * value })));
@@ -40,7 +40,8 @@ it("has each job once on a page while jobs fall due", () =>
       ]);
       expect([listed.length, page.jobs.length]).toEqual([40, 40]);
     } while ((await queue.counts()).delayed > 0);
-  }));
+  }),
+);
 
 it("limits the bytes of a page across its states", () =>
   inCluster(async (cluster) => {

@@ -73,36 +73,44 @@ it("an id that belongs to a schedule fails alone", () =>
     ]);
   }));
 
-it("an original that the retention removes in the same write is still an original", () =>
-  withQueue({ duplicateWindowMs: 0, retain: { jobs: 1_000 } }, async (queue, cluster) => {
-    await queue.pause();
-    queue.work(hang);
-    await untilWorkers(queue, cluster, 1);
-    const ids = Array.from({ length: 1_000 }, (_, at) => `${at}`);
-    await queue.addMany(ids.map((id) => ({ value: 1, id })));
-    await queue.cancelMany(ids);
-    // Each write removes only one batch of jobs.
-    const configuring = queue.configure({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 });
-    const repeated = ids.filter((_, at) => at % 100 === 0);
-    const jobs = await Promise.all(repeated.map((id) => queue.add(2, { id })));
-    await configuring;
-    expect(jobs).toContainEqual(
-      expect.objectContaining({ value: 2, state: "cancelled", isNew: false }),
-    );
-    const added = jobs.filter(({ isNew }) => isNew).map(({ id }) => id);
-    expect((await collect(queue.jobs("waiting"))).map(({ id }) => id)).toEqual(added);
-  }));
+it(
+  "an original that the retention removes in the same write is still an original",
+  { tags: "slow" },
+  () =>
+    withQueue({ duplicateWindowMs: 0, retain: { jobs: 1_000 } }, async (queue, cluster) => {
+      await queue.pause();
+      queue.work(hang);
+      await untilWorkers(queue, cluster, 1);
+      const ids = Array.from({ length: 1_000 }, (_, at) => `${at}`);
+      await queue.addMany(ids.map((id) => ({ value: 1, id })));
+      await queue.cancelMany(ids);
+      // Each write removes only one batch of jobs.
+      const configuring = queue.configure({ retain: { jobs: 0 }, duplicateWindowMs: 3_600_000 });
+      const repeated = ids.filter((_, at) => at % 100 === 0);
+      const jobs = await Promise.all(repeated.map((id) => queue.add(2, { id })));
+      await configuring;
+      expect(jobs).toContainEqual(
+        expect.objectContaining({ value: 2, state: "cancelled", isNew: false }),
+      );
+      const added = jobs.filter(({ isNew }) => isNew).map(({ id }) => id);
+      expect((await collect(queue.jobs("waiting"))).map(({ id }) => id)).toEqual(added);
+    }),
+);
 
-it("duplicates get their originals, even if those do not fit into one answer", () =>
-  withQueue({}, async (_, cluster) => {
-    const texts = await (await cluster.client()).open(Texts);
-    const jobs = [..."abcdefgh"].map((id) => ({ id, value: id.repeat(300_000) }));
-    await texts.addMany(jobs);
-    const duplicates = await Promise.all(jobs.map(({ id }) => texts.add("small", { id })));
-    expect(duplicates.map(({ value }, at) => value === jobs[at]?.value)).not.toContain(false);
-  }));
+it(
+  "duplicates get their originals, even if those do not fit into one answer",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (_, cluster) => {
+      const texts = await (await cluster.client()).open(Texts);
+      const jobs = [..."abcdefgh"].map((id) => ({ id, value: id.repeat(300_000) }));
+      await texts.addMany(jobs);
+      const duplicates = await Promise.all(jobs.map(({ id }) => texts.add("small", { id })));
+      expect(duplicates.map(({ value }, at) => value === jobs[at]?.value)).not.toContain(false);
+    }),
+);
 
-it("the answer to a repeated add has the value only if that differs", () =>
+it("the answer to a repeated add has the value only if that differs", { tags: "slow" }, () =>
   withQueue({}, async (_, cluster) => {
     const node = await cluster.client();
     const texts = await node.open(Texts);
@@ -118,4 +126,5 @@ it("the answer to a repeated add has the value only if that differs", () =>
     };
     expect(await answeredBytes(value)).toBe(0);
     expect(await answeredBytes(`${value.slice(1)}y`)).toBeGreaterThan(200_000);
-  }));
+  }),
+);

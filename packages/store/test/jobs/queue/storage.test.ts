@@ -85,20 +85,26 @@ it("large outputs reach watchers and waiters, even if the job is removed at once
     expect(await entriesOf(await cluster.client(), "jobs")).toBe(2); // the head and the timer
   }));
 
-it("waits that are reported together take their large signals in several writes", () =>
-  withQueue({}, async (queue) => {
-    const Text = defineSignal("text", { schema: z.string() });
-    const jobs = await Promise.all(Array.from({ length: 8 }, (_, value) => queue.add(value)));
-    for (const { id } of jobs) await queue.signal(id, Text, "x".repeat(250_000));
-    const watch = queue.watch();
-    queue.work(async (_, run) => (await run.waitForSignal(Text)).value?.length, { concurrency: 8 });
-    const [assigned, signalled] = [await watch.next(), await watch.next()];
-    expect(assigned.value.changes).toHaveLength(8);
-    expect(signalled.value.changes.length).toBeLessThan(8);
-    for (const job of jobs) expect(await queue.waitFor(job)).toBe(250_000);
-  }));
+it(
+  "waits that are reported together take their large signals in several writes",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue) => {
+      const Text = defineSignal("text", { schema: z.string() });
+      const jobs = await Promise.all(Array.from({ length: 8 }, (_, value) => queue.add(value)));
+      for (const { id } of jobs) await queue.signal(id, Text, "x".repeat(250_000));
+      const watch = queue.watch();
+      queue.work(async (_, run) => (await run.waitForSignal(Text)).value?.length, {
+        concurrency: 8,
+      });
+      const [assigned, signalled] = [await watch.next(), await watch.next()];
+      expect(assigned.value.changes).toHaveLength(8);
+      expect(signalled.value.changes.length).toBeLessThan(8);
+      for (const job of jobs) expect(await queue.waitFor(job)).toBe(250_000);
+    }),
+);
 
-it("a large output cannot be addressed as if it were a job", () =>
+it("a large output cannot be addressed as if it were a job", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     queue.work(() => largeOutput);
     await queue.waitFor(await queue.add(1, { id: "a" }));
@@ -106,16 +112,21 @@ it("a large output cannot be addressed as if it were a job", () =>
     const { client } = (await cluster.client()).data;
     expect(await client.run(call(numbers(), removeJobs, { ids }))).toEqual([]);
     expect(await queue.waitFor("a")).toBe(largeOutput);
-  }));
+  }),
+);
 
-it("a listing continues within a page of the index, and within the jobs with keys", () =>
-  withQueue({}, async (queue) => {
-    const values = Array.from({ length: 700 }, (_, value) => value);
-    await queue.add(-1);
-    await queue.addMany(values.map((value) => ({ value, key: value < 300 ? undefined : "ann" })));
-    const listed = await collect(queue.jobs("waiting"));
-    expect(listed.map(({ value }) => value)).toEqual([-1, ...values]);
-  }));
+it(
+  "a listing continues within a page of the index, and within the jobs with keys",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue) => {
+      const values = Array.from({ length: 700 }, (_, value) => value);
+      await queue.add(-1);
+      await queue.addMany(values.map((value) => ({ value, key: value < 300 ? undefined : "ann" })));
+      const listed = await collect(queue.jobs("waiting"));
+      expect(listed.map(({ value }) => value)).toEqual([-1, ...values]);
+    }),
+);
 
 it("a mailbox keeps neither deliveries nor notices once their runs have ended", () =>
   withQueue({}, async (queue, cluster) => {

@@ -31,17 +31,20 @@ test.for<[stored: NumberOptions, stated: NumberOptions, running: number, warning
   [perKey, {}, 2],
   [perKey, { perKey: { concurrency: 4 } }, 4, "perKey.rate from 2"],
   [perKey, { perKey: null }, 1, "perKey.concurrency from 4 to 1"],
-])("after workers with %j and with %j, %i jobs start", ([stored, stated, running, warning]) =>
-  withQueue({}, async (queue, cluster) => {
-    expect(await runScript(cluster, stored)).toEqual([]);
-    expect(await runScript(cluster, stated)).toEqual(
-      warning === undefined ? [] : [expect.stringContaining(warning)],
-    );
-    const worker = queue.work(hang, { concurrency: 5 });
-    await queue.addMany(fiveJobs(stored === perKey ? "ann" : undefined));
-    await cluster.sleep(1_000);
-    expect(worker.running).toBe(running);
-  }),
+])(
+  "after workers with %j and with %j, %i jobs start",
+  { tags: "slow" },
+  ([stored, stated, running, warning]) =>
+    withQueue({}, async (queue, cluster) => {
+      expect(await runScript(cluster, stored)).toEqual([]);
+      expect(await runScript(cluster, stated)).toEqual(
+        warning === undefined ? [] : [expect.stringContaining(warning)],
+      );
+      const worker = queue.work(hang, { concurrency: 5 });
+      await queue.addMany(fiveJobs(stored === perKey ? "ann" : undefined));
+      await cluster.sleep(1_000);
+      expect(worker.running).toBe(running);
+    }),
 );
 
 test.for([
@@ -49,6 +52,7 @@ test.for([
   { stated: { globalConcurrency: null }, running: 5 },
 ])(
   "a worker that registers again stores only limits that nobody has stated: $stated",
+  { tags: "slow" },
   ({ stated, running }) =>
     withQueue({}, async (queue, cluster) => {
       const [service, operator] = [await cluster.client(), await cluster.client()];

@@ -41,29 +41,33 @@ function countTicks({ data }: Client): { count: number } {
 }
 
 describe("a schedule of a queue", () => {
-  test("fires each time once without its client, while clocks jump and the leader is killed", () =>
-    inCluster(async (cluster) => {
-      const servers = await cluster.dataNodes();
-      const [author, watcher] = [await cluster.client(), await cluster.client()];
-      const counter = countTicks(watcher);
-      await Promise.all([watcher.data.list(), everySecond(author)]);
-      const [{ nextAt: first } = expect.unreachable()] = await collect(author.schedule.list());
-      await cluster.sleep(2_000);
-      await everySecond(author);
-      await author.close();
-      const { clock } = leaderOf(servers);
-      clock.step(365 * 86_400_000);
-      await cluster.sleep(3_000);
-      clock.step(-365 * 86_400_000);
-      await cluster.sleep(3_000);
-      cluster.kill(leaderOf(servers));
-      await cluster.sleep(6_500 - (cluster.world.clock().now() % 1_000));
-      const lastMs = cluster.world.clock().now() - 500;
-      expect(await collect(watcher.schedule.list())).toMatchObject([
-        { queue: "ticks", lastAt: new Date(lastMs) },
-      ]);
-      expect(counter.count).toBe((lastMs - Number(first)) / 1_000 + 1);
-    }));
+  test(
+    "fires each time once without its client, while clocks jump and the leader is killed",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const servers = await cluster.dataNodes();
+        const [author, watcher] = [await cluster.client(), await cluster.client()];
+        const counter = countTicks(watcher);
+        await Promise.all([watcher.data.list(), everySecond(author)]);
+        const [{ nextAt: first } = expect.unreachable()] = await collect(author.schedule.list());
+        await cluster.sleep(2_000);
+        await everySecond(author);
+        await author.close();
+        const { clock } = leaderOf(servers);
+        clock.step(365 * 86_400_000);
+        await cluster.sleep(3_000);
+        clock.step(-365 * 86_400_000);
+        await cluster.sleep(3_000);
+        cluster.kill(leaderOf(servers));
+        await cluster.sleep(6_500 - (cluster.world.clock().now() % 1_000));
+        const lastMs = cluster.world.clock().now() - 500;
+        expect(await collect(watcher.schedule.list())).toMatchObject([
+          { queue: "ticks", lastAt: new Date(lastMs) },
+        ]);
+        expect(counter.count).toBe((lastMs - Number(first)) / 1_000 + 1);
+      }),
+  );
 
   test("goes on after a restart of a sole data node whose clock was a year ahead", () =>
     inCluster(async (cluster) => {
@@ -109,7 +113,7 @@ describe("a schedule of a queue", () => {
       expect(warnings).toHaveLength(23); // the first twenty, and one for every ten seconds
     }));
 
-  test("neither piles up nor overlaps, and tells the handler its time", () =>
+  test("neither piles up nor overlaps, and tells the handler its time", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       const queue = await node.open(numbers("syncs"));
@@ -126,9 +130,10 @@ describe("a schedule of a queue", () => {
       );
       await cluster.sleep(10_000);
       expect(seconds).toEqual([2, 12, 16]);
-    }));
+    }),
+  );
 
-  test("owns its ids, in its own queue only", () =>
+  test("owns its ids, in its own queue only", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const node = await cluster.dataNode({ founders: "this-node" });
       const [queue, other] = [
@@ -144,7 +149,8 @@ describe("a schedule of a queue", () => {
       await other.add(0, { id });
       await cluster.sleep(6_000);
       expect(await queue.get(id)).toMatchObject({ state: "waiting", value: 1 });
-    }));
+    }),
+  );
 
   test(
     "is one of many, which are listed, run and dropped in batches and hold up no other queue",

@@ -61,7 +61,7 @@ describe("node.schedule", () => {
       }),
   );
 
-  test("continues when two of three data nodes are started again", () =>
+  test("continues when two of three data nodes are started again", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const servers = await cluster.dataNodes();
       const times: number[] = [];
@@ -79,7 +79,8 @@ describe("node.schedule", () => {
       await cluster.until(() => times.length > before + 2, 20_000);
       // One run makes up for the times in between.
       expect(gaps(times)).toEqual([1, expect.toSatisfy((seconds: number) => seconds > 20)]);
-    }));
+    }),
+  );
 
   test("does not pile up the times that pass during a slow run", () =>
     inCluster(async (cluster) => {
@@ -117,6 +118,7 @@ describe("node.schedule", () => {
     ["skip", [1]],
   ] as const)(
     "with interrupted: %s, starts a run that kills its nodes as attempts %j",
+    { tags: "slow" },
     (interrupted, expected) =>
       inCluster(async (cluster) => {
         await cluster.dataNode({ founders: "this-node" });
@@ -183,6 +185,7 @@ describe("node.schedule", () => {
     ["skip", []],
   ] as const)(
     "with missed: %s, makes up for three days without a node by the runs %j",
+    { tags: "slow" },
     (missed, expected) =>
       inCluster(async (cluster) => {
         const before = await aloneAt(cluster, "2027-01-01T12:00:00Z");

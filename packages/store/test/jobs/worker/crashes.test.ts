@@ -33,7 +33,7 @@ it("the job of a killed worker runs elsewhere within three seconds", () =>
     expect(await queue.get(job.id)).toMatchObject({ attempt: 2, losses: 1, failures: 0 });
   }));
 
-it("the job of a killed worker that does not listen waits for its lease", () =>
+it("the job of a killed worker that does not listen waits for its lease", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const node = await cluster.client({ isListening: false });
     const worker = (await node.open(numbers())).work(hang);
@@ -44,10 +44,12 @@ it("the job of a killed worker that does not listen waits for its lease", () =>
     await cluster.sleep(13_000);
     expect(await queue.get(job.id)).toMatchObject({ state: "running", attempt: 1 });
     expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
-  }));
+  }),
+);
 
 it.each(["in its process", "in another process"])(
   "the job of a worker that dies together with the leader, %s, runs elsewhere within three seconds",
+  { tags: "slow" },
   (where) =>
     inCluster(async (cluster) => {
       const leader = leaderOf(await cluster.dataNodes());
@@ -81,15 +83,19 @@ it.each([
     }),
 );
 
-it("the job of a worker that is killed after a long silence runs elsewhere within three seconds", () =>
-  withQueue({}, async (_queue, cluster) => {
-    const node = await cluster.client();
-    const { queue, job } = await startJob(cluster, node);
-    standStill(cluster, node);
-    await cluster.sleep(30_000);
-    cluster.kill(node);
-    expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
-  }));
+it(
+  "the job of a worker that is killed after a long silence runs elsewhere within three seconds",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (_queue, cluster) => {
+      const node = await cluster.client();
+      const { queue, job } = await startJob(cluster, node);
+      standStill(cluster, node);
+      await cluster.sleep(30_000);
+      cluster.kill(node);
+      expect(await cluster.within(3_000, queue.waitFor(job))).toBe("second");
+    }),
+);
 
 it(
   "a worker that does not listen keeps its job while its proxy is away for four seconds",
@@ -107,7 +113,7 @@ it(
     }),
 );
 
-it("the lock of a killed worker still lasts its time", () =>
+it("the lock of a killed worker still lasts its time", { tags: "slow" }, () =>
   withQueue({}, async (_queue, cluster) => {
     const node = await cluster.client();
     await node.lock("invoice", { leaseMs: 20_000 });
@@ -117,7 +123,8 @@ it("the lock of a killed worker still lasts its time", () =>
     const next = (await cluster.client()).lock("invoice").then(() => "locked");
     expect(await Promise.race([next, cluster.sleep(15_000)])).toBeUndefined();
     expect(await next).toBe("locked");
-  }));
+  }),
+);
 
 /** Starts two workers whose handlers block their processes for as many milliseconds as the job says. */
 async function blockingWorkers(cluster: Cluster) {
@@ -163,32 +170,38 @@ async function secondRun(cluster: Cluster, lose: (node: Client) => void, handler
   return { job, second };
 }
 
-it("a crash under a longer lease is still noticed within three seconds", () =>
+it("a crash under a longer lease is still noticed within three seconds", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const { job, second } = await secondRun(cluster, (node) => standStill(cluster, node));
     queue.work(() => "third");
     cluster.kill(second);
     expect(await cluster.within(3_000, queue.waitFor(job))).toBe("third");
-  }));
+  }),
+);
 
-it("a crash earns no longer lease", () =>
+it("a crash earns no longer lease", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const { job, second } = await secondRun(cluster, (node) => cluster.kill(node));
     queue.work(() => "third");
     using _ = standStill(cluster, second);
     expect(await cluster.within(16_000, queue.waitFor(job))).toBe("third");
-  }));
+  }),
+);
 
-it("a worker returns to its own lease after the job that needed a longer lease", () =>
-  withQueue({}, async (queue, cluster) => {
-    const done = Promise.withResolvers<never>();
-    const silence = (node: Client) => standStill(cluster, node);
-    const { job, second } = await secondRun(cluster, silence, () => done.promise);
-    done.resolve("second" as never);
-    await queue.waitFor(job);
-    await cluster.sleep(6_000);
-    expect(await queue.status()).toMatchObject({ workers: 1 });
-    using _ = standStill(cluster, second);
-    await cluster.sleep(16_000);
-    expect(await queue.status()).toMatchObject({ workers: 0 });
-  }));
+it(
+  "a worker returns to its own lease after the job that needed a longer lease",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const done = Promise.withResolvers<never>();
+      const silence = (node: Client) => standStill(cluster, node);
+      const { job, second } = await secondRun(cluster, silence, () => done.promise);
+      done.resolve("second" as never);
+      await queue.waitFor(job);
+      await cluster.sleep(6_000);
+      expect(await queue.status()).toMatchObject({ workers: 1 });
+      using _ = standStill(cluster, second);
+      await cluster.sleep(16_000);
+      expect(await queue.status()).toMatchObject({ workers: 0 });
+    }),
+);

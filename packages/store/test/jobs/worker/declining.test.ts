@@ -86,7 +86,7 @@ it(
     }),
 );
 
-it("a worker that is busy while others decline a job gets it afterwards", () =>
+it("a worker that is busy while others decline a job gets it afterwards", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const busy = queue.work((ms) => cluster.sleep(Math.max(0, ms)).then(() => "new"));
     await queue.add(60_000);
@@ -95,7 +95,8 @@ it("a worker that is busy while others decline a job gets it afterwards", () =>
     await oldWorker(cluster);
     const job = await queue.add(-1);
     expect(await cluster.within(61_000, queue.waitFor(job))).toBe("new");
-  }));
+  }),
+);
 
 it("a declined job that a closing worker gives back goes to the next worker", () =>
   withQueue({}, async (queue, cluster) => {
@@ -148,7 +149,9 @@ it("declined jobs keep their places among each other and among the waiting jobs"
     expect(started).toEqual([-7, 4, 3, -1, -2, -3, -4, -5, -6, 1, 2]);
   }));
 
-it("declining uses up no rate limit, and the jobs that are offered later keep it", () => {
+it("declining uses up no rate limit, and the jobs that are offered later keep it", {
+  tags: "slow",
+}, () => {
   const options = { rate: { jobs: 2, perMs: 10_000 } };
   return withQueue(options, async (queue, cluster) => {
     const { worker } = await oldWorker(cluster, options);

@@ -166,6 +166,7 @@ describe("the key of an aborted handler", () => {
 
   it.each(Object.keys(causes))(
     "stays taken after %s until the handler has returned",
+    { tags: "slow" },
     async (cause) => {
       const { seconds, warnings } = await nextStart(cause, 5_000);
       expect(seconds).toBe(5);
@@ -173,33 +174,38 @@ describe("the key of an aborted handler", () => {
     },
   );
 
-  it("is not freed by a report that was sent before the lease ended, and arrives after that", () =>
-    withQueue({}, async (queue, cluster) => {
-      const node = await cluster.client();
-      const client = node.data.client;
-      const run = vi.spyOn(client, "run");
-      (await node.open(numbers())).work((_, { attempt, progress }) => {
-        progress("begun");
-        return attempt === 1 ? hang() : undefined;
-      });
-      await queue.add(0, { key: "ann" });
-      await cluster.sleep(1_000);
-      const [report] = run.mock.calls.find(([{ operation }]) => operation === reportRuns) ?? [];
-      cluster.pause(node);
-      let starts = 0;
-      queue.work(() => void starts++);
-      await cluster.sleep(17_000);
-      // The node of the worker stands still, so another delivers the report.
-      await (await cluster.client()).data.client.run(report ?? expect.unreachable());
-      await cluster.sleep(1_000);
-      const early = starts;
-      await cluster.until(() => starts === 1, 15_000);
-      cluster.resume(node);
-      expect(early).toBe(0);
-    }));
+  it(
+    "is not freed by a report that was sent before the lease ended, and arrives after that",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const client = node.data.client;
+        const run = vi.spyOn(client, "run");
+        (await node.open(numbers())).work((_, { attempt, progress }) => {
+          progress("begun");
+          return attempt === 1 ? hang() : undefined;
+        });
+        await queue.add(0, { key: "ann" });
+        await cluster.sleep(1_000);
+        const [report] = run.mock.calls.find(([{ operation }]) => operation === reportRuns) ?? [];
+        cluster.pause(node);
+        let starts = 0;
+        queue.work(() => void starts++);
+        await cluster.sleep(17_000);
+        // The node of the worker stands still, so another delivers the report.
+        await (await cluster.client()).data.client.run(report ?? expect.unreachable());
+        await cluster.sleep(1_000);
+        const early = starts;
+        await cluster.until(() => starts === 1, 15_000);
+        cluster.resume(node);
+        expect(early).toBe(0);
+      }),
+  );
 
   it.each(["a cancellation", "a final timeout"])(
     "is free one lease period after %s, and the handler is reported",
+    { tags: "slow" },
     async (cause) => {
       const { seconds, warnings } = await nextStart(cause, "never");
       expect(seconds).toBe(15);

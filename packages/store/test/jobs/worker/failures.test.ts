@@ -61,18 +61,25 @@ it.each([
   }),
 );
 
-it("endless attempts double their backoff up to the longest delay that a job can have", () =>
-  withQueue({ retry: { attempts: Number.POSITIVE_INFINITY, backoffMs: 60_000 } }, async (queue) => {
-    const events = queue.work((_, run) => Promise.reject(run.maxAttempts)).events();
-    await queue.add(1);
-    for await (const event of events) {
-      if (event.kind !== "failed") continue;
-      expect(event.error).toBe(Number.POSITIVE_INFINITY);
-      const expectedMs = Math.min(60_000 * 2 ** (event.attempt - 1), queueLimits.durationMs);
-      expect(event.retryInMs).toBeGreaterThanOrEqual(0.8 * expectedMs);
-      expect(event.retryInMs).toBeLessThanOrEqual(expectedMs);
-      if (event.attempt === 50) break;
-      await queue.promote(event.id);
-    }
-    expect(await queue.counts()).toMatchObject({ delayed: 1 });
-  }));
+it(
+  "endless attempts double their backoff up to the longest delay that a job can have",
+  { tags: "slow" },
+  () =>
+    withQueue(
+      { retry: { attempts: Number.POSITIVE_INFINITY, backoffMs: 60_000 } },
+      async (queue) => {
+        const events = queue.work((_, run) => Promise.reject(run.maxAttempts)).events();
+        await queue.add(1);
+        for await (const event of events) {
+          if (event.kind !== "failed") continue;
+          expect(event.error).toBe(Number.POSITIVE_INFINITY);
+          const expectedMs = Math.min(60_000 * 2 ** (event.attempt - 1), queueLimits.durationMs);
+          expect(event.retryInMs).toBeGreaterThanOrEqual(0.8 * expectedMs);
+          expect(event.retryInMs).toBeLessThanOrEqual(expectedMs);
+          if (event.attempt === 50) break;
+          await queue.promote(event.id);
+        }
+        expect(await queue.counts()).toMatchObject({ delayed: 1 });
+      },
+    ),
+);

@@ -99,7 +99,7 @@ it.each([
   ["sleep", 3_000],
   ["backoff", 60],
   ["backoff", 3_000],
-])("a workflow survives a worker that dies in a %s of %i ms", (pause, ms) =>
+])("a workflow survives a worker that dies in a %s of %i ms", { tags: "slow" }, (pause, ms) =>
   withQueue(once, async (queue, cluster) => {
     let calls = 0;
     const call = () => {
@@ -199,7 +199,7 @@ it("a cancellation repeats an interrupted step only after a retry", () =>
     expect(calls).toEqual(["pay", "pay", "refund"]);
   }));
 
-it("aborted runs are bounded, displace no failure, and go with their job", () =>
+it("aborted runs are bounded, displace no failure, and go with their job", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const { id } = await queue.add(1);
     for (let deploys = 0; deploys < 21; deploys++) {
@@ -216,9 +216,10 @@ it("aborted runs are bounded, displace no failure, and go with their job", () =>
     expect(outcomes).toEqual(["failed", ...new Array(5).fill("aborted")]);
     await queue.remove(id);
     expect(await entriesOf(await cluster.client(), "jobs")).toBe(1);
-  }));
+  }),
+);
 
-it("a consumer group fails only the event that was being handled", () =>
+it("a consumer group fails only the event that was being handled", { tags: "slow" }, () =>
   withLog({}, async (log, cluster) => {
     const seen: number[] = [];
     const handler = (value: number) => (seen.push(value) === 50 ? hang() : undefined);
@@ -231,7 +232,8 @@ it("a consumer group fails only the event that was being handled", () =>
     await untilDone(log, cluster);
     expect(seen).toEqual(range(0, 60));
     expect(await collect(log.consumerGroup("g").deadLetters())).toMatchObject([{ value: 49 }]);
-  }));
+  }),
+);
 
 it.each([{}, { rate: { jobs: 1, perMs: 1_000 } }])(
   "a job that is assigned to a dead worker is not interrupted (%j)",
@@ -288,24 +290,28 @@ it("a route for failures takes the option of its target along", () =>
     expect(await notices.counts()).toMatchObject({ failed: 1 });
   }));
 
-it("a worker that took events in advance confirms only those that it can start", () =>
-  withLog({}, async (log, cluster) => {
-    const seen: number[] = [];
-    const node = await cluster.client();
-    (await node.open(events())).work("g", (value) => {
-      seen.push(value);
-      if (value < 100) return;
-      cluster.kill(node);
-      return hang();
-    });
-    await append(log, range(0, 100));
-    await cluster.until(() => seen.length === 100);
-    const newer = log.work("g", hang, once);
-    while ((await log.consumerGroup("g").status())?.workers !== 2) await cluster.sleep(20);
-    await newer.close();
-    await append(log, range(100, 150));
-    await cluster.until(() => seen.length > 100);
-    log.work("g", () => {});
-    await untilDone(log, cluster);
-    expect(await collect(log.consumerGroup("g").deadLetters())).toHaveLength(1);
-  }));
+it(
+  "a worker that took events in advance confirms only those that it can start",
+  { tags: "slow" },
+  () =>
+    withLog({}, async (log, cluster) => {
+      const seen: number[] = [];
+      const node = await cluster.client();
+      (await node.open(events())).work("g", (value) => {
+        seen.push(value);
+        if (value < 100) return;
+        cluster.kill(node);
+        return hang();
+      });
+      await append(log, range(0, 100));
+      await cluster.until(() => seen.length === 100);
+      const newer = log.work("g", hang, once);
+      while ((await log.consumerGroup("g").status())?.workers !== 2) await cluster.sleep(20);
+      await newer.close();
+      await append(log, range(100, 150));
+      await cluster.until(() => seen.length > 100);
+      log.work("g", () => {});
+      await untilDone(log, cluster);
+      expect(await collect(log.consumerGroup("g").deadLetters())).toHaveLength(1);
+    }),
+);

@@ -33,25 +33,29 @@ it("jobs start in their order and with their values, however large those are", (
     expect(seen).toEqual([0, 1, 2, 3, 4, 5]);
   }));
 
-it("a job that is removed before its worker has read the value does not start, and frees its slot", () =>
-  inCluster(async (cluster) => {
-    const [server = expect.unreachable()] = await cluster.dataNodes(1);
-    const own = await server.open(Texts);
-    const seen: number[] = [];
-    const worker = (await (await cluster.client()).open(Texts)).work(
-      (value) => void seen.push(value.length),
-    );
-    const events = worker.events();
-    await own.waitFor(await own.add("first"));
-    cluster.memory.change({ latencyMs: [100, 100] });
-    await own.add(large, { id: "large" });
-    expect(await own.get("large")).toMatchObject({ state: "running" });
-    await own.removeMany(["large"]);
-    await cluster.within(2_000, own.waitFor(await own.add("next")));
-    expect(seen).toEqual(["first".length, "next".length]);
-    await worker.close();
-    for await (const { kind } of events) expect(["started", "completed"]).toContain(kind);
-  }));
+it(
+  "a job that is removed before its worker has read the value does not start, and frees its slot",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const [server = expect.unreachable()] = await cluster.dataNodes(1);
+      const own = await server.open(Texts);
+      const seen: number[] = [];
+      const worker = (await (await cluster.client()).open(Texts)).work(
+        (value) => void seen.push(value.length),
+      );
+      const events = worker.events();
+      await own.waitFor(await own.add("first"));
+      cluster.memory.change({ latencyMs: [100, 100] });
+      await own.add(large, { id: "large" });
+      expect(await own.get("large")).toMatchObject({ state: "running" });
+      await own.removeMany(["large"]);
+      await cluster.within(2_000, own.waitFor(await own.add("next")));
+      expect(seen).toEqual(["first".length, "next".length]);
+      await worker.close();
+      for await (const { kind } of events) expect(["started", "completed"]).toContain(kind);
+    }),
+);
 
 it("the cancellation of a job does not overtake its delivery, which waits behind a large value", () =>
   inCluster(async (cluster) => {

@@ -59,6 +59,7 @@ it.each([
   { width: 1_000, least: 60, most: 64 },
 ])(
   "jobs that end together keep their latest lines of $width characters, until they are removed",
+  { tags: "slow" },
   ({ width, least, most }) =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
@@ -85,28 +86,32 @@ it.each([
     }),
 );
 
-it("a repeated report adds no line, and a run that has lost its job adds none", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const { client } = node.data;
-    const sent = vi.spyOn(client, "run");
-    const worker = (await node.open(numbers())).work(async (_, run) => {
-      run.log("one");
-      await cluster.sleep(500);
-      run.log("two");
-      await hang();
-    });
-    await queue.add(1, { id: "a" });
-    await cluster.sleep(2_000);
-    const reports = sent.mock.calls.filter(([{ operation }]) => operation === reportRuns);
-    for (const [report] of reports) await client.run(report);
-    expect(await linesOf(queue, "a")).toEqual(["1 one", "1 two"]);
-    await worker.close({ timeoutMs: 0 });
-    await queue.remove("a");
-    await queue.add(1, { id: "a" });
-    for (const [report] of reports) await client.run(report);
-    expect(await linesOf(queue, "a")).toEqual([]);
-  }));
+it(
+  "a repeated report adds no line, and a run that has lost its job adds none",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const { client } = node.data;
+      const sent = vi.spyOn(client, "run");
+      const worker = (await node.open(numbers())).work(async (_, run) => {
+        run.log("one");
+        await cluster.sleep(500);
+        run.log("two");
+        await hang();
+      });
+      await queue.add(1, { id: "a" });
+      await cluster.sleep(2_000);
+      const reports = sent.mock.calls.filter(([{ operation }]) => operation === reportRuns);
+      for (const [report] of reports) await client.run(report);
+      expect(await linesOf(queue, "a")).toEqual(["1 one", "1 two"]);
+      await worker.close({ timeoutMs: 0 });
+      await queue.remove("a");
+      await queue.add(1, { id: "a" });
+      for (const [report] of reports) await client.run(report);
+      expect(await linesOf(queue, "a")).toEqual([]);
+    }),
+);
 
 it.each([false, true])(
   "a workflow logs each line once in each attempt (replayEveryStep: %s)",
@@ -147,7 +152,7 @@ it.each([false, true])(
     }),
 );
 
-it("a full key space drops lines, and still stores the result", () =>
+it("a full key space drops lines, and still stores the result", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     await cluster.dataNode({ founders: 1, quotaBytes: 500_000 });
     const node = await cluster.client();
@@ -171,4 +176,5 @@ it("a full key space drops lines, and still stores the result", () =>
     });
     expect(await queue.waitFor(job)).toBe("done");
     expect(await linesOf(queue, job.id)).toEqual(["1 with room"]);
-  }));
+  }),
+);

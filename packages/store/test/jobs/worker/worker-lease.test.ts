@@ -61,6 +61,7 @@ describe("a worker that exchanges its lease", () => {
     ["OVERLOADED", true],
   ] as const)(
     "goes on after %s only if the old lease certainly still has its runs",
+    { tags: "slow" },
     (code, isHeld) =>
       inCluster(async (cluster) => {
         const { worker, answer } = await beginExchange(cluster);

@@ -60,16 +60,20 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
     ]);
   }));
 
-it("a job has its own attempts, backoff and timeout, and keeps its last 20 errors", () =>
-  withQueue({ retry: { attempts: 1, backoffMs: 60_000 } }, async (queue, cluster) => {
-    queue.work(
-      (_value, { signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
-    );
-    const job = await queue.add(1, { retry: { attempts: 23, maxBackoffMs: 10 }, timeoutMs: 50 });
-    await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
-    const attempts = (await queue.attempts(job.id)).map(({ attempt }) => attempt);
-    expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));
-  }));
+it(
+  "a job has its own attempts, backoff and timeout, and keeps its last 20 errors",
+  { tags: "slow" },
+  () =>
+    withQueue({ retry: { attempts: 1, backoffMs: 60_000 } }, async (queue, cluster) => {
+      queue.work(
+        (_value, { signal }) => new Promise((resolve) => signal.addEventListener("abort", resolve)),
+      );
+      const job = await queue.add(1, { retry: { attempts: 23, maxBackoffMs: 10 }, timeoutMs: 50 });
+      await expect(cluster.within(3_000, queue.waitFor(job))).rejects.toThrow("timeoutMs of 50 ms");
+      const attempts = (await queue.attempts(job.id)).map(({ attempt }) => attempt);
+      expect(attempts).toEqual(Array.from({ length: 20 }, (_, at) => at + 4));
+    }),
+);
 
 it("a worker emits an event at the start and at the end of each run, and measures its runs", () =>
   withQueue({}, async (queue, cluster) => {
@@ -258,104 +262,120 @@ it("a removed job is aborted and keeps its slot, and its run cannot report on a 
     expect(runs[1]?.token).toBeGreaterThan(runs[0]?.token ?? Number.NaN);
   }));
 
-it("a worker that stood still starts none of the jobs that it has lost, and then works again", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const { client } = node.data;
-    const subscribe = client.subscribe.bind(client);
-    const received: (() => void)[] = [];
-    vi.spyOn(client, "subscribe").mockImplementationOnce((collection, options, listener) => {
-      const changes: ChangeListener["changes"] = (...all) =>
-        received.push(() => listener.changes(...all));
-      return subscribe(collection, options, { ...listener, changes });
-    });
-    const started: number[] = [];
-    (await node.open(numbers())).work((value) => started.push(value), {
-      concurrency: 4,
-      leaseMs: 1_000,
-    });
-    await untilWorkers(queue, cluster, 1);
-    const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
-    await cluster.sleep(50);
-    expect(await queue.counts()).toMatchObject({ running: 4 });
-    cluster.memory.freeze(node.peer);
-    node.clock.pause();
-    const other = queue.work((value) => value);
-    for (const job of jobs) await queue.waitFor(job);
-    await other.close();
-    // The process goes on with the assignments that it had received, before any of its timers has fired.
-    for (const deliver of received) deliver();
-    await cluster.sleep(1);
-    node.clock.resume();
-    cluster.memory.thaw(node.peer);
-    await queue.waitFor(await queue.add(5));
-    expect(started).toEqual([5]);
-  }));
-
-it("a result that was cut off counts if no other run has started, and is refused otherwise", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const done = Promise.withResolvers<string>();
-    const options = { concurrency: 2, leaseMs: 2_000 };
-    const worker = (await node.open(numbers())).work(() => done.promise, options);
-    const [taken, left] = [await queue.add(1), await queue.add(2)];
-    await cluster.until(() => worker.running === 2);
-    queue.work(hang);
-    {
-      using _ = cluster.memory.partition([node.peer]);
-      done.resolve("late");
-      await cluster.sleep(5_000);
-    }
-    expect(await queue.waitFor(left)).toBe("late");
-    expect(await queue.get(left.id)).toMatchObject({ attempt: 1 });
-    expect(await queue.get(taken.id)).toMatchObject({ state: "running", attempt: 2 });
-  }));
-
-it("a handler that outlives its lease keeps its slot, and the loss is counted although the worker noticed it first", () =>
-  withQueue({}, async (queue, cluster) => {
-    const node = await cluster.client();
-    const grant = vi.spyOn(node.data.client.inSpace().leases, "grant");
-    const runs: JobRun[] = [];
-    (await node.open(numbers())).work((_value, run) => runs.push(run) && cluster.sleep(5_000));
-    const job = await queue.add(1);
-    await cluster.until(() => runs.length === 1);
-    const granted = await grant.mock.results[0]?.value;
-    granted.lease.lose("it could not be renewed in time");
-    await cluster.sleep(2_000);
-    expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "LEASE_LOST"]);
-    expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, losses: 1 });
-    await queue.waitFor(job);
-    expect(runs).toHaveLength(2);
-  }));
-
-it("a job that kills its workers becomes a dead letter, and the jobs that died with it are completed", () =>
-  withQueue({}, async (queue, cluster) => {
-    const jobs = await Promise.all([1, 0, 2, 3].map((value) => queue.add(value)));
-    let deaths = 0;
-    const supervise = async (): Promise<void> => {
+it(
+  "a worker that stood still starts none of the jobs that it has lost, and then works again",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
-      const handler = async (value: number): Promise<void> => {
-        await new Promise<void>((resolve) => node.clock.after(value ? 2_000 : 100, resolve));
-        if (value !== 0) return;
-        deaths++;
-        cluster.kill(node);
-        await cluster.sleep(1_500);
-        await supervise();
-      };
-      (await node.open(numbers())).work(handler, { concurrency: 4, leaseMs: 1_000 });
-    };
-    await supervise();
-    const outcomes = await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
-    expect(outcomes).toMatchObject([
-      { status: "fulfilled" },
-      { reason: { message: expect.stringContaining("lost its worker 5 times") } },
-      { status: "fulfilled" },
-      { status: "fulfilled" },
-    ]);
-    expect(deaths).toBe(5);
-  }));
+      const { client } = node.data;
+      const subscribe = client.subscribe.bind(client);
+      const received: (() => void)[] = [];
+      vi.spyOn(client, "subscribe").mockImplementationOnce((collection, options, listener) => {
+        const changes: ChangeListener["changes"] = (...all) =>
+          received.push(() => listener.changes(...all));
+        return subscribe(collection, options, { ...listener, changes });
+      });
+      const started: number[] = [];
+      (await node.open(numbers())).work((value) => started.push(value), {
+        concurrency: 4,
+        leaseMs: 1_000,
+      });
+      await untilWorkers(queue, cluster, 1);
+      const jobs = await Promise.all([1, 2, 3, 4].map((value) => queue.add(value)));
+      await cluster.sleep(50);
+      expect(await queue.counts()).toMatchObject({ running: 4 });
+      cluster.memory.freeze(node.peer);
+      node.clock.pause();
+      const other = queue.work((value) => value);
+      for (const job of jobs) await queue.waitFor(job);
+      await other.close();
+      // The process goes on with the assignments that it had received, before any of its timers has fired.
+      for (const deliver of received) deliver();
+      await cluster.sleep(1);
+      node.clock.resume();
+      cluster.memory.thaw(node.peer);
+      await queue.waitFor(await queue.add(5));
+      expect(started).toEqual([5]);
+    }),
+);
 
-it("a long job is not blamed for a series of jobs that kill its workers", () =>
+it(
+  "a result that was cut off counts if no other run has started, and is refused otherwise",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const done = Promise.withResolvers<string>();
+      const options = { concurrency: 2, leaseMs: 2_000 };
+      const worker = (await node.open(numbers())).work(() => done.promise, options);
+      const [taken, left] = [await queue.add(1), await queue.add(2)];
+      await cluster.until(() => worker.running === 2);
+      queue.work(hang);
+      {
+        using _ = cluster.memory.partition([node.peer]);
+        done.resolve("late");
+        await cluster.sleep(5_000);
+      }
+      expect(await queue.waitFor(left)).toBe("late");
+      expect(await queue.get(left.id)).toMatchObject({ attempt: 1 });
+      expect(await queue.get(taken.id)).toMatchObject({ state: "running", attempt: 2 });
+    }),
+);
+
+it(
+  "a handler that outlives its lease keeps its slot, and the loss is counted although the worker noticed it first",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const node = await cluster.client();
+      const grant = vi.spyOn(node.data.client.inSpace().leases, "grant");
+      const runs: JobRun[] = [];
+      (await node.open(numbers())).work((_value, run) => runs.push(run) && cluster.sleep(5_000));
+      const job = await queue.add(1);
+      await cluster.until(() => runs.length === 1);
+      const granted = await grant.mock.results[0]?.value;
+      granted.lease.lose("it could not be renewed in time");
+      await cluster.sleep(2_000);
+      expect([runs.length, runs[0]?.signal.reason.code]).toEqual([1, "LEASE_LOST"]);
+      expect(await queue.get(job.id)).toMatchObject({ state: "waiting", attempt: 1, losses: 1 });
+      await queue.waitFor(job);
+      expect(runs).toHaveLength(2);
+    }),
+);
+
+it(
+  "a job that kills its workers becomes a dead letter, and the jobs that died with it are completed",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const jobs = await Promise.all([1, 0, 2, 3].map((value) => queue.add(value)));
+      let deaths = 0;
+      const supervise = async (): Promise<void> => {
+        const node = await cluster.client();
+        const handler = async (value: number): Promise<void> => {
+          await new Promise<void>((resolve) => node.clock.after(value ? 2_000 : 100, resolve));
+          if (value !== 0) return;
+          deaths++;
+          cluster.kill(node);
+          await cluster.sleep(1_500);
+          await supervise();
+        };
+        (await node.open(numbers())).work(handler, { concurrency: 4, leaseMs: 1_000 });
+      };
+      await supervise();
+      const outcomes = await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
+      expect(outcomes).toMatchObject([
+        { status: "fulfilled" },
+        { reason: { message: expect.stringContaining("lost its worker 5 times") } },
+        { status: "fulfilled" },
+        { status: "fulfilled" },
+      ]);
+      expect(deaths).toBe(5);
+    }),
+);
+
+it("a long job is not blamed for a series of jobs that kill its workers", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     let isDone = false;
     const supervise = async (): Promise<void> => {
@@ -380,7 +400,8 @@ it("a long job is not blamed for a series of jobs that kill its workers", () =>
     expect(await queue.get(job.id)).toMatchObject({ state: "completed", losses: 4 });
     const outcomes = (await queue.attempts(job.id)).map(({ outcome }) => outcome);
     expect(outcomes).toEqual(["lost", "lost", "lost", "lost", "completed"]);
-  }));
+  }),
+);
 
 it("a worker that is closed gives back the jobs that do not finish in time", () =>
   withQueue({}, async (queue, cluster) => {
@@ -414,60 +435,68 @@ it("a worker that is closed while it registers holds no jobs afterwards, and has
     expect(await queue.waitFor(job)).toBe(1);
   }));
 
-it("a closed worker finishes its runs first, and a closed node gives them back at its deadline", () =>
-  withQueue({}, async (queue, cluster) => {
-    const { log, lines } = recordingLogger();
-    const node = await cluster.client({ log });
-    const own = await node.open(numbers());
-    const worker = own.work(() => cluster.sleep(2_000), { concurrency: 2 });
-    await queue.add(1, { id: "a" });
-    await cluster.until(() => worker.running === 1);
-    const closing = worker.close();
-    await queue.add(2, { id: "b" });
-    await closing;
-    expect(await queue.get("a")).toMatchObject({ state: "completed", attempt: 1 });
-    expect(await queue.get("b")).toMatchObject({ state: "waiting", attempt: 0 });
+it(
+  "a closed worker finishes its runs first, and a closed node gives them back at its deadline",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const { log, lines } = recordingLogger();
+      const node = await cluster.client({ log });
+      const own = await node.open(numbers());
+      const worker = own.work(() => cluster.sleep(2_000), { concurrency: 2 });
+      await queue.add(1, { id: "a" });
+      await cluster.until(() => worker.running === 1);
+      const closing = worker.close();
+      await queue.add(2, { id: "b" });
+      await closing;
+      expect(await queue.get("a")).toMatchObject({ state: "completed", attempt: 1 });
+      expect(await queue.get("b")).toMatchObject({ state: "waiting", attempt: 0 });
 
-    let signal: AbortSignal | undefined;
-    const busy = own.work((_value, run) => {
-      signal = run.signal;
-      return hang();
-    });
-    await cluster.until(() => busy.running === 1);
-    own.work(hang); // it is still registering
-    await node.close();
-    expect(signal?.reason.code).toBe("CLOSED");
-    expect(await queue.get("b")).toMatchObject({ state: "waiting", losses: 0 });
-    expect(await queue.status()).toMatchObject({ workers: 0 });
-    await busy.close();
-    await own.work(hang).close();
-    expect(lines).toEqual([
-      [
-        "a worker has closed before its jobs had finished, so their runs were aborted",
-        { queue: "jobs", jobs: 1, timeoutMs: 20_000 },
-      ],
-    ]);
-  }));
+      let signal: AbortSignal | undefined;
+      const busy = own.work((_value, run) => {
+        signal = run.signal;
+        return hang();
+      });
+      await cluster.until(() => busy.running === 1);
+      own.work(hang); // it is still registering
+      await node.close();
+      expect(signal?.reason.code).toBe("CLOSED");
+      expect(await queue.get("b")).toMatchObject({ state: "waiting", losses: 0 });
+      expect(await queue.status()).toMatchObject({ workers: 0 });
+      await busy.close();
+      await own.work(hang).close();
+      expect(lines).toEqual([
+        [
+          "a worker has closed before its jobs had finished, so their runs were aborted",
+          { queue: "jobs", jobs: 1, timeoutMs: 20_000 },
+        ],
+      ]);
+    }),
+);
 
-it("a run outlasts a change of leader, and workers close although the data nodes are gone", () =>
-  inCluster(async (cluster) => {
-    const servers = await cluster.dataNodes();
-    const queue = await (await cluster.client()).open(numbers());
-    const busy = queue.work((_value, { attempt }) => cluster.sleep(5_000).then(() => attempt));
-    const job = await queue.add(1);
-    await cluster.until(() => busy.running === 1);
-    const leader = leaderOf(servers);
-    cluster.kill(leader);
-    expect(await queue.waitFor(job)).toBe(1);
+it(
+  "a run outlasts a change of leader, and workers close although the data nodes are gone",
+  { tags: "slow" },
+  () =>
+    inCluster(async (cluster) => {
+      const servers = await cluster.dataNodes();
+      const queue = await (await cluster.client()).open(numbers());
+      const busy = queue.work((_value, { attempt }) => cluster.sleep(5_000).then(() => attempt));
+      const job = await queue.add(1);
+      await cluster.until(() => busy.running === 1);
+      const leader = leaderOf(servers);
+      cluster.kill(leader);
+      expect(await queue.waitFor(job)).toBe(1);
 
-    await queue.add(2);
-    await cluster.until(() => busy.running === 1);
-    const idle = queue.work(hang);
-    await untilWorkers(queue, cluster, 2);
-    for (const server of servers) if (server !== leader) cluster.kill(server);
-    await cluster.within(1_100, idle.close());
-    await cluster.within(16_100, busy.close());
-  }));
+      await queue.add(2);
+      await cluster.until(() => busy.running === 1);
+      const idle = queue.work(hang);
+      await untilWorkers(queue, cluster, 2);
+      for (const server of servers) if (server !== leader) cluster.kill(server);
+      await cluster.within(1_100, idle.close());
+      await cluster.within(16_100, busy.close());
+    }),
+);
 
 it("a worker that has missed changes reads its assignments, and runs each of them once", () =>
   withQueue({}, async (queue, cluster) => {
@@ -501,21 +530,25 @@ it("a worker that has missed changes reads its assignments, and runs each of the
     ]);
   }));
 
-it("a worker that reads its mailbox does not start a job that is revoked on a later page", () =>
-  withQueue({}, async (_, cluster) => {
-    const node = await cluster.client();
-    const outbox = await node.open(Outbox);
-    const subscribe = vi.spyOn(node.data.client, "subscribe");
-    subscribe.mockReturnValueOnce({ [Symbol.dispose]: () => {} });
-    const started: string[] = [];
-    outbox.work((_value, { id }) => started.push(id), { concurrency: 2 });
-    await cluster.until(() => subscribe.mock.calls.length === 1);
-    for (const id of ["cancelled", "kept"]) await outbox.add("x".repeat(pageBytesMax), { id });
-    await outbox.cancel("cancelled");
-    subscribe.mock.calls[0]?.[2].resync(0);
-    await outbox.waitFor("kept");
-    expect(started).toEqual(["kept"]);
-  }));
+it(
+  "a worker that reads its mailbox does not start a job that is revoked on a later page",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (_, cluster) => {
+      const node = await cluster.client();
+      const outbox = await node.open(Outbox);
+      const subscribe = vi.spyOn(node.data.client, "subscribe");
+      subscribe.mockReturnValueOnce({ [Symbol.dispose]: () => {} });
+      const started: string[] = [];
+      outbox.work((_value, { id }) => started.push(id), { concurrency: 2 });
+      await cluster.until(() => subscribe.mock.calls.length === 1);
+      for (const id of ["cancelled", "kept"]) await outbox.add("x".repeat(pageBytesMax), { id });
+      await outbox.cancel("cancelled");
+      subscribe.mock.calls[0]?.[2].resync(0);
+      await outbox.waitFor("kept");
+      expect(started).toEqual(["kept"]);
+    }),
+);
 
 it("a worker aborts its runs when its queue is dropped, and goes on with the new queue", () =>
   withQueue({}, async (queue, cluster) => {
@@ -532,7 +565,7 @@ it("a worker aborts its runs when its queue is dropped, and goes on with the new
     });
   }));
 
-it("a job that kills its process takes no job of another queue with it", () =>
+it("a job that kills its process takes no job of another queue with it", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const Others = defineQueue("others", { schema: z.number() });
     const others = await (await cluster.client()).open(Others);
@@ -551,7 +584,8 @@ it("a job that kills its process takes no job of another queue with it", () =>
     }
     others.work(() => "done");
     expect(await others.waitFor(innocent)).toBe("done");
-  }));
+  }),
+);
 
 it("jobs that report large progress all the time do not hold back the result of another", () =>
   withQueue({}, async (queue, cluster) => {

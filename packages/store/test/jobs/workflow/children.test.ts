@@ -66,7 +66,7 @@ it("parents and their children share one slot, and each child is started once", 
     ]);
   }));
 
-it("a child is refused if it would have more than 100 unfinished ancestors", () =>
+it("a child is refused if it would have more than 100 unfinished ancestors", { tags: "slow" }, () =>
   withQueue({}, async (queue) => {
     queue.work(async (depth, run) => {
       if (depth > 100) return "too deep";
@@ -75,7 +75,8 @@ it("a child is refused if it would have more than 100 unfinished ancestors", () 
     });
     const deepest = await queue.waitFor(await queue.add(0));
     expect(deepest).toEqual([100, expect.stringContaining("at most 100 levels")]);
-  }));
+  }),
+);
 
 it("jobs that each start their successor as a child and complete are not nested", () => {
   lowerLimits(queueLimits, { ancestors: 3 });
@@ -89,7 +90,9 @@ it("jobs that each start their successor as a child and complete are not nested"
   });
 });
 
-it("a distant descendant does not start while a cancellation is on its way to it", () => {
+it("a distant descendant does not start while a cancellation is on its way to it", {
+  tags: "slow",
+}, () => {
   lowerLimits(queueLimits, { batchJobs: 2 });
   return withFamily({}, async ({ cluster, parents, children, Children }) => {
     await children.pause();
@@ -176,16 +179,20 @@ it.each<[string, unknown, NumberOptions, (family: Family) => unknown]>([
   }),
 );
 
-it("a parent gets the result of a child whose retention ended before the parent asked", () =>
-  withFamily({ retain: { forMs: 1_000 } }, async ({ parents, children, Children }) => {
-    children.work((n) => 2 * n);
-    parents.work(async (n, run) => {
-      const child = await run.startChild("double", Children, n);
-      await run.sleep("long", 60_000);
-      return [await children.get(child.id), await run.waitForChild(child)];
-    });
-    expect(await parents.waitFor(await parents.add(21))).toEqual([undefined, 42]);
-  }));
+it(
+  "a parent gets the result of a child whose retention ended before the parent asked",
+  { tags: "slow" },
+  () =>
+    withFamily({ retain: { forMs: 1_000 } }, async ({ parents, children, Children }) => {
+      children.work((n) => 2 * n);
+      parents.work(async (n, run) => {
+        const child = await run.startChild("double", Children, n);
+        await run.sleep("long", 60_000);
+        return [await children.get(child.id), await run.waitForChild(child)];
+      });
+      expect(await parents.waitFor(await parents.add(21))).toEqual([undefined, 42]);
+    }),
+);
 
 it("a parent that is busy with a step hears of its child without being resumed", () =>
   withFamily({}, async ({ parents, children, Children }) => {
@@ -200,32 +207,36 @@ it("a parent that is busy with a step hears of its child without being resumed",
     expect(runs).toBe(1);
   }));
 
-it("a child's failure makes its parent a dead letter at once, and cancels its siblings", () =>
-  withFamily({}, async ({ parents, children, Children }) => {
-    let isBroken = true;
-    const started: number[] = [];
-    children.work((n) => {
-      started.push(n);
-      return n === 1 && isBroken ? refuse() : n;
-    });
-    parents.work(async (_, run) => {
-      const all = await Promise.all(
-        [0, 1, 2].map((n) =>
-          run.startChild(`part ${n}`, Children, n, { id: `part ${n}`, delayMs: n * 1_000 }),
-        ),
-      );
-      return Promise.all(all.map((child) => run.waitForChild(child)));
-    });
-    const job = await parents.add(0);
-    await expect(parents.waitFor(job)).rejects.toThrow(/"part 1".*out of paper/);
-    expect(await parents.get(job.id)).toMatchObject({ state: "failed", failures: 1 });
-    expect(await children.counts()).toMatchObject({ completed: 1, failed: 1, cancelled: 1 });
+it(
+  "a child's failure makes its parent a dead letter at once, and cancels its siblings",
+  { tags: "slow" },
+  () =>
+    withFamily({}, async ({ parents, children, Children }) => {
+      let isBroken = true;
+      const started: number[] = [];
+      children.work((n) => {
+        started.push(n);
+        return n === 1 && isBroken ? refuse() : n;
+      });
+      parents.work(async (_, run) => {
+        const all = await Promise.all(
+          [0, 1, 2].map((n) =>
+            run.startChild(`part ${n}`, Children, n, { id: `part ${n}`, delayMs: n * 1_000 }),
+          ),
+        );
+        return Promise.all(all.map((child) => run.waitForChild(child)));
+      });
+      const job = await parents.add(0);
+      await expect(parents.waitFor(job)).rejects.toThrow(/"part 1".*out of paper/);
+      expect(await parents.get(job.id)).toMatchObject({ state: "failed", failures: 1 });
+      expect(await children.counts()).toMatchObject({ completed: 1, failed: 1, cancelled: 1 });
 
-    isBroken = false;
-    await parents.retry(job.id);
-    expect(await parents.waitFor(job.id)).toEqual([0, 1, 2]);
-    expect(started).toEqual([0, 1, 1, 2]);
-  }));
+      isBroken = false;
+      await parents.retry(job.id);
+      expect(await parents.waitFor(job.id)).toEqual([0, 1, 2]);
+      expect(started).toEqual([0, 1, 1, 2]);
+    }),
+);
 
 it("a retried parent takes the result of a child that was retried before it", () =>
   withFamily({}, async ({ parents, children, Children }) => {
@@ -365,7 +376,7 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
   ["is cancelled", ({ parents }) => parents.cancel("root")],
   ["is removed", ({ parents }) => parents.remove("root")],
   ["loses its queue", ({ node }) => node.data.drop("jobs")],
-])("a parent that %s cancels its descendants", (_, end) =>
+])("a parent that %s cancels its descendants", { tags: "slow" }, (_, end) =>
   withFamily({}, async (family) => {
     const { cluster, parents, children, Children } = family;
     const descend = async (depth: number, run: JobRun) => {
@@ -434,21 +445,25 @@ it.each<[string, (family: Family) => Promise<unknown>]>([
   }),
 );
 
-it("a parent hears of more children in a dropped queue than one write visits", () =>
-  withFamily({}, async ({ node, parents, Children, until }) => {
-    parents.work(async (count, run) => {
-      const all = Array.from({ length: count }, async (_, n) =>
-        outcomeOf(run.waitForChild(await run.startChild(`${n}`, Children, n))),
-      );
-      return [...new Set(await Promise.all(all))];
-    });
-    const job = await parents.add(300);
-    await until(job.id, "sleeping");
-    await node.data.drop("children");
-    expect(await parents.waitFor(job)).toEqual(["NOT_FOUND"]);
-  }));
+it(
+  "a parent hears of more children in a dropped queue than one write visits",
+  { tags: "slow" },
+  () =>
+    withFamily({}, async ({ node, parents, Children, until }) => {
+      parents.work(async (count, run) => {
+        const all = Array.from({ length: count }, async (_, n) =>
+          outcomeOf(run.waitForChild(await run.startChild(`${n}`, Children, n))),
+        );
+        return [...new Set(await Promise.all(all))];
+      });
+      const job = await parents.add(300);
+      await until(job.id, "sleeping");
+      await node.data.drop("children");
+      expect(await parents.waitFor(job)).toEqual(["NOT_FOUND"]);
+    }),
+);
 
-it("dropping a queue has a budget, of which unrelated queues take nothing", () =>
+it("dropping a queue has a budget, of which unrelated queues take nothing", { tags: "slow" }, () =>
   withFamily({}, async ({ node, parents, Children, until }) => {
     for (let at = 0; at < 50; at++)
       await node.open(defineQueue(`other.${at}`, { schema: z.number() }));
@@ -464,7 +479,8 @@ it("dropping a queue has a budget, of which unrelated queues take nothing", () =
     budgets.request = 200;
     await node.data.drop("children");
     expect(await parents.waitFor(job)).toBe("NOT_FOUND");
-  }));
+  }),
+);
 
 it("the child of a completed parent goes on, also after the parent is removed", () =>
   withFamily({}, async ({ parents, children, Children }) => {
@@ -498,7 +514,7 @@ it("parents and children leave no entries behind", () =>
       expect(await entriesOf(node, name)).toBeLessThanOrEqual(2);
   }));
 
-it("a parent outlasts its worker and the leader while it waits", () =>
+it("a parent outlasts its worker and the leader while it waits", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
     const leader = leaderOf(await cluster.dataNodes());
     const handler = async (n: number, run: JobRun) =>
@@ -515,26 +531,31 @@ it("a parent outlasts its worker and the leader while it waits", () =>
     queue.work(handler);
     expect(await queue.waitFor(job)).toBe("child");
     expect(await queue.counts()).toMatchObject({ completed: 2, delayed: 0 });
-  }));
+  }),
+);
 
-it("a retry runs all failed children again that the parent's error leads to", () =>
-  withFamily({}, async ({ parents, children, Children, until }) => {
-    let isBroken = true;
-    children.work((n) => (isBroken ? refuse() : n));
-    parents.work(async (_, run) => {
-      const started = await Promise.all([1, 2].map((n) => run.startChild(`${n}`, Children, n)));
-      const ends = await Promise.allSettled(started.map((child) => run.waitForChild(child)));
-      await run.step("report", () => {});
-      const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
-      if (errors.length === 0) return "all done";
-      throw new PermanentError("some have failed", { cause: new AggregateError(errors) });
-    });
-    const job = await parents.add(0);
-    await until(job.id, "failed");
-    isBroken = false;
-    await parents.retry(job.id);
-    expect(await parents.waitFor(job)).toBe("all done");
-  }));
+it(
+  "a retry runs all failed children again that the parent's error leads to",
+  { tags: "slow" },
+  () =>
+    withFamily({}, async ({ parents, children, Children, until }) => {
+      let isBroken = true;
+      children.work((n) => (isBroken ? refuse() : n));
+      parents.work(async (_, run) => {
+        const started = await Promise.all([1, 2].map((n) => run.startChild(`${n}`, Children, n)));
+        const ends = await Promise.allSettled(started.map((child) => run.waitForChild(child)));
+        await run.step("report", () => {});
+        const errors = ends.flatMap((end) => (end.status === "rejected" ? [end.reason] : []));
+        if (errors.length === 0) return "all done";
+        throw new PermanentError("some have failed", { cause: new AggregateError(errors) });
+      });
+      const job = await parents.add(0);
+      await until(job.id, "failed");
+      isBroken = false;
+      await parents.retry(job.id);
+      expect(await parents.waitFor(job)).toBe("all done");
+    }),
+);
 
 it("a parent that is retried while its child is undoing its steps gets a fresh run of that child", () =>
   withFamily({}, async ({ cluster, parents, children, Children, until }) => {

@@ -84,7 +84,7 @@ it("a job that cancels itself in a step goes no further, is undone, and leaves n
     expect(await queue.counts()).toMatchObject({ cancelled: 1, failed: 0 });
   }));
 
-it("steps are undone when the job has lost too many workers", () =>
+it("steps are undone when the job has lost too many workers", { tags: "slow" }, () =>
   withQueue({}, async (queue, cluster) => {
     const log: string[] = [];
     let crashes = 0;
@@ -109,7 +109,8 @@ it("steps are undone when the job has lost too many workers", () =>
     await expect(queue.waitFor(job)).rejects.toThrow(/lost its worker 5 times/);
     expect([log, crashes]).toEqual([undone, 5]);
     expect(await queue.get(job.id)).toMatchObject({ losses: 5 });
-  }));
+  }),
+);
 
 it("a job that is cancelled in its sleep is undone, goes no further, and ends once", () =>
   withQueue({}, async (queue, cluster) => {
@@ -188,28 +189,32 @@ it.each<[string, () => unknown, RegExp, string[]]>([
   }),
 );
 
-it("a step whose second attempt was lost is undone, even if it is cancelled during a later backoff", () =>
-  withQueue({}, async (queue, cluster) => {
-    const log: string[] = [];
-    let calls = 0;
-    const node = await cluster.client();
-    const pay = () => {
-      if (++calls === 2) cluster.kill(node);
-      if (calls === 4) return "paid";
-      return calls === 2 ? hang() : Promise.reject(new Error("503"));
-    };
-    const handler = (_: number, run: JobRun) =>
-      run.step("pay", pay, { compensate: () => log.push("refund") });
-    (await node.open(numbers())).work(handler);
-    const job = await queue.add(1);
-    await cluster.until(() => calls === 2);
-    queue.work(handler);
-    await cluster.until(() => calls === 3);
-    await until(queue, cluster, job.id, "sleeping");
-    await queue.cancel(job.id);
-    await until(queue, cluster, job.id, "cancelled");
-    expect(log).toEqual(["refund"]);
-  }));
+it(
+  "a step whose second attempt was lost is undone, even if it is cancelled during a later backoff",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      let calls = 0;
+      const node = await cluster.client();
+      const pay = () => {
+        if (++calls === 2) cluster.kill(node);
+        if (calls === 4) return "paid";
+        return calls === 2 ? hang() : Promise.reject(new Error("503"));
+      };
+      const handler = (_: number, run: JobRun) =>
+        run.step("pay", pay, { compensate: () => log.push("refund") });
+      (await node.open(numbers())).work(handler);
+      const job = await queue.add(1);
+      await cluster.until(() => calls === 2);
+      queue.work(handler);
+      await cluster.until(() => calls === 3);
+      await until(queue, cluster, job.id, "sleeping");
+      await queue.cancel(job.id);
+      await until(queue, cluster, job.id, "cancelled");
+      expect(log).toEqual(["refund"]);
+    }),
+);
 
 it("a step whose result is too large runs once, is reported as not undone, and is undone after a fix", () =>
   withQueue({}, async (queue) => {
@@ -266,29 +271,33 @@ it("a step that is cancelled between two attempts is neither tried again nor und
     expect(log).toEqual(["flight", "hotel", "undo flight 7"]);
   }));
 
-it("compensations continue after a crash, and one that was recorded does not run again", () =>
-  withQueue({}, async (queue, cluster) => {
-    const log: string[] = [];
-    const handler = (undoFlight: () => unknown) => async (_: number, run: JobRun) => {
-      await book(run, log, "flight", undoFlight);
-      await book(run, log, "hotel");
-      refuse();
-    };
-    const node = await cluster.client();
-    const crashed = Promise.withResolvers<void>();
-    (await node.open(numbers())).work(
-      handler(() => {
-        cluster.kill(node);
-        crashed.resolve();
-        return hang();
-      }),
-    );
-    const job = await queue.add(1);
-    await crashed.promise;
-    queue.work(handler(() => {}));
-    await expect(queue.waitFor(job)).rejects.toThrow(/no cars left/);
-    expect(log).toEqual(undone);
-  }));
+it(
+  "compensations continue after a crash, and one that was recorded does not run again",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      const handler = (undoFlight: () => unknown) => async (_: number, run: JobRun) => {
+        await book(run, log, "flight", undoFlight);
+        await book(run, log, "hotel");
+        refuse();
+      };
+      const node = await cluster.client();
+      const crashed = Promise.withResolvers<void>();
+      (await node.open(numbers())).work(
+        handler(() => {
+          cluster.kill(node);
+          crashed.resolve();
+          return hang();
+        }),
+      );
+      const job = await queue.add(1);
+      await crashed.promise;
+      queue.work(handler(() => {}));
+      await expect(queue.waitFor(job)).rejects.toThrow(/no cars left/);
+      expect(log).toEqual(undone);
+    }),
+);
 
 it("a compensation that fails is retried, lets the others run, and is all that a retry repeats", () =>
   withQueue({ retry: { attempts: 3 } }, async (queue, cluster) => {
@@ -499,21 +508,25 @@ it("a step that a release has removed is undone after its rollback, without a co
     expect(log).toEqual(undone);
   }));
 
-it("a restart after the compensations does not bring back the signal that the job had received", () =>
-  withQueue({}, async (queue, cluster) => {
-    const Verdict = defineSignal("verdict", { schema: z.boolean() });
-    queue.work(async (_, run) => {
-      await book(run, [], "flight");
-      return (await run.waitForSignal(Verdict)).value ? "approved" : refuse();
-    });
-    const job = await queue.add(1);
-    await queue.signal(job.id, Verdict, false);
-    await until(queue, cluster, job.id, "failed");
-    expect(await queue.get(job.id)).toMatchObject({ mustRestart: true });
-    await queue.restart(job.id);
-    await queue.signal(job.id, Verdict, true);
-    expect(await queue.waitFor(job.id)).toBe("approved");
-  }));
+it(
+  "a restart after the compensations does not bring back the signal that the job had received",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const Verdict = defineSignal("verdict", { schema: z.boolean() });
+      queue.work(async (_, run) => {
+        await book(run, [], "flight");
+        return (await run.waitForSignal(Verdict)).value ? "approved" : refuse();
+      });
+      const job = await queue.add(1);
+      await queue.signal(job.id, Verdict, false);
+      await until(queue, cluster, job.id, "failed");
+      expect(await queue.get(job.id)).toMatchObject({ mustRestart: true });
+      await queue.restart(job.id);
+      await queue.signal(job.id, Verdict, true);
+      expect(await queue.waitFor(job.id)).toBe("approved");
+    }),
+);
 
 it("a cancelled job is undone, even if its assignments come too late before and after that", () =>
   withQueue({}, async (queue, cluster) => {
@@ -544,20 +557,26 @@ it("a cancelled job is undone, even if its assignments come too late before and 
     expect(await queue.get(id)).toMatchObject({ attempt: 1, losses: 0 });
   }));
 
-it("a cancelled job ends although its interrupted step hangs again, and has no timeoutMs", () =>
-  withQueue({}, async (queue, cluster) => {
-    const log: string[] = [];
-    const signals: AbortSignal[] = [];
-    const hotel = ({ signal }: { signal: AbortSignal }) =>
-      new Promise((_, reject) => signals.push(signal) && signal.addEventListener("abort", reject));
-    queue.work(async (_, run) => {
-      await book(run, log, "flight");
-      await run.step("hotel", hotel, { compensate: () => log.push("undo hotel") });
-    });
-    const job = await queue.add(1);
-    await cluster.until(() => signals.length === 1);
-    await queue.cancel(job.id);
-    await expect(queue.waitFor(job)).rejects.toThrow(/"hotel".*may have had an effect/);
-    expect(log).toEqual(["flight", "undo flight 7"]);
-    expect(signals.filter(({ aborted }) => !aborted)).toEqual([]);
-  }));
+it(
+  "a cancelled job ends although its interrupted step hangs again, and has no timeoutMs",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      const log: string[] = [];
+      const signals: AbortSignal[] = [];
+      const hotel = ({ signal }: { signal: AbortSignal }) =>
+        new Promise(
+          (_, reject) => signals.push(signal) && signal.addEventListener("abort", reject),
+        );
+      queue.work(async (_, run) => {
+        await book(run, log, "flight");
+        await run.step("hotel", hotel, { compensate: () => log.push("undo hotel") });
+      });
+      const job = await queue.add(1);
+      await cluster.until(() => signals.length === 1);
+      await queue.cancel(job.id);
+      await expect(queue.waitFor(job)).rejects.toThrow(/"hotel".*may have had an effect/);
+      expect(log).toEqual(["flight", "undo flight 7"]);
+      expect(signals.filter(({ aborted }) => !aborted)).toEqual([]);
+    }),
+);

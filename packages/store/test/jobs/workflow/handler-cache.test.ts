@@ -69,7 +69,7 @@ describe("a full cache", () => {
     });
   });
 
-  it("is a problem if holders of locks alone fill it", () => {
+  it("is a problem if holders of locks alone fill it", { tags: "slow" }, () => {
     lowerLimits(queueLimits, { cachedHandlers: 2 });
     return withQueue({ retry }, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
@@ -96,7 +96,9 @@ describe("a full cache", () => {
     });
   });
 
-  it("drops runs in short sleeps whose values and results do not fit, until there is room again", () => {
+  it("drops runs in short sleeps whose values and results do not fit, until there is room again", {
+    tags: "slow",
+  }, () => {
     lowerLimits(queueLimits, { retainedRunBytes: 300_000 });
     return inCluster(async (cluster) => {
       await cluster.dataNodes(1);

@@ -31,40 +31,49 @@ describe("code around a step", () => {
     }),
   );
 
-  it("shares a limiter among jobs whose steps are retried, fail or are cancelled", () =>
-    withQueue({}, async (queue, cluster) => {
-      const limit = createLimiter();
-      const perform = (n: number) => (n === 2 ? refuse : failOnce);
-      queue.work(
-        (n, run) => Promise.all(["a", "b"].map((name) => limit(() => run.step(name, perform(n))))),
-        { concurrency: 4 },
-      );
-      await untilState(queue, cluster, (await queue.add(1, { id: "1" })).id, "sleeping");
-      await queue.cancel("1");
-      await expect(queue.waitFor(await queue.add(2))).rejects.toThrow("refused");
-      expect(await queue.waitFor(await queue.add(3))).toEqual([2, 2]);
-    }));
+  it(
+    "shares a limiter among jobs whose steps are retried, fail or are cancelled",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const limit = createLimiter();
+        const perform = (n: number) => (n === 2 ? refuse : failOnce);
+        queue.work(
+          (n, run) =>
+            Promise.all(["a", "b"].map((name) => limit(() => run.step(name, perform(n))))),
+          { concurrency: 4 },
+        );
+        await untilState(queue, cluster, (await queue.add(1, { id: "1" })).id, "sleeping");
+        await queue.cancel("1");
+        await expect(queue.waitFor(await queue.add(2))).rejects.toThrow("refused");
+        expect(await queue.waitFor(await queue.add(3))).toEqual([2, 2]);
+      }),
+  );
 
-  it("has released its lock and its permit before the compensations need them", () =>
-    withQueue({}, async (queue, cluster) => {
-      const node = await cluster.client();
-      const limit = createLimiter();
-      const log: string[] = [];
-      const guarded = <Value>(task: () => Promise<Value>) =>
-        limit(async () => {
-          await using _lock = await node.lock("account");
-          return await task();
+  it(
+    "has released its lock and its permit before the compensations need them",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const limit = createLimiter();
+        const log: string[] = [];
+        const guarded = <Value>(task: () => Promise<Value>) =>
+          limit(async () => {
+            await using _lock = await node.lock("account");
+            return await task();
+          });
+        (await node.open(numbers())).work(async (_, run) => {
+          const compensate = () => guarded(async () => log.push("refund"));
+          await guarded(() => run.step("charge", () => log.push("charge"), { compensate }));
+          refuse();
         });
-      (await node.open(numbers())).work(async (_, run) => {
-        const compensate = () => guarded(async () => log.push("refund"));
-        await guarded(() => run.step("charge", () => log.push("charge"), { compensate }));
-        refuse();
-      });
-      await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
-        "refused",
-      );
-      expect(log).toEqual(["charge", "refund"]);
-    }));
+        await expect(cluster.within(5_000, queue.waitFor(await queue.add(1)))).rejects.toThrow(
+          "refused",
+        );
+        expect(log).toEqual(["charge", "refund"]);
+      }),
+  );
 
   it.each([5_000, 600_000])(
     "is undone in reverse order although its replay has to wait for a lock (waitMs %i)",
@@ -98,7 +107,7 @@ describe("code around a step", () => {
     ["a sleep", (run) => run.sleep("nap", 1)],
     ["a signal that has arrived", (run) => run.waitForSignal(Approval)],
     ["a child", async (run) => run.waitForChild(await run.startChild("c", numbers(), 0))],
-  ])("may not wait for %s under a lock, which is then free", (_, wait) =>
+  ])("may not wait for %s under a lock, which is then free", { tags: "slow" }, (_, wait) =>
     withQueue({}, async (queue, cluster) => {
       const job = await queue.add(1);
       await queue.signal(job.id, Approval, "ann");
@@ -113,24 +122,28 @@ describe("code around a step", () => {
     }),
   );
 
-  it("may wait after it has released its lock, and beside a step that holds one", () =>
-    withQueue({}, async (queue, cluster) => {
-      const node = await cluster.client();
-      (await node.open(numbers())).work(async (_, run) => {
-        await (await node.lock("account")).release();
-        const locked = run.step("locked", async () => {
-          await using _lock = await node.lock("account");
-          await cluster.sleep(500);
+  it(
+    "may wait after it has released its lock, and beside a step that holds one",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        (await node.open(numbers())).work(async (_, run) => {
+          await (await node.lock("account")).release();
+          const locked = run.step("locked", async () => {
+            await using _lock = await node.lock("account");
+            await cluster.sleep(500);
+          });
+          await Promise.all([locked, run.sleep("nap", 100)]);
+          return "done";
         });
-        await Promise.all([locked, run.sleep("nap", 100)]);
-        return "done";
-      });
-      expect(await queue.waitFor(await queue.add(1))).toBe("done");
-    }));
+        expect(await queue.waitFor(await queue.add(1))).toBe("done");
+      }),
+  );
 });
 
 describe("a step that waits for its next attempt", () => {
-  it("lends its slot to other jobs, and never runs beyond the concurrency", () =>
+  it("lends its slot to other jobs, and never runs beyond the concurrency", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       let handlers = 0;
@@ -147,49 +160,62 @@ describe("a step that waits for its next attempt", () => {
       for (const job of jobs) await queue.waitFor(job);
       expect(log).toEqual([1, 2, 1, 3].flatMap((n) => [`start ${n}`, `end ${n}`]));
       expect(handlers).toBe(3);
-    }));
+    }),
+  );
 
-  it("is not held up by an earlier job with its key, while the slot waits for its lock", () =>
-    withQueue({ perKey: { concurrency: 2 } }, async (queue, cluster) => {
-      const node = await cluster.client();
-      (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(async (n, run) => {
-        if (n === 1) return run.sleep("nap", 500);
-        await using _lock = await node.lock("account");
-        await run.step("call", failOnce);
-      });
-      const earlier = await queue.add(1, { key: "ann" });
-      const parked = await queue.add(2, { key: "ann" });
-      await untilState(queue, cluster, parked.id, "sleeping");
-      const jobs = [earlier, parked, await queue.add(3)];
-      await cluster.within(20_000, Promise.all(jobs.map((job) => queue.waitFor(job))));
-    }));
+  it(
+    "is not held up by an earlier job with its key, while the slot waits for its lock",
+    { tags: "slow" },
+    () =>
+      withQueue({ perKey: { concurrency: 2 } }, async (queue, cluster) => {
+        const node = await cluster.client();
+        (await node.open(numbers({ perKey: { concurrency: 2 } }))).work(async (n, run) => {
+          if (n === 1) return run.sleep("nap", 500);
+          await using _lock = await node.lock("account");
+          await run.step("call", failOnce);
+        });
+        const earlier = await queue.add(1, { key: "ann" });
+        const parked = await queue.add(2, { key: "ann" });
+        await untilState(queue, cluster, parked.id, "sleeping");
+        const jobs = [earlier, parked, await queue.add(3)];
+        await cluster.within(20_000, Promise.all(jobs.map((job) => queue.waitFor(job))));
+      }),
+  );
 
-  it("obeys a pause of the queue, which does not count towards the job's timeoutMs", () =>
-    withQueue({ timeoutMs: 2_000, retry: { attempts: 2 } }, async (queue, cluster) => {
-      queue.work((_, run) => run.step("call", failOnce));
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "sleeping");
-      await queue.pause();
-      await cluster.sleep(60_000);
-      expect(await queue.steps(job.id)).toMatchObject([{ attempts: 1 }]);
-      await queue.resume();
-      expect(await queue.waitFor(job)).toBe(2);
-      expect(await queue.get(job.id)).toMatchObject({ failures: 0 });
-    }));
+  it(
+    "obeys a pause of the queue, which does not count towards the job's timeoutMs",
+    { tags: "slow" },
+    () =>
+      withQueue({ timeoutMs: 2_000, retry: { attempts: 2 } }, async (queue, cluster) => {
+        queue.work((_, run) => run.step("call", failOnce));
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        await queue.pause();
+        await cluster.sleep(60_000);
+        expect(await queue.steps(job.id)).toMatchObject([{ attempts: 1 }]);
+        await queue.resume();
+        expect(await queue.waitFor(job)).toBe(2);
+        expect(await queue.get(job.id)).toMatchObject({ failures: 0 });
+      }),
+  );
 
-  it("continues on another worker, with its attempts, if its worker crashes", () =>
-    withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
-      const node = await cluster.client();
-      (await node.open(numbers())).work((_, run) => run.step("call", failOnce));
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "sleeping");
-      cluster.kill(node);
-      queue.work((_, run) => run.step("call", failOnce));
-      expect(await queue.waitFor(job)).toBe(2);
-      expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
-    }));
+  it(
+    "continues on another worker, with its attempts, if its worker crashes",
+    { tags: "slow" },
+    () =>
+      withQueue({ retry: { backoffMs: 30_000 } }, async (queue, cluster) => {
+        const node = await cluster.client();
+        (await node.open(numbers())).work((_, run) => run.step("call", failOnce));
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        cluster.kill(node);
+        queue.work((_, run) => run.step("call", failOnce));
+        expect(await queue.waitFor(job)).toBe(2);
+        expect(await queue.get(job.id)).toMatchObject({ losses: 0 });
+      }),
+  );
 
-  it("pays no attempt for being told to wait, and can pause its queue", () =>
+  it("pays no attempt for being told to wait, and can pause its queue", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
       let calls = 0;
       queue.work((_, run) =>
@@ -202,7 +228,8 @@ describe("a step that waits for its next attempt", () => {
       await untilState(queue, cluster, job.id, "sleeping");
       expect((await queue.status()).pausedUntil).toBeDefined();
       expect(await queue.waitFor(job)).toBe(1);
-    }));
+    }),
+  );
 });
 
 describe("a step", () => {
@@ -292,7 +319,7 @@ describe("a step", () => {
       await expect(queue.waitFor(await queue.add(2))).rejects.toThrow('"charge" has failed');
     }));
 
-  it("that has lost a race is undone if the job then fails", () =>
+  it("that has lost a race is undone if the job then fails", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const log: string[] = [];
       queue.work(async (_, run) => {
@@ -305,7 +332,8 @@ describe("a step", () => {
       });
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("refused");
       expect(log).toEqual(["charge", "refund"]);
-    }));
+    }),
+  );
 });
 
 describe("a signal", () => {
@@ -387,7 +415,7 @@ describe("a closing worker", () => {
       expect(await queue.get(job.id)).toMatchObject({ attempt: 1 });
     }));
 
-  it("hands over during a backoff, and takes no fallback for that", () =>
+  it("hands over during a backoff, and takes no fallback for that", { tags: "slow" }, () =>
     withQueue({ retry: { backoffMs: 60_000 } }, async (queue, cluster) => {
       const handler = (_: number, run: JobRun) =>
         run.step("call", failOnce).catch(() => run.step("fallback", () => "fallback"));
@@ -397,7 +425,8 @@ describe("a closing worker", () => {
       await cluster.within(1_000, old.close());
       queue.work(handler);
       expect(await queue.waitFor(job)).toBe(2);
-    }));
+    }),
+  );
 
   it.each<[string, (run: JobRun) => Promise<unknown>]>([
     ["looks for a step to undo", (run) => run.waitForSignal(Approval)],
@@ -719,22 +748,26 @@ describe("a step that ignores its timeout", () => {
       }),
   );
 
-  it("keeps the key for a whole lease period, although the job has reported progress after an earlier timeout", () =>
-    withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
-      const seen: string[] = [];
-      const handler = async (n: number, run: JobRun) => {
-        if (n === 2) return void seen.push("next job");
-        await run.step("hang", hang, { timeoutMs: 100 }).catch(() => {});
-        run.progress(1);
-        await cluster.sleep(4_000);
-        const write = () => cluster.sleep(3_000).then(() => seen.push("written"));
-        await run.step("write", write, { timeoutMs: 100 }).catch(() => {});
-      };
-      queue.work(handler, { leaseMs: 5_000 });
-      await queue.add(1, { key: "ann" });
-      await queue.waitFor(await queue.add(2, { key: "ann" }));
-      expect(seen).toEqual(["written", "next job"]);
-    }));
+  it(
+    "keeps the key for a whole lease period, although the job has reported progress after an earlier timeout",
+    { tags: "slow" },
+    () =>
+      withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
+        const seen: string[] = [];
+        const handler = async (n: number, run: JobRun) => {
+          if (n === 2) return void seen.push("next job");
+          await run.step("hang", hang, { timeoutMs: 100 }).catch(() => {});
+          run.progress(1);
+          await cluster.sleep(4_000);
+          const write = () => cluster.sleep(3_000).then(() => seen.push("written"));
+          await run.step("write", write, { timeoutMs: 100 }).catch(() => {});
+        };
+        queue.work(handler, { leaseMs: 5_000 });
+        await queue.add(1, { key: "ann" });
+        await queue.waitFor(await queue.add(2, { key: "ann" }));
+        expect(seen).toEqual(["written", "next job"]);
+      }),
+  );
 
   it("loses the key after a lease period, and is reported", () =>
     withQueue({ retry: { attempts: 1 } }, async (_, cluster) => {
@@ -793,20 +826,24 @@ it("the next round keeps the key of its job, and waits for the jobs before it", 
   }));
 
 describe("a step that is not awaited inside another step", () => {
-  it("ends before the outer step is recorded, so that a hand-over cannot lose it", () =>
-    withQueue({}, async (queue, cluster) => {
-      const handler = async (_: number, run: JobRun) => {
-        await run.step("outer", () => void run.step("inner", failOnce));
-        await run.sleep("pause", 60_000);
-      };
-      const first = queue.work(handler);
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "sleeping");
-      await first.close();
-      queue.work(handler);
-      await queue.waitFor(job);
-      expect(await timeline(queue, job.id)).toContain("inner completed");
-    }));
+  it(
+    "ends before the outer step is recorded, so that a hand-over cannot lose it",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const handler = async (_: number, run: JobRun) => {
+          await run.step("outer", () => void run.step("inner", failOnce));
+          await run.sleep("pause", 60_000);
+        };
+        const first = queue.work(handler);
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        await first.close();
+        queue.work(handler);
+        await queue.waitFor(job);
+        expect(await timeline(queue, job.id)).toContain("inner completed");
+      }),
+  );
 
   it("fails the outer step, where the handler can catch it", () =>
     withQueue({ retry: { attempts: 2 } }, async (queue) => {

@@ -23,29 +23,34 @@ describe("parking", () => {
       }),
   );
 
-  it("a parked permit holder is not deadlocked by the globalConcurrency", () =>
+  it("a parked permit holder is not deadlocked by the globalConcurrency", { tags: "slow" }, () =>
     withQueue({ globalConcurrency: 1 }, async (queue, cluster) => {
       const limit = createLimiter();
       queue.work((_, run) => limit(() => run.step("call", failOnce)), { concurrency: 10 });
       for (let n = 0; n < 2; n++) await queue.add(n);
       await cluster.sleep(200_000);
       expect(await queue.counts()).toMatchObject({ completed: 2, running: 0, waiting: 0 });
-    }));
+    }),
+  );
 
-  it("a woken job does not wait for ever behind a stuck handler while another worker is idle", () =>
-    withQueue({ timeoutMs: 2_000 }, async (queue, cluster) => {
-      const handler = (n: number, run: JobRun) =>
-        n === 1 ? run.step("call", failOnce, { retry: { backoffMs: 10_000 } }) : hang();
-      queue.work(handler);
-      await queue.add(1, { id: "1" });
-      await queue.add(2, { retry: { attempts: 1 } });
-      await cluster.sleep(5_000);
-      queue.work(handler);
-      await cluster.sleep(200_000);
-      expect(await stateOf(queue, "1")).toBe("completed");
-    }));
+  it(
+    "a woken job does not wait for ever behind a stuck handler while another worker is idle",
+    { tags: "slow" },
+    () =>
+      withQueue({ timeoutMs: 2_000 }, async (queue, cluster) => {
+        const handler = (n: number, run: JobRun) =>
+          n === 1 ? run.step("call", failOnce, { retry: { backoffMs: 10_000 } }) : hang();
+        queue.work(handler);
+        await queue.add(1, { id: "1" });
+        await queue.add(2, { retry: { attempts: 1 } });
+        await cluster.sleep(5_000);
+        queue.work(handler);
+        await cluster.sleep(200_000);
+        expect(await stateOf(queue, "1")).toBe("completed");
+      }),
+  );
 
-  it("a woken job of a full worker does not hold up the other workers", () =>
+  it("a woken job of a full worker does not hold up the other workers", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const handler = async (n: number, run: JobRun) => {
         if (n === 1) await run.step("call", failOnce, { retry: { backoffMs: 10_000 } });
@@ -59,7 +64,8 @@ describe("parking", () => {
       await queue.add(3, { id: "quick" });
       await cluster.sleep(60_000);
       expect(await stateOf(queue, "quick")).toBe("completed");
-    }));
+    }),
+  );
 
   it(
     "a run that fails while it is suspended reports that, and frees its slot",
@@ -124,7 +130,7 @@ describe("parking", () => {
       }),
   );
 
-  it("a step that nobody awaits runs, even if the run was parked", () =>
+  it("a step that nobody awaits runs, even if the run was parked", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       let calls = 0;
       queue.work(async (_, run) => {
@@ -134,7 +140,8 @@ describe("parking", () => {
       });
       await queue.waitFor(await queue.add(1));
       expect(calls).toBe(1);
-    }));
+    }),
+  );
 });
 
 describe("steps", () => {
@@ -149,18 +156,22 @@ describe("steps", () => {
       expect(await queue.waitFor(await queue.add(1))).toBe(2);
     }));
 
-  it("the idempotency key stays the same after the restart of a job without records", () =>
-    withQueue({}, async (queue) => {
-      const keys: string[] = [];
-      const job = await queue.add(1);
-      await queue.cancel(job.id);
-      await queue.restart(job.id);
-      queue.work((_, run) =>
-        run.step("charge", (step) => keys.push(step.idempotencyKey) && failOnce(step)),
-      );
-      await queue.waitFor(job.id);
-      expect(keys[1]).toBe(keys[0]);
-    }));
+  it(
+    "the idempotency key stays the same after the restart of a job without records",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue) => {
+        const keys: string[] = [];
+        const job = await queue.add(1);
+        await queue.cancel(job.id);
+        await queue.restart(job.id);
+        queue.work((_, run) =>
+          run.step("charge", (step) => keys.push(step.idempotencyKey) && failOnce(step)),
+        );
+        await queue.waitFor(job.id);
+        expect(keys[1]).toBe(keys[0]);
+      }),
+  );
 
   it("a loop that catches the errors of its steps does not spin when its worker closes", () =>
     withQueue({}, async (queue, cluster) => {
@@ -181,48 +192,56 @@ describe("steps", () => {
 });
 
 describe("retry", () => {
-  it("does not run a step after its fallback, which was a wait for a signal", () =>
-    withQueue({}, async (queue, cluster) => {
-      const log: string[] = [];
-      let isBroken = true;
-      queue.work(async (_, run) => {
-        await run
-          .step("card", () => (isBroken ? refuse() : log.push("card")))
-          .catch(() => run.waitForSignal(Approval));
-        await run.step("ship", () => isBroken && refuse());
-      });
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "sleeping");
-      await queue.signal(job.id, Approval, "paid by transfer");
-      await untilState(queue, cluster, job.id, "failed");
-      isBroken = false;
-      await queue.retry(job.id);
-      await queue.waitFor(job.id);
-      expect(log).toEqual([]);
-    }));
+  it(
+    "does not run a step after its fallback, which was a wait for a signal",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const log: string[] = [];
+        let isBroken = true;
+        queue.work(async (_, run) => {
+          await run
+            .step("card", () => (isBroken ? refuse() : log.push("card")))
+            .catch(() => run.waitForSignal(Approval));
+          await run.step("ship", () => isBroken && refuse());
+        });
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "sleeping");
+        await queue.signal(job.id, Approval, "paid by transfer");
+        await untilState(queue, cluster, job.id, "failed");
+        isBroken = false;
+        await queue.retry(job.id);
+        await queue.waitFor(job.id);
+        expect(log).toEqual([]);
+      }),
+  );
 
-  it("does not run a step after its fallback, if another branch had failed earlier", () =>
-    withQueue({}, async (queue, cluster) => {
-      const log: string[] = [];
-      let isBroken = true;
-      queue.work(async (_, run) => {
-        const results = await Promise.allSettled([
-          run.step("mail", () => isBroken && refuse()),
-          run
-            .step("card", () =>
-              cluster.sleep(100).then(() => (isBroken ? refuse() : log.push("card"))),
-            )
-            .catch(() => run.step("invoice", () => log.push("invoice"))),
-        ]);
-        for (const result of results) if (result.status === "rejected") throw result.reason;
-      });
-      const job = await queue.add(1);
-      await untilState(queue, cluster, job.id, "failed");
-      isBroken = false;
-      await queue.retry(job.id);
-      await queue.waitFor(job.id);
-      expect(log).toEqual(["invoice"]);
-    }));
+  it(
+    "does not run a step after its fallback, if another branch had failed earlier",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const log: string[] = [];
+        let isBroken = true;
+        queue.work(async (_, run) => {
+          const results = await Promise.allSettled([
+            run.step("mail", () => isBroken && refuse()),
+            run
+              .step("card", () =>
+                cluster.sleep(100).then(() => (isBroken ? refuse() : log.push("card"))),
+              )
+              .catch(() => run.step("invoice", () => log.push("invoice"))),
+          ]);
+          for (const result of results) if (result.status === "rejected") throw result.reason;
+        });
+        const job = await queue.add(1);
+        await untilState(queue, cluster, job.id, "failed");
+        isBroken = false;
+        await queue.retry(job.id);
+        await queue.waitFor(job.id);
+        expect(log).toEqual(["invoice"]);
+      }),
+  );
 
   it("restarts a job with large results", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
@@ -255,7 +274,7 @@ describe("waits", () => {
     }),
   );
 
-  it("a step that a helper function has left in its backoff is reported", () =>
+  it("a step that a helper function has left in its backoff is reported", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const { log, lines } = recordingLogger();
       (await (await cluster.client({ log })).open(numbers())).work(async (_, run) => {
@@ -268,30 +287,35 @@ describe("waits", () => {
         expect.stringContaining("another attempt"),
         { names: ["charge"] },
       ]);
-    }));
+    }),
+  );
 });
 
-it("one retry runs all children again that had failed before their parent got to them", () =>
-  withQueue({}, async (queue, cluster) => {
-    let isBroken = true;
-    queue.work(
-      async (n, run) => {
-        if (n === 0) return isBroken && refuse();
-        const children = await Promise.all(
-          ["a", "b"].map((name) => run.startChild(name, numbers(), 0)),
-        );
-        for (const name of ["slow", "later"]) await run.step(name, () => cluster.sleep(500));
-        for (const child of children) await run.waitForChild(child);
-        return "done";
-      },
-      { concurrency: 3 },
-    );
-    const job = await queue.add(1);
-    await untilState(queue, cluster, job.id, "failed");
-    isBroken = false;
-    await queue.retry(job.id);
-    expect(await queue.waitFor(job.id)).toBe("done");
-  }));
+it(
+  "one retry runs all children again that had failed before their parent got to them",
+  { tags: "slow" },
+  () =>
+    withQueue({}, async (queue, cluster) => {
+      let isBroken = true;
+      queue.work(
+        async (n, run) => {
+          if (n === 0) return isBroken && refuse();
+          const children = await Promise.all(
+            ["a", "b"].map((name) => run.startChild(name, numbers(), 0)),
+          );
+          for (const name of ["slow", "later"]) await run.step(name, () => cluster.sleep(500));
+          for (const child of children) await run.waitForChild(child);
+          return "done";
+        },
+        { concurrency: 3 },
+      );
+      const job = await queue.add(1);
+      await untilState(queue, cluster, job.id, "failed");
+      isBroken = false;
+      await queue.retry(job.id);
+      expect(await queue.waitFor(job.id)).toBe("done");
+    }),
+);
 
 it("the token rises when a compensation continues after a backoff", () =>
   withQueue({}, async (queue, cluster) => {

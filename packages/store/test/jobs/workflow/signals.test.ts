@@ -42,19 +42,22 @@ describe("a wait for a signal", () => {
     ["the start of a child", (run) => run.startChild("other", Unworked, 1)],
   ];
 
-  it.each(others)("fails its job beside %s, in either order, and takes no signal", (_, other) =>
-    withQueue({}, async (queue) => {
-      const jobs = [await queue.add(0), await queue.add(1)];
-      for (const { id } of jobs) await queue.signal(id, Deposit, 7);
-      queue.work((isFirst, run) => {
-        const order = isFirst ? [wait, other] : [other, wait];
-        return Promise.race(order.map((begin) => begin(run))).catch(() => "caught");
-      });
-      for (const job of jobs) {
-        await expect(queue.waitFor(job)).rejects.toThrow(/"other".*run\.race.*signals are kept/);
-        expect(await queue.get(job.id)).toMatchObject({ attempt: 1, unreceivedSignals: 1 });
-      }
-    }),
+  it.each(others)(
+    "fails its job beside %s, in either order, and takes no signal",
+    { tags: "slow" },
+    (_, other) =>
+      withQueue({}, async (queue) => {
+        const jobs = [await queue.add(0), await queue.add(1)];
+        for (const { id } of jobs) await queue.signal(id, Deposit, 7);
+        queue.work((isFirst, run) => {
+          const order = isFirst ? [wait, other] : [other, wait];
+          return Promise.race(order.map((begin) => begin(run))).catch(() => "caught");
+        });
+        for (const job of jobs) {
+          await expect(queue.waitFor(job)).rejects.toThrow(/"other".*run\.race.*signals are kept/);
+          expect(await queue.get(job.id)).toMatchObject({ attempt: 1, unreceivedSignals: 1 });
+        }
+      }),
   );
 
   it.each<[string, Begin]>([
@@ -70,7 +73,7 @@ describe("a wait for a signal", () => {
       (run) =>
         Promise.race([run.sleep("other", 1e9), run.step("quick", () => {})]).then(() => wait(run)),
     ],
-  ])("fails its job beside %s", (_, handler) =>
+  ])("fails its job beside %s", { tags: "slow" }, (_, handler) =>
     withQueue({}, async (queue) => {
       queue.work((_, run) => handler(run));
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/"other".*stand alone/);
@@ -85,6 +88,7 @@ describe("a wait for a signal", () => {
 
   it.each(["quick", "slow", "retried", "nested", "failing"])(
     "lets a %s step end that was open when another step failed, also in a replay",
+    { tags: "slow" },
     (kind) =>
       withQueue({ retry: { attempts: 2, backoffMs: 500 } }, async (queue, cluster) => {
         const job = await queue.add(1);
@@ -146,66 +150,77 @@ describe("a wait for a signal", () => {
       "because another branch holds a lock",
       (run, locked) => failBeside(run, locked).then(() => wait(run)),
     ],
-  ])("that is refused %s undoes nothing, and gets its signal after a retry", (_, mistake) =>
-    withQueue({}, async (queue, cluster) => {
-      let waiting = mistake;
-      const effects: string[] = [];
-      const job = await queue.add(1, { totalTimeoutMs: 20_000 });
-      await queue.signal(job.id, Deposit, 7);
-      const node = await cluster.client();
-      (await node.open(numbers())).work(async (_, run) => {
-        await charge(run, effects);
-        return waiting(run, async () => {
-          await using _lock = await node.lock("account");
-          await run.step("invoice", () => cluster.sleep(300));
-          await cluster.sleep(100);
+  ])(
+    "that is refused %s undoes nothing, and gets its signal after a retry",
+    { tags: "slow" },
+    (_, mistake) =>
+      withQueue({}, async (queue, cluster) => {
+        let waiting = mistake;
+        const effects: string[] = [];
+        const job = await queue.add(1, { totalTimeoutMs: 20_000 });
+        await queue.signal(job.id, Deposit, 7);
+        const node = await cluster.client();
+        (await node.open(numbers())).work(async (_, run) => {
+          await charge(run, effects);
+          return waiting(run, async () => {
+            await using _lock = await node.lock("account");
+            await run.step("invoice", () => cluster.sleep(300));
+            await cluster.sleep(100);
+          });
         });
-      });
-      await expect(queue.waitFor(job)).rejects.toThrow("No step was undone");
-      await cluster.sleep(21_000);
-      waiting = wait;
-      await queue.retry(job.id);
-      expect(await queue.waitFor(job.id)).toEqual({ timedOut: false, value: 7 });
-      expect(effects).toEqual(["charged"]);
-    }),
+        await expect(queue.waitFor(job)).rejects.toThrow("No step was undone");
+        await cluster.sleep(21_000);
+        waiting = wait;
+        await queue.retry(job.id);
+        expect(await queue.waitFor(job.id)).toEqual({ timedOut: false, value: 7 });
+        expect(effects).toEqual(["charged"]);
+      }),
   );
 
-  it("that is refused in a child undoes nothing in its ancestors, whose retry continues it", () =>
-    withQueue({}, async (queue) => {
-      let waiting = crowd;
-      const effects: string[] = [];
-      queue.work(async (depth, run) => {
-        await charge(run, effects);
-        if (depth === 0) return waiting(run);
-        const child = await run.startChild("child", numbers(), depth - 1);
-        return run.waitForChild(child).catch((cause: unknown) => {
-          throw depth === 1 ? cause : new Error("wrapped", { cause });
+  it(
+    "that is refused in a child undoes nothing in its ancestors, whose retry continues it",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue) => {
+        let waiting = crowd;
+        const effects: string[] = [];
+        queue.work(async (depth, run) => {
+          await charge(run, effects);
+          if (depth === 0) return waiting(run);
+          const child = await run.startChild("child", numbers(), depth - 1);
+          return run.waitForChild(child).catch((cause: unknown) => {
+            throw depth === 1 ? cause : new Error("wrapped", { cause });
+          });
         });
-      });
-      const job = await queue.add(2);
-      await expect(queue.waitFor(job)).rejects.toThrow("wrapped");
-      waiting = async () => "done";
-      await queue.retry(job.id);
-      expect(await queue.waitFor(job.id)).toBe("done");
-      expect(effects).toEqual(["charged", "charged", "charged"]);
-    }));
+        const job = await queue.add(2);
+        await expect(queue.waitFor(job)).rejects.toThrow("wrapped");
+        waiting = async () => "done";
+        await queue.retry(job.id);
+        expect(await queue.waitFor(job.id)).toBe("done");
+        expect(effects).toEqual(["charged", "charged", "charged"]);
+      }),
+  );
 
-  it("that is refused leaves a dead letter that frees its key, cannot restart, and is undone on request", () =>
-    withQueue({}, async (queue, cluster) => {
-      const effects: string[] = [];
-      queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)));
-      const { id } = await queue.add(1, { key: "ann" });
-      await queue.waitFor(await queue.add(0, { key: "ann" }));
-      expect(await queue.signal(id, Deposit, 7)).toBe(false);
-      expect(await queue.cancel(id)).toBe(false);
-      await expect(queue.restart(id)).rejects.toThrow("call retry()");
-      await queue.pause();
-      await queue.retry(id);
-      await queue.cancel(id);
-      await queue.resume();
-      await untilState(queue, cluster, id, "cancelled");
-      expect(effects).toEqual(["charged", "refunded"]);
-    }));
+  it(
+    "that is refused leaves a dead letter that frees its key, cannot restart, and is undone on request",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const effects: string[] = [];
+        queue.work((isWrong, run) => isWrong && charge(run, effects).then(() => crowd(run)));
+        const { id } = await queue.add(1, { key: "ann" });
+        await queue.waitFor(await queue.add(0, { key: "ann" }));
+        expect(await queue.signal(id, Deposit, 7)).toBe(false);
+        expect(await queue.cancel(id)).toBe(false);
+        await expect(queue.restart(id)).rejects.toThrow("call retry()");
+        await queue.pause();
+        await queue.retry(id);
+        await queue.cancel(id);
+        await queue.resume();
+        await untilState(queue, cluster, id, "cancelled");
+        expect(effects).toEqual(["charged", "refunded"]);
+      }),
+  );
 
   it("that is refused leaves a dead letter whose expiry is logged", () =>
     inCluster(async (cluster) => {
@@ -238,20 +253,24 @@ describe("a wait for a signal", () => {
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow(/has returned.*run\.race/);
     }));
 
-  it("never takes a signal for a job that completes without it, whenever a timer wins", () =>
-    withQueue({}, async (queue, cluster) => {
-      let isFixed = false;
-      const jobs = [];
-      for (let ms = 0; ms < 40; ms += 2) jobs.push(await queue.add(ms));
-      for (const { id } of jobs) await queue.signal(id, Deposit, 7);
-      queue.work((ms, run) => Promise.race([wait(run), isFixed ? hang() : cluster.sleep(ms)]));
-      await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
-      isFixed = true;
-      for (const { id } of jobs) {
-        await queue.retry(id);
-        expect(await queue.waitFor(id)).toEqual({ timedOut: false, value: 7 });
-      }
-    }));
+  it(
+    "never takes a signal for a job that completes without it, whenever a timer wins",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        let isFixed = false;
+        const jobs = [];
+        for (let ms = 0; ms < 40; ms += 2) jobs.push(await queue.add(ms));
+        for (const { id } of jobs) await queue.signal(id, Deposit, 7);
+        queue.work((ms, run) => Promise.race([wait(run), isFixed ? hang() : cluster.sleep(ms)]));
+        await Promise.allSettled(jobs.map((job) => queue.waitFor(job)));
+        isFixed = true;
+        for (const { id } of jobs) {
+          await queue.retry(id);
+          expect(await queue.waitFor(id)).toEqual({ timedOut: false, value: 7 });
+        }
+      }),
+  );
 
   it("that a deploy puts beside a sleep has its job declined, and a rollback heals it", () =>
     withQueue({}, async (queue, cluster) => {
@@ -308,21 +327,24 @@ describe("a race with a child", () => {
     ["the timeout", 7_000, 8_000, 1, ["timeout", undefined, "done"]],
     ["the child, if both came before the race", 1_000, 2_000, 3_000, ["work", "done", "done"]],
     ["the signal, if both came before the race", 2_000, 1_000, 3_000, ["stop", 7, "done"]],
-  ])("is won in every run by what came first: %s", (_, childMs, signalMs, pauseMs, outcome) =>
-    withQueue({}, async (queue, cluster) => {
-      queue.work(
-        parentOf(() => cluster.sleep(childMs).then(() => "done")),
-        { concurrency: 2 },
-      );
-      const job = await queue.add(pauseMs);
-      await cluster.sleep(signalMs);
-      await queue.signal(job.id, Stop, 7);
-      expect(await queue.waitFor(job)).toEqual(outcome);
-      expect(await unreceived(queue, job.id)).toEqual(outcome[0] === "stop" ? [] : [7]);
-    }),
+  ])(
+    "is won in every run by what came first: %s",
+    { tags: "slow" },
+    (_, childMs, signalMs, pauseMs, outcome) =>
+      withQueue({}, async (queue, cluster) => {
+        queue.work(
+          parentOf(() => cluster.sleep(childMs).then(() => "done")),
+          { concurrency: 2 },
+        );
+        const job = await queue.add(pauseMs);
+        await cluster.sleep(signalMs);
+        await queue.signal(job.id, Stop, 7);
+        expect(await queue.waitFor(job)).toEqual(outcome);
+        expect(await unreceived(queue, job.id)).toEqual(outcome[0] === "stop" ? [] : [7]);
+      }),
   );
 
-  it("rejects if the child fails, and begins anew when the job is retried", () =>
+  it("rejects if the child fails, and begins anew when the job is retried", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       let isBroken = true;
       const child = () => (isBroken ? refuse() : cluster.sleep(2_000).then(() => "done"));
@@ -335,7 +357,8 @@ describe("a race with a child", () => {
       await cluster.sleep(1_000);
       await queue.signal(job.id, Stop, 7);
       expect(await queue.waitFor(job.id)).toEqual(["stop", 7, "done"]);
-    }));
+    }),
+  );
 
   it("leads the run that compensates to the steps behind it", () =>
     withQueue({}, async (queue) => {
@@ -367,7 +390,7 @@ describe("the signals that a job has not received", () => {
     }
   };
 
-  it("go to its next round in order, and so does the memory of their ids", () =>
+  it("go to its next round in order, and so does the memory of their ids", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const booked: unknown[] = [];
       const values = Array.from({ length: 25 }, (_, value) => value);
@@ -384,7 +407,8 @@ describe("the signals that a job has not received", () => {
       await queue.signal("ann", Deposit, 25);
       await cluster.sleep(1_000);
       expect(booked).toEqual([...values, 25]);
-    }));
+    }),
+  );
 
   it("go to a replacement that takes its place before it has started", () =>
     withQueue({}, async (queue, cluster) => {
@@ -425,50 +449,58 @@ describe("the signals that a job has not received", () => {
       expect(booked).toEqual([1, 2, 3, 4, 5]);
     }));
 
-  it("make that successor a dead letter if it takes none, which undoes nothing and can be retried", () =>
-    withQueue({}, async (queue, cluster) => {
-      const { log, lines } = recordingLogger();
-      const calls: string[] = [];
-      const deaf = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
-        run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
-      );
-      const events = collect(deaf.events());
-      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
-      await cluster.sleep(60_000);
-      expect(calls).toEqual(["mail", "mail"]);
-      expect(await queue.get("ann")).toMatchObject({
-        state: "failed",
-        error: expect.stringContaining("without receiving any"),
-      });
-      expect(lines).toMatchObject([
-        [expect.stringContaining("dead letter"), { count: 1, names: ["deposit"] }],
-      ]);
-      await deaf.close();
-      expect((await events).filter(({ kind }) => kind !== "started")).toMatchObject([
-        { kind: "completed" },
-        { kind: "failed", error: { message: (await queue.get("ann"))?.error } },
-      ]);
-      const booked: unknown[] = [];
-      queue.work(take(booked));
-      await queue.retry("ann");
-      await queue.waitFor("ann");
-      expect(booked).toEqual([7]);
-    }));
+  it(
+    "make that successor a dead letter if it takes none, which undoes nothing and can be retried",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const { log, lines } = recordingLogger();
+        const calls: string[] = [];
+        const deaf = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
+          run.step("mail", () => calls.push("mail"), { compensate: () => calls.push("undo") }),
+        );
+        const events = collect(deaf.events());
+        await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+        await cluster.sleep(60_000);
+        expect(calls).toEqual(["mail", "mail"]);
+        expect(await queue.get("ann")).toMatchObject({
+          state: "failed",
+          error: expect.stringContaining("without receiving any"),
+        });
+        expect(lines).toMatchObject([
+          [expect.stringContaining("dead letter"), { count: 1, names: ["deposit"] }],
+        ]);
+        await deaf.close();
+        expect((await events).filter(({ kind }) => kind !== "started")).toMatchObject([
+          { kind: "completed" },
+          { kind: "failed", error: { message: (await queue.get("ann"))?.error } },
+        ]);
+        const booked: unknown[] = [];
+        queue.work(take(booked));
+        await queue.retry("ann");
+        await queue.waitFor("ann");
+        expect(booked).toEqual([7]);
+      }),
+  );
 
-  it("are logged even if the job has no steps, and do not reach a later job with its id", () =>
-    withQueue({}, async (queue, cluster) => {
-      const { log, lines } = recordingLogger();
-      const worker = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
-        queue.signal(run.id, Approval, "late"),
-      );
-      await queue.waitFor(await queue.add(1, { id: "ann" }));
-      await worker.close();
-      expect(lines).toMatchObject([
-        [expect.stringContaining("not received"), { id: "ann", count: 1, names: ["approval"] }],
-      ]);
-      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
-      expect(await timeline(queue, "ann")).toEqual(["deposit unreceived"]);
-    }));
+  it(
+    "are logged even if the job has no steps, and do not reach a later job with its id",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const { log, lines } = recordingLogger();
+        const worker = (await (await cluster.client({ log })).open(numbers())).work((_, run) =>
+          queue.signal(run.id, Approval, "late"),
+        );
+        await queue.waitFor(await queue.add(1, { id: "ann" }));
+        await worker.close();
+        expect(lines).toMatchObject([
+          [expect.stringContaining("not received"), { id: "ann", count: 1, names: ["approval"] }],
+        ]);
+        await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+        expect(await timeline(queue, "ann")).toEqual(["deposit unreceived"]);
+      }),
+  );
 
   const cancel = (queue: Queue<number>) => queue.cancel("ann");
   const fail = (queue: Queue<number>) => {
@@ -485,22 +517,25 @@ describe("the signals that a job has not received", () => {
     ],
     ["failed", "a replacement", fail, (queue) => queue.add(1, { id: "ann", replace: true })],
     ["failed", "the retention", fail, () => {}],
-  ])("are logged once when it ends as %s, and when %s deletes them", (state, _, end, replace) =>
-    inCluster(async (cluster) => {
-      const { log, lines } = recordingLogger();
-      for (let started = 0; started < 3; started++) await cluster.dataNode({}, { log });
-      const queue = await (await cluster.client()).open(
-        numbers({ retainFailed: { forMs: 5_000 } }),
-      );
-      const logged = () => lines.filter(([message]) => message.includes("signals"));
-      const facts = { collection: "jobs", id: "ann", state, count: 1 };
-      await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
-      await end(queue);
-      expect(logged()).toEqual([[expect.stringContaining("keeps them"), facts]]);
-      await replace(queue);
-      await cluster.sleep(6_000);
-      expect(logged().slice(1)).toEqual([[expect.stringContaining("deleted"), facts]]);
-    }),
+  ])(
+    "are logged once when it ends as %s, and when %s deletes them",
+    { tags: "slow" },
+    (state, _, end, replace) =>
+      inCluster(async (cluster) => {
+        const { log, lines } = recordingLogger();
+        for (let started = 0; started < 3; started++) await cluster.dataNode({}, { log });
+        const queue = await (await cluster.client()).open(
+          numbers({ retainFailed: { forMs: 5_000 } }),
+        );
+        const logged = () => lines.filter(([message]) => message.includes("signals"));
+        const facts = { collection: "jobs", id: "ann", state, count: 1 };
+        await queue.signalOrAdd("ann", Deposit, 7, { value: 1 });
+        await end(queue);
+        expect(logged()).toEqual([[expect.stringContaining("keeps them"), facts]]);
+        await replace(queue);
+        await cluster.sleep(6_000);
+        expect(logged().slice(1)).toEqual([[expect.stringContaining("deleted"), facts]]);
+      }),
   );
 
   it("have their own share of bytes, so a backlog cannot fail the job", { tags: "slow" }, () =>
@@ -593,24 +628,27 @@ describe("a signal with an id", () => {
   it.each<[string, (queue: Queue<number>) => Promise<unknown>]>([
     ["restarted", (queue) => queue.restart("ann")],
     ["replaced", (queue) => queue.add(1, { id: "ann", replace: true })],
-  ])("is refused if it is repeated after its job was undone and %s", (_, startOver) =>
-    withQueue({}, async (queue, cluster) => {
-      queue.work(async (_, run) => {
-        await run.step("reserve", () => {}, { compensate: () => {} });
-        return (await run.waitForSignal(Deposit)).value || refuse();
-      });
-      await queue.add(1, { id: "ann" });
-      await queue.signal("ann", Deposit, 0, { id: "payment-1" });
-      await untilState(queue, cluster, "ann", "failed");
-      await startOver(queue);
-      await expect(queue.signal("ann", Deposit, 0, { id: "payment-1" })).rejects.toMatchObject({
-        code: "REJECTED",
-        message: expect.stringContaining("a new id"),
-      });
-      for (const _ of ["first", "repeated"])
-        expect(await queue.signal("ann", Deposit, 7, { id: "payment-2" })).toBe(true);
-      expect(await queue.waitFor("ann")).toBe(7);
-    }),
+  ])(
+    "is refused if it is repeated after its job was undone and %s",
+    { tags: "slow" },
+    (_, startOver) =>
+      withQueue({}, async (queue, cluster) => {
+        queue.work(async (_, run) => {
+          await run.step("reserve", () => {}, { compensate: () => {} });
+          return (await run.waitForSignal(Deposit)).value || refuse();
+        });
+        await queue.add(1, { id: "ann" });
+        await queue.signal("ann", Deposit, 0, { id: "payment-1" });
+        await untilState(queue, cluster, "ann", "failed");
+        await startOver(queue);
+        await expect(queue.signal("ann", Deposit, 0, { id: "payment-1" })).rejects.toMatchObject({
+          code: "REJECTED",
+          message: expect.stringContaining("a new id"),
+        });
+        for (const _ of ["first", "repeated"])
+          expect(await queue.signal("ann", Deposit, 7, { id: "payment-2" })).toBe(true);
+        expect(await queue.waitFor("ann")).toBe(7);
+      }),
   );
 
   it("is not remembered if it was refused", () =>

@@ -63,26 +63,30 @@ describe("a step", () => {
       ]);
     }));
 
-  it("keeps its idempotency key through a crash, and the steps before it do not run again", () =>
-    withQueue({}, async (queue, cluster) => {
-      const keys: string[] = [];
-      const handler = (second: () => unknown) => async (_: number, run: JobRun) => {
-        await run.step("first", (step) => void keys.push(step.idempotencyKey));
-        await run.step("second", (step) => keys.push(step.idempotencyKey) && second());
-      };
-      const node = await cluster.client();
-      (await node.open(numbers())).work(handler(hang));
-      const job = await queue.add(1, { id: "a" });
-      await cluster.until(() => keys.length === 2);
-      cluster.kill(node);
-      queue.work(handler(() => 1));
-      await queue.waitFor(job);
-      expect(await queue.get("a")).toMatchObject({ attempt: 2, losses: 0 });
-      await queue.waitFor(await queue.add(1, { id: "a", replace: true }));
-      expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 3, 4]);
-    }));
+  it(
+    "keeps its idempotency key through a crash, and the steps before it do not run again",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const keys: string[] = [];
+        const handler = (second: () => unknown) => async (_: number, run: JobRun) => {
+          await run.step("first", (step) => void keys.push(step.idempotencyKey));
+          await run.step("second", (step) => keys.push(step.idempotencyKey) && second());
+        };
+        const node = await cluster.client();
+        (await node.open(numbers())).work(handler(hang));
+        const job = await queue.add(1, { id: "a" });
+        await cluster.until(() => keys.length === 2);
+        cluster.kill(node);
+        queue.work(handler(() => 1));
+        await queue.waitFor(job);
+        expect(await queue.get("a")).toMatchObject({ attempt: 2, losses: 0 });
+        await queue.waitFor(await queue.add(1, { id: "a", replace: true }));
+        expect(keys.map((key) => keys.indexOf(key))).toEqual([0, 1, 1, 3, 4]);
+      }),
+  );
 
-  it("has its own attempts, between which the job sleeps", () =>
+  it("has its own attempts, between which the job sleeps", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue, cluster) => {
       const flaky = ({ attempt }: Step) => {
         if (attempt < 3) throw new Error(`down ${attempt}`);
@@ -96,7 +100,8 @@ describe("a step", () => {
       ]);
       expect(await queue.waitFor(job)).toBe(3);
       expect(await queue.get(job.id)).toMatchObject({ attempt: 1, failures: 0 });
-    }));
+    }),
+  );
 
   it("is retried at once if its job is promoted, which does not end a sleep", () =>
     withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
@@ -113,7 +118,7 @@ describe("a step", () => {
       expect(await timeline(queue, job.id)).toEqual(["call completed", "long waiting"]);
     }));
 
-  it("is retried at once if its job is promoted, even among hundreds", () =>
+  it("is retried at once if its job is promoted, even among hundreds", { tags: "slow" }, () =>
     withQueue({ retry: { backoffMs: 1e6, maxBackoffMs: 1e6 } }, async (queue, cluster) => {
       const flaky = ({ attempt }: Step) => (attempt < 2 ? Promise.reject("down") : attempt);
       queue.work((length, run) =>
@@ -124,9 +129,10 @@ describe("a step", () => {
       await queue.promote(job.id);
       await cluster.sleep(1_000);
       expect(await queue.get(job.id)).toMatchObject({ state: "completed" });
-    }));
+    }),
+  );
 
-  it("is retried while a parallel step keeps the run going", () =>
+  it("is retried while a parallel step keeps the run going", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       const { promise, resolve } = Promise.withResolvers<void>();
       queue.work((_, run) =>
@@ -136,95 +142,108 @@ describe("a step", () => {
         ]),
       );
       expect(await queue.waitFor(await queue.add(1))).toEqual(["slow", undefined]);
-    }));
+    }),
+  );
 
-  it("that has ended its job runs again after a retry, but one whose failure was handled does not", () =>
-    withQueue({}, async (queue, cluster) => {
-      const calls: string[] = [];
-      let isDown = true;
-      queue.work(async (_, run) => {
-        const step = (name: string, work: () => unknown) =>
-          run.step(name, () => calls.push(name) && work());
-        const card = await step("card", refuse).catch(
-          (error) => isMosaikError(error) && error.code,
+  it(
+    "that has ended its job runs again after a retry, but one whose failure was handled does not",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const calls: string[] = [];
+        let isDown = true;
+        queue.work(async (_, run) => {
+          const step = (name: string, work: () => unknown) =>
+            run.step(name, () => calls.push(name) && work());
+          const card = await step("card", refuse).catch(
+            (error) => isMosaikError(error) && error.code,
+          );
+          await step("invoice", () => 1);
+          await Promise.all([
+            step("ship", () => isDown && refuse()),
+            step("label", () => cluster.sleep(100).then(() => isDown && refuse())),
+            step("mail", () => cluster.sleep(200)),
+          ]);
+          return card;
+        });
+        const job = await queue.add(1);
+        await expect(queue.waitFor(job)).rejects.toThrow(
+          'the step "ship" has failed: PermanentError: refused',
         );
-        await step("invoice", () => 1);
-        await Promise.all([
-          step("ship", () => isDown && refuse()),
-          step("label", () => cluster.sleep(100).then(() => isDown && refuse())),
-          step("mail", () => cluster.sleep(200)),
-        ]);
-        return card;
-      });
-      const job = await queue.add(1);
-      await expect(queue.waitFor(job)).rejects.toThrow(
-        'the step "ship" has failed: PermanentError: refused',
-      );
-      expect(await queue.get(job.id)).toMatchObject({ failures: 1 });
-      isDown = false;
-      await queue.retry(job.id);
-      expect(await queue.waitFor(job.id)).toBe("STEP_FAILED");
-      expect(calls.sort()).toEqual(["card", "invoice", "label", "label", "mail", "ship", "ship"]);
-    }));
+        expect(await queue.get(job.id)).toMatchObject({ failures: 1 });
+        isDown = false;
+        await queue.retry(job.id);
+        expect(await queue.waitFor(job.id)).toBe("STEP_FAILED");
+        expect(calls.sort()).toEqual(["card", "invoice", "label", "label", "mail", "ship", "ship"]);
+      }),
+  );
 
-  it("cannot be recorded, or commit its transaction, by a run that has lost its job", () =>
-    withQueue({}, async (queue, cluster) => {
-      const node = await cluster.client();
-      const { promise, resolve } = Promise.withResolvers<void>();
-      const handler = (who: number, wait: unknown) => (_: number, run: JobRun) =>
-        Promise.all([
-          run.step("plain", async () => {
-            await wait;
-            return who;
-          }),
-          run.step("book", (step) =>
-            step.transaction(async (tx) => {
+  it(
+    "cannot be recorded, or commit its transaction, by a run that has lost its job",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const node = await cluster.client();
+        const { promise, resolve } = Promise.withResolvers<void>();
+        const handler = (who: number, wait: unknown) => (_: number, run: JobRun) =>
+          Promise.all([
+            run.step("plain", async () => {
               await wait;
-              await tx.open(Booked).add(who, { id: `by ${who}`, delayMs: 500_000 });
               return who;
             }),
-          ),
-        ]);
-      const stale = (await node.open(numbers())).work(handler(1, promise), { leaseMs: 600_000 });
-      await queue.add(1, { id: "a" });
-      await cluster.until(() => stale.running === 1);
-      cluster.memory.freeze(node.peer);
-      await queue.remove("a");
-      const job = await queue.add(1, { id: "a" });
-      resolve();
-      await cluster.sleep(100);
-      queue.work(handler(2, cluster.sleep(1_000)));
-      await cluster.sleep(100);
-      cluster.memory.thaw(node.peer);
-      expect(await queue.waitFor(job)).toEqual([2, 2]);
-      expect((await collect(queue.jobs("delayed"))).map(({ id }) => id)).toEqual(["by 2"]);
-    }));
+            run.step("book", (step) =>
+              step.transaction(async (tx) => {
+                await wait;
+                await tx.open(Booked).add(who, { id: `by ${who}`, delayMs: 500_000 });
+                return who;
+              }),
+            ),
+          ]);
+        const stale = (await node.open(numbers())).work(handler(1, promise), { leaseMs: 600_000 });
+        await queue.add(1, { id: "a" });
+        await cluster.until(() => stale.running === 1);
+        cluster.memory.freeze(node.peer);
+        await queue.remove("a");
+        const job = await queue.add(1, { id: "a" });
+        resolve();
+        await cluster.sleep(100);
+        queue.work(handler(2, cluster.sleep(1_000)));
+        await cluster.sleep(100);
+        cluster.memory.thaw(node.peer);
+        expect(await queue.waitFor(job)).toEqual([2, 2]);
+        expect((await collect(queue.jobs("delayed"))).map(({ id }) => id)).toEqual(["by 2"]);
+      }),
+  );
 
-  it("commits its transaction together with its record, even if the worker dies before the step returns", () =>
-    withQueue({}, async (queue, cluster) => {
-      const handler = (after: () => unknown) => (_: number, run: JobRun) =>
-        run.step("book", async (step) => {
-          await step.transaction((tx) =>
-            tx
-              .open(Booked)
-              .add(2, { delayMs: 500_000 })
-              .then(() => "booked"),
-          );
-          await after();
-        });
-      const node = await cluster.client();
-      (await node.open(numbers())).work(
-        handler(() => {
-          cluster.kill(node);
-          return hang();
-        }),
-      );
-      const job = await queue.add(1);
-      while ((await queue.counts()).delayed === 0) await cluster.sleep(20);
-      queue.work(handler(() => {}));
-      expect(await queue.waitFor(job)).toBe("booked");
-      expect((await queue.counts()).delayed).toBe(1);
-    }));
+  it(
+    "commits its transaction together with its record, even if the worker dies before the step returns",
+    { tags: "slow" },
+    () =>
+      withQueue({}, async (queue, cluster) => {
+        const handler = (after: () => unknown) => (_: number, run: JobRun) =>
+          run.step("book", async (step) => {
+            await step.transaction((tx) =>
+              tx
+                .open(Booked)
+                .add(2, { delayMs: 500_000 })
+                .then(() => "booked"),
+            );
+            await after();
+          });
+        const node = await cluster.client();
+        (await node.open(numbers())).work(
+          handler(() => {
+            cluster.kill(node);
+            return hang();
+          }),
+        );
+        const job = await queue.add(1);
+        while ((await queue.counts()).delayed === 0) await cluster.sleep(20);
+        queue.work(handler(() => {}));
+        expect(await queue.waitFor(job)).toBe("booked");
+        expect((await queue.counts()).delayed).toBe(1);
+      }),
+  );
 
   it("that has lost a race is waited for and recorded, but gets no further attempt", () =>
     withQueue({}, async (queue, cluster) => {
@@ -244,7 +263,7 @@ describe("a step", () => {
       ]);
     }));
 
-  it("of the largest size shares a worker with results of the largest size", () =>
+  it("of the largest size shares a worker with results of the largest size", { tags: "slow" }, () =>
     withQueue({}, async (queue) => {
       const large = "x".repeat(256 * 1_024 - 100);
       queue.work(
@@ -258,7 +277,8 @@ describe("a step", () => {
       const jobs = await Promise.all([queue.add(3), queue.add(0)]);
       for (const job of jobs) expect(await queue.waitFor(job)).toHaveLength(large.length);
       expect(await queue.steps(jobs[0].id)).toHaveLength(4);
-    }));
+    }),
+  );
 });
 
 describe("a handler that has to be changed", () => {
@@ -305,38 +325,44 @@ describe("a handler that has to be changed", () => {
     }),
   );
 
-  it("is told what is wrong with a name that was cut within a character", () =>
+  it("is told what is wrong with a name that was cut within a character", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
       queue.work((_, run) => run.step("😀".slice(0, 1), () => {}));
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("half of a surrogate pair");
-    }));
+    }),
+  );
 
-  it("is told to use step.transaction inside a step", () =>
+  it("is told to use step.transaction inside a step", { tags: "slow" }, () =>
     withQueue({ retry: { attempts: 1 } }, async (queue) => {
       queue.work((_, run) => run.step("a", () => run.transaction(() => {})));
       await expect(queue.waitFor(await queue.add(1))).rejects.toThrow("step.transaction(");
-    }));
+    }),
+  );
 });
 
 describe("a wait", () => {
-  it("holds no slot, runs no catch or finally, and counts against the capacity", () =>
-    withQueue({ capacity: 3 }, async (queue, cluster) => {
-      let finallyCalls = 0;
-      const worker = queue.work((_, run) =>
-        run.sleep("long", 60_000).finally(() => finallyCalls++),
-      );
-      await queue.addMany([1, 2, 3].map((value) => ({ value, id: `${value}` })));
-      await untilState(queue, cluster, "3", "sleeping");
-      expect([worker.running, worker.stuck, finallyCalls]).toEqual([0, 0, 0]);
-      expect(await collect(queue.jobs("sleeping"))).toHaveLength(3);
-      await expect(queue.add(4)).rejects.toMatchObject({ code: "REJECTED" });
-      await queue.cancel("2");
-      expect(await timeline(queue, "2")).toEqual(["long abandoned"]);
-      await queue.waitFor("3");
-      const [sleep] = await queue.steps("3");
-      expect(Number(sleep?.endedAt) - Number(sleep?.startedAt)).toBeGreaterThanOrEqual(60_000);
-      expect(await queue.counts()).toMatchObject({ sleeping: 0, completed: 2, cancelled: 1 });
-    }));
+  it(
+    "holds no slot, runs no catch or finally, and counts against the capacity",
+    { tags: "slow" },
+    () =>
+      withQueue({ capacity: 3 }, async (queue, cluster) => {
+        let finallyCalls = 0;
+        const worker = queue.work((_, run) =>
+          run.sleep("long", 60_000).finally(() => finallyCalls++),
+        );
+        await queue.addMany([1, 2, 3].map((value) => ({ value, id: `${value}` })));
+        await untilState(queue, cluster, "3", "sleeping");
+        expect([worker.running, worker.stuck, finallyCalls]).toEqual([0, 0, 0]);
+        expect(await collect(queue.jobs("sleeping"))).toHaveLength(3);
+        await expect(queue.add(4)).rejects.toMatchObject({ code: "REJECTED" });
+        await queue.cancel("2");
+        expect(await timeline(queue, "2")).toEqual(["long abandoned"]);
+        await queue.waitFor("3");
+        const [sleep] = await queue.steps("3");
+        expect(Number(sleep?.endedAt) - Number(sleep?.startedAt)).toBeGreaterThanOrEqual(60_000);
+        expect(await queue.counts()).toMatchObject({ sleeping: 0, completed: 2, cancelled: 1 });
+      }),
+  );
 
   it("that is not awaited yet lets the handler go on with other work", () =>
     withQueue({}, async (queue, cluster) => {
@@ -375,7 +401,7 @@ describe("a wait", () => {
       await expect(queue.waitFor("none")).rejects.toMatchObject(missing);
     }));
 
-  it("misses no signal, whenever it arrives", () =>
+  it("misses no signal, whenever it arrives", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const sender = await (await cluster.client()).open(numbers());
       await sender.counts();
@@ -386,7 +412,8 @@ describe("a wait", () => {
         await sender.signal(job.id, Vote, afterMs);
         expect(await cluster.within(1_000, queue.waitFor(job))).toBe(afterMs);
       }
-    }));
+    }),
+  );
 
   it("has timed out although no worker has looked, and the late signal is kept", () =>
     withQueue({}, async (queue, cluster) => {
@@ -407,33 +434,36 @@ describe("a wait", () => {
     ["before the job starts", -1],
     ["while the steps run", 10],
     ["while the job sleeps", 2_000],
-  ])("for the first of two signals in a loop gets, in order, all that are sent %s", (_, gapMs) =>
-    withQueue({}, async (queue, cluster) => {
-      const runs: unknown[][] = [];
-      const handler = async (_: number, run: JobRun) => {
-        const got: unknown[] = [];
-        runs.push(got);
-        for (let round = 0; round < 6; round++) {
-          const winner = await run.race(`race:${round}`, { vote: Vote, stop: Stop });
-          got.push(winner.value);
-          await run.step(`work:${round}`, () => cluster.sleep(300));
+  ])(
+    "for the first of two signals in a loop gets, in order, all that are sent %s",
+    { tags: "slow" },
+    (_, gapMs) =>
+      withQueue({}, async (queue, cluster) => {
+        const runs: unknown[][] = [];
+        const handler = async (_: number, run: JobRun) => {
+          const got: unknown[] = [];
+          runs.push(got);
+          for (let round = 0; round < 6; round++) {
+            const winner = await run.race(`race:${round}`, { vote: Vote, stop: Stop });
+            got.push(winner.value);
+            await run.step(`work:${round}`, () => cluster.sleep(300));
+          }
+          await run.sleep("replay", 11_000);
+        };
+        const job = await queue.add(1);
+        if (gapMs >= 0) {
+          queue.work(handler);
+          await untilState(queue, cluster, job.id, "sleeping");
         }
-        await run.sleep("replay", 11_000);
-      };
-      const job = await queue.add(1);
-      if (gapMs >= 0) {
-        queue.work(handler);
-        await untilState(queue, cluster, job.id, "sleeping");
-      }
-      for (const [at, signal] of [Stop, Vote, Vote, Stop, Stop, Vote].entries()) {
-        await queue.signal(job.id, signal, at);
-        await cluster.sleep(Math.max(0, gapMs));
-      }
-      if (gapMs < 0) queue.work(handler);
-      await cluster.within(20_000, queue.waitFor(job));
-      expect(runs.at(-1)).toEqual([0, 1, 2, 3, 4, 5]);
-      for (const got of runs) expect(got).toEqual([0, 1, 2, 3, 4, 5].slice(0, got.length));
-    }),
+        for (const [at, signal] of [Stop, Vote, Vote, Stop, Stop, Vote].entries()) {
+          await queue.signal(job.id, signal, at);
+          await cluster.sleep(Math.max(0, gapMs));
+        }
+        if (gapMs < 0) queue.work(handler);
+        await cluster.within(20_000, queue.waitFor(job));
+        expect(runs.at(-1)).toEqual([0, 1, 2, 3, 4, 5]);
+        for (const got of runs) expect(got).toEqual([0, 1, 2, 3, 4, 5].slice(0, got.length));
+      }),
   );
 
   it("that has lost a race does not hold up a handler that does other work", () =>
@@ -447,19 +477,22 @@ describe("a wait", () => {
       expect(await cluster.within(2_000, queue.waitFor(await queue.add(1)))).toBe("done");
     }));
 
-  it.each([500, 60_000])("lets a handler go on that was busy with something else for %i ms", (ms) =>
-    withQueue({}, async (queue, cluster) => {
-      let runs = 0;
-      queue.work(async (_, run) => {
-        runs++;
-        await Promise.race([cluster.sleep(ms), run.sleep("limit", 86_400_000)]);
-        return run.step("after", () => "done");
-      });
-      expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
-    }),
+  it.each([500, 60_000])(
+    "lets a handler go on that was busy with something else for %i ms",
+    { tags: "slow" },
+    (ms) =>
+      withQueue({}, async (queue, cluster) => {
+        let runs = 0;
+        queue.work(async (_, run) => {
+          runs++;
+          await Promise.race([cluster.sleep(ms), run.sleep("limit", 86_400_000)]);
+          return run.step("after", () => "done");
+        });
+        expect([await queue.waitFor(await queue.add(1)), runs]).toEqual(["done", 1]);
+      }),
   );
 
-  it("wins a race in every run if it has won it once", () =>
+  it("wins a race in every run if it has won it once", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const winners: unknown[] = [];
       queue.work(async (_, run) => {
@@ -475,7 +508,8 @@ describe("a wait", () => {
       });
       await queue.waitFor(await queue.add(1));
       expect(winners).toEqual(["quick", "quick", "quick"]);
-    }));
+    }),
+  );
 });
 
 describe("a step log", () => {
@@ -499,7 +533,7 @@ describe("a step log", () => {
       expect(await queue.get(second.id)).toMatchObject({ attempt: 1, failures: 0 });
     }));
 
-  it("is removed with its job, even if that takes several writes", () =>
+  it("is removed with its job, even if that takes several writes", { tags: "slow" }, () =>
     withQueue({}, async (queue, cluster) => {
       const node = await cluster.client();
       queue.work((count, run) =>
@@ -514,7 +548,8 @@ describe("a step log", () => {
       await cluster.sleep(2_000);
       // The head, the timer, and the five entries of the worker.
       expect(await entriesOf(node, "jobs")).toBeLessThanOrEqual(7);
-    }));
+    }),
+  );
 });
 
 it("a job that sleeps in a wait which a later release has removed goes on when it is promoted", () =>

@@ -78,7 +78,9 @@ const anyFrame = fc.record({
 
 const someFrames = fc.array(anyFrame, { minLength: 1, maxLength: 6 });
 
-it("frames come out as they went in, in one call a turn, however the bytes are cut", async () => {
+it("frames come out as they went in, in one call a turn, however the bytes are cut", {
+  tags: "slow",
+}, async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ frames: someFrames, isSlow: fc.boolean() }), { maxLength: 4 }),
