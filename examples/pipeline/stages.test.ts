@@ -38,7 +38,7 @@ async function setUpBacklog() {
   return { cluster, source, payments, converter };
 }
 
-test("a crash of the converter loses no payment", { tags: "slow" }, async () => {
+test("a crash of the converter loses no payment", async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const payments = startSource(await cluster.addNode());
@@ -59,9 +59,7 @@ test("a crash of the converter loses no payment", { tags: "slow" }, async () => 
   expect([...booked]).toEqual([1, 2, 3, 4, 5]);
 });
 
-test("a deploy of the converter neither loses nor repeats a payment", {
-  tags: "slow",
-}, async () => {
+test("a deploy of the converter neither loses nor repeats a payment", async () => {
   const { cluster, payments, converter } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await untilPartlyBooked(cluster, booked);
@@ -70,16 +68,14 @@ test("a deploy of the converter neither loses nor repeats a payment", {
   expect(booked).toEqual(ids);
 });
 
-test("a source that closes first waits until its backlog is booked", { tags: "slow" }, async () => {
+test("a source that closes first waits until its backlog is booked", async () => {
   const { cluster, source } = await setUpBacklog();
   const booked = await addSlowLedger(cluster);
   await source.close();
   expect(booked).toEqual(ids);
 });
 
-test("a test cluster closes while payments wait for a missing ledger", {
-  tags: "slow",
-}, async () => {
+test("a test cluster closes while payments wait for a missing ledger", async () => {
   const { cluster } = await setUpBacklog();
   await cluster.advance(5_000);
   await expect(cluster.close()).resolves.toBeUndefined();
@@ -101,7 +97,7 @@ test("a node with all three stages books its backlog if it flushes before it clo
   expect(booked).toEqual(ids);
 });
 
-test("a crash of a source that reads an event log loses no payment", { tags: "slow" }, async () => {
+test("a crash of a source that reads an event log loses no payment", async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const log = await (await cluster.addNode()).open(PaymentLog);
@@ -118,9 +114,7 @@ test("a crash of a source that reads an event log loses no payment", { tags: "sl
   expect([...new Set(booked)]).toEqual(ids);
 });
 
-test("the second of two redundant sources completes what the first has begun", {
-  tags: "slow",
-}, async () => {
+test("the second of two redundant sources completes what the first has begun", async () => {
   const { cluster, source } = await setUpBacklog();
   const second = startSource(await cluster.addNode());
   for (const id of ids) await second.send(paymentOf(id));
