@@ -52,6 +52,23 @@ describe("a consumer", () => {
       );
     }));
 
+  it("has a consumer back at once whose right was renewed too late", () =>
+    inCluster(async (cluster) => {
+      const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
+      let lookUpMs = 0;
+      const allow = async (_: PeerInfo, now: number) => {
+        const ms = lookUpMs;
+        lookUpMs = 10;
+        await cluster.sleep(ms);
+        return { until: new Date(now + 3_000) };
+      };
+      const producer = n0.streams.produce(Text, { allow });
+      await n1.streams.consume(Text).when.subscribed();
+      lookUpMs = 5_000;
+      await cluster.within(5_000, producer.when.unsubscribed());
+      await cluster.within(1_000, producer.when.subscribed());
+    }));
+
   it("has its own predicate, independent of other consumers of the node", () =>
     inCluster(async (cluster) => {
       const [n0, n1, n2] = await Promise.all([

@@ -83,9 +83,10 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
       result.status === "fulfilled" ? result.value : [],
     );
     const until = Math.max(0, ...verdicts.map((verdict) => (verdict.ok ? verdict.value : 0)));
-    if (until > now) return { until: new Date(until) };
+    const failed = results.find((result) => result.status === "rejected");
+    if (until > now) return { until: new Date(until), ...(failed && { failure: failed.reason }) };
     // Evidence that could not be verified may be valid, so its error comes before any refusal.
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+    if (failed) throw failed.reason;
     for (const verdict of verdicts) if (!verdict.ok) throw verdict.error;
     return false;
   };

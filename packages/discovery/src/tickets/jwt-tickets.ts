@@ -143,13 +143,18 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
     const valid = results.flatMap(
       (result) => (result.status === "fulfilled" && result.value) || [],
     );
+    const failed = results.find((result) => result.status === "rejected");
     if (valid.length === 0) {
-      for (const result of results) if (result.status === "rejected") throw result.reason;
+      if (failed) throw failed.reason;
       return false;
     }
     const until = new Date(Math.max(...valid.map((each) => each.until.getTime())));
     const grants = valid.filter((each) => each.grants.length > 0 || each.limits !== undefined);
-    return grants.length === 0 ? { until } : { until, grants };
+    return {
+      until,
+      ...(grants.length > 0 && { grants }),
+      ...(failed && { failure: failed.reason }),
+    };
   };
   if (!(options.keys instanceof Uint8Array)) return rule;
   const warning =

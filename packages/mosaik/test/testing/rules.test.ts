@@ -135,3 +135,25 @@ test("renewals that hang do not keep a month from being skipped", async () => {
   expect(producer.online).toBe(true);
   expect(questions).toBeLessThan(20);
 });
+
+test.each<[string, PeerRule]>([
+  ["throws", () => Promise.reject(new Error("down"))],
+  [
+    "cannot verify a further ticket",
+    async (_, now) => ({ until: new Date(now + day), failure: new Error("down") }),
+  ],
+])("a node reports a problem for as long as its rule %s", async (_, failing) => {
+  const healthy: PeerRule = async () => true;
+  let rule = healthy;
+  let problems = (): string[] => [];
+  const { cluster } = await subscribeBehind((node) => {
+    problems = () => node.status.value.problems.map(({ name }) => name);
+    return (peer, now) => rule(peer, now);
+  });
+  rule = failing;
+  await cluster.advance(26_000);
+  expect(problems()).toEqual(["rule.failing"]);
+  rule = healthy;
+  await cluster.advance(26_000);
+  expect(problems()).toEqual([]);
+});

@@ -80,7 +80,9 @@ export class SubscribeRetry {
     const lasted = state.state === "subscribed" ? now - state.since : -1;
     if (lasted >= this.#retry.settledMs) this.#attempts = 0;
     const isOutdated = state.state === "trying" && state.isOutdated;
-    const isRare = isLasting(reason) && !isOutdated;
+    // A right may have ended only because its renewal was late, so the next attempt finds out.
+    const hasLostRight = reason === "not-allowed" && lasted >= 0;
+    const isRare = isLasting(reason) && !isOutdated && !hasLostRight;
     const waitMs = isRare
       ? jitter(this.#random, this.#retry.refusedMs, this.#retry.jitter)
       : this.#wait(reason, lasted >= 0);

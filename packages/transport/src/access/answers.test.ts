@@ -215,8 +215,25 @@ describe("the renewal of an answer", () => {
       await new Promise<void>((resolve) => void clock.after(20, resolve));
       return { until: new Date(now + 10) };
     };
-    await world.run(61_000);
-    expect(state.asked).toBe(5);
+    await world.run(70_000);
+    // Each of the four renewals is followed by one first question.
+    expect(state.asked).toBe(9);
+  });
+
+  it("ends the access with a no that comes after the timeout", async () => {
+    const { world, clock, state, allows } = await allowed(hang);
+    state.rule = () => new Promise((resolve) => void clock.after(11_000, () => resolve(false)));
+    await world.run(26_001);
+    expect(allows(peer())).toBe(false);
+  });
+
+  it("is overtaken by a first question if it hangs until the answer ends", async () => {
+    const brief: Rule<Entry> = async (_, now) => ({ until: new Date(now + 3_000) });
+    const { world, state, allows } = await allowed(hang, brief);
+    await world.run(2_000);
+    state.rule = brief;
+    await world.run(1_001);
+    expect(allows(peer())).toBe(true);
   });
 
   it("gives way to a first question if the answer was not used", async () => {

@@ -39,6 +39,8 @@ export interface Answer {
     readonly set: GrantSet;
     readonly limits: TicketLimits | undefined;
   }[];
+  /** Why one of the tickets could not be verified, although another is valid. */
+  readonly failure?: unknown;
   /** When the gate first saw that one of `tickets` was revoked, as monotonic time. */
   doubtedAt?: number;
 }
@@ -247,8 +249,8 @@ export class Answers {
       const wasAwaited = evaluation.kind === "first" || evaluation.isLate;
       if (wasAwaited || isAllowed !== wasAllowed) this.#init.answered();
     };
-    // If the peer changes during a renewal, a first question overtakes it. The renewal's answer then counts only
-    // until that question is answered, and its failure does not count at all.
+    // If the peer changes or its time ends during a renewal, a first question overtakes it. The renewal's answer
+    // then counts only until that question is answered, and its failure does not count at all.
     const succeed = (value: unknown): void => {
       const isNewest = standing.latest === evaluation || standing.answerAt === answerAt;
       if (isNewest) this.#accept(standing, evaluation, this.#read(question, value, log));
@@ -262,15 +264,23 @@ export class Answers {
       settle(() => fail(new MosaikError("UNAVAILABLE", message)));
     });
     decision.then(
-      (value) => settle(() => succeed(value)),
+      (value) => {
+        // A no counts even after the timeout, or a slow database could never remove a peer.
+        if (evaluation.pending === undefined && value === false) succeed(value);
+        else settle(() => succeed(value));
+      },
       (error) => settle(() => fail(error)),
     );
   }
 
-  #accept(standing: Standing, { at }: Evaluation, answer: Answer): void {
-    standing.answer = answer;
+  #accept(standing: Standing, { kind, at }: Evaluation, answer: Answer): void {
+    const { clock, watch } = this.#init;
+    // The end of an answer causes a first question. If that is too late as well, it must not cause another.
+    const isTooLate = kind === "first" && answer.until > 0 && answer.until <= clock.now();
+    standing.answer = isTooLate ? { ...answer, until: 0 } : answer;
     standing.answerAt = at;
-    this.#init.watch.answered(standing);
+    if (answer.failure === undefined) watch.answered(standing);
+    else watch.failed(standing, { peer: standing.question.peer, error: answer.failure });
   }
 
   #fail(standing: Standing, error: unknown, log: ErrorLogger): void {
@@ -289,10 +299,10 @@ export class Answers {
         "a rule about peers answered neither true, false nor `until` with a valid Date: the peer is refused";
       return this.#refuse(log, message, { peer, answer: typeof decision });
     }
-    // An answer that is over when it arrives is a no. Otherwise the rule would be asked again without a pause.
-    if (until <= this.#init.clock.now()) return { tickets, until: 0, grants: [] };
     try {
-      return { tickets, until, grants: grantsOf(decision as PeerDecision) }; // it has an end
+      const valid = decision as PeerDecision; // it has an end
+      const failure = typeof valid === "object" ? valid.failure : undefined;
+      return { tickets, until, grants: grantsOf(valid), failure };
     } catch (error) {
       const message = "a ticket has malformed grants or limits, so the peer is refused";
       return this.#refuse(log, message, { peer, error });
@@ -320,13 +330,14 @@ function dueEvaluation(
   // A peer that changes faster than the rule answers could otherwise delay a refusal forever.
   if (latest.pending !== undefined && latest.kind === "first") return undefined;
   if (hasChanged(question, standing.question)) return "first";
-  if (latest.pending !== undefined) return undefined;
 
   const isAllowed = now.wallMs < answer.until;
   const hasExpired = !isAllowed && latest.at.wallMs < answer.until;
+  if (hasExpired) return "first";
+  if (latest.pending !== undefined) return undefined;
   // A ticket that seemed to have expired may be valid after the clock was set back.
   const isSetBack = now.wallMs < latest.at.wallMs;
-  if (!standing.isAsynchronous || standing.isShownAgain || hasExpired || isSetBack)
+  if (!standing.isAsynchronous || standing.isShownAgain || isSetBack)
     return isAllowed ? "renewal" : "first";
   return elapsedMs(latest.at, now) >= renewalDelayMs(standing) ? "renewal" : undefined;
 }

@@ -9,7 +9,12 @@ import type { TicketLimits } from "./limits.ts";
  */
 export type PeerDecision =
   | boolean
-  | { readonly until: Date; readonly grants?: readonly TicketGrants[] };
+  | {
+      readonly until: Date;
+      readonly grants?: readonly TicketGrants[];
+      /** @internal Why a further ticket could not be verified. The node reports it, before the valid ticket ends. */
+      readonly failure?: unknown;
+    };
 
 /** The grants of one ticket. They end when that ticket expires or is revoked, even if the peer has other tickets. */
 export interface TicketGrants {
