@@ -6,8 +6,8 @@
  * @module
  */
 
-export type { ChangeStream } from "./change-stream.ts";
-export type { Clock, Timer } from "./clock.ts";
+export type { ChangeStream } from "./async/change-stream.ts";
+export { type Condition, condition, type Watch, WatchSource } from "./async/watch.ts";
 export { cborCodec } from "./codec/cbor.ts";
 export { type Codec, type CodecOption, jsonCodec, rawCodec } from "./codec/codec.ts";
 export { superjsonCodec } from "./codec/superjson.ts";
@@ -36,8 +36,10 @@ export {
   type StreamId,
   shortId,
   streamId,
-} from "./ids.ts";
-export type { Ed25519, Identity, StoredIdentity } from "./keys.ts";
+} from "./identity/ids.ts";
+export type { Ed25519, Identity, StoredIdentity } from "./identity/keys.ts";
+export { defineMessage, type MessageDefinition } from "./message.ts";
+export { type Random, seededRandom } from "./random.ts";
 export {
   createLogger,
   type LogFacts,
@@ -45,9 +47,8 @@ export {
   type LogLevel,
   type SwitchableLogger,
   silentLogger,
-} from "./log.ts";
-export type { LogDestination } from "./log-adapter.ts";
-export { defineMessage, type MessageDefinition } from "./message.ts";
+} from "./telemetry/log.ts";
+export type { LogDestination } from "./telemetry/log-adapter.ts";
 export {
   type Counter,
   defineMetric,
@@ -57,7 +58,6 @@ export {
   type MeterRegistry,
   type MeterScope,
   type Metric,
-} from "./meter.ts";
-export { type Random, seededRandom } from "./random.ts";
-export type { Span, SpanDescription, TraceContext, Tracer } from "./tracer.ts";
-export { type Condition, condition, type Watch, WatchSource } from "./watch.ts";
+} from "./telemetry/meter.ts";
+export type { Span, SpanDescription, TraceContext, Tracer } from "./telemetry/tracer.ts";
+export type { Clock, Timer } from "./time/clock.ts";

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { concatBytes, encodeUtf8 } from "./bytes.ts";
-import { encodeId } from "./ids.ts";
+import { encodeId } from "./identity/ids.ts";
 import { defineMessage, openSigned, signMessage } from "./message.ts";
 
 const Ping = defineMessage("ping", {

@@ -1,10 +1,10 @@
 import { concatBytes, encodeUtf8 } from "./bytes.ts";
 import { cborCodec } from "./codec/cbor.ts";
 import { fail, MosaikError, ok, type Result, type Schema } from "./error.ts";
-import { decodeId, encodeId, type PeerId } from "./ids.ts";
-import type { Ed25519, Identity } from "./keys.ts";
+import { decodeId, encodeId, type PeerId } from "./identity/ids.ts";
+import type { Ed25519, Identity } from "./identity/keys.ts";
 import { checkDefineArguments, type OptionNames } from "./options.ts";
-import { readValue } from "./read-value.ts";
+import { readValue } from "./values/read-value.ts";
 
 /**
  * A type of message between peers. It is encoded as canonical CBOR, and has a schema and a maximum

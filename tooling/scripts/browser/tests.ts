@@ -55,10 +55,10 @@ export const nodeTests: string[] = [
   "**/node_modules/**",
   "**/{node,libp2p}/**", // what only a process has
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
-  "packages/primitives/src/checking-schema.test.ts", // node:vm
+  "packages/primitives/src/values/checking-schema.test.ts", // node:vm
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
-  "packages/primitives/src/deadline.test.ts", // counts the listeners of a signal
-  "packages/primitives/src/watch.test.ts", // uncaught errors of the process
+  "packages/primitives/src/time/deadline.test.ts", // counts the listeners of a signal
+  "packages/primitives/src/async/watch.test.ts", // uncaught errors of the process
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it
   "packages/functions/test/native-streams.test.ts", // node:stream
 ];

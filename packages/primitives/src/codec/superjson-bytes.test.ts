@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import * as z from "zod";
 import { binaryValue } from "../../test/values.ts";
 import { concatBytes, encodeUtf8 } from "../bytes.ts";
-import { prepareValue } from "../prepare-value.ts";
+import { prepareValue } from "../values/prepare-value.ts";
 import { superjsonCodec, superjsonText } from "./superjson.ts";
 
 function decode<Value>(bytes: Uint8Array): Value {

@@ -6,12 +6,12 @@
  */
 
 import { ed25519 as curve } from "@noble/curves/ed25519.js";
-import type { Clock } from "../clock.ts";
-import type { Host } from "../host.ts";
-import { encodeId, isId, peerId } from "../ids.ts";
-import type { Ed25519 } from "../keys.ts";
-import type { ProcessFacts } from "../node-name.ts";
+import { encodeId, isId, peerId } from "../identity/ids.ts";
+import type { Ed25519 } from "../identity/keys.ts";
+import type { ProcessFacts } from "../identity/node-name.ts";
 import type { Random } from "../random.ts";
+import type { Host } from "../telemetry/host.ts";
+import type { Clock } from "../time/clock.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
 
 /**
@@ -20,7 +20,7 @@ import { pooledRandom, startTimer } from "./portable.ts";
  *
  * @internal
  */
-export { sha256 as systemSha256 } from "../ids.ts";
+export { sha256 as systemSha256 } from "../identity/ids.ts";
 
 // Verifies strictly by RFC 8032, as OpenSSL does: keys of small order and non-canonical numbers are
 // refused.

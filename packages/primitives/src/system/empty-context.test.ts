@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { expect, it } from "vitest";
-import { WatchSource } from "../watch.ts";
+import { WatchSource } from "../async/watch.ts";
 import { createDetach } from "./empty-context.ts";
 import { systemClock } from "./node.ts";
 

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
-import type { Detach } from "../detached.ts";
+import type { Detach } from "../async/detached.ts";
 import { MosaikError } from "../error.ts";
 
 /**

@@ -1,6 +1,7 @@
 // `monitorEventLoopDelay` of Node.js would not do: it knows neither virtual time nor when a delay has happened.
-import type { Clock } from "../clock.ts";
-import type { EventLoopWatch } from "../host.ts";
+
+import type { EventLoopWatch } from "../telemetry/host.ts";
+import type { Clock } from "../time/clock.ts";
 
 /** The time between two samples, in milliseconds. A stall may be measured as this much shorter than it was. */
 const sampleEveryMs = 250;

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeHex, encodeHex } from "../bytes.ts";
-import type { PeerId } from "../ids.ts";
+import type { PeerId } from "../identity/ids.ts";
 import { ed25519 as browser } from "./browser.ts";
 import { ed25519 as node } from "./node.ts";
 

@@ -17,17 +17,17 @@ import {
 import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
-import { setAsyncVariables } from "../async-variable.ts";
+import { setAsyncVariables } from "../async/async-variable.ts";
+import { detached, setDetach } from "../async/detached.ts";
+import { setRejectionFilter } from "../async/rejections.ts";
 import { setStructCompiler } from "../binary/struct-compiler.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
-import type { Clock } from "../clock.ts";
-import { detached, setDetach } from "../detached.ts";
-import type { Host } from "../host.ts";
-import { encodeId, isId, type PeerId, peerId } from "../ids.ts";
-import type { Ed25519 } from "../keys.ts";
-import type { ProcessFacts } from "../node-name.ts";
+import { encodeId, isId, type PeerId, peerId } from "../identity/ids.ts";
+import type { Ed25519 } from "../identity/keys.ts";
+import type { ProcessFacts } from "../identity/node-name.ts";
 import type { Random } from "../random.ts";
-import { setRejectionFilter } from "../rejections.ts";
+import type { Host } from "../telemetry/host.ts";
+import type { Clock } from "../time/clock.ts";
 import { createDetach, createStorage } from "./empty-context.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { generateStruct } from "./generated-struct.ts";

@@ -1,5 +1,5 @@
-import type { Timer } from "../clock.ts";
 import type { Random } from "../random.ts";
+import type { Timer } from "../time/clock.ts";
 
 /** Numbers that are drawn at a time: a call of the source costs as much as hundreds of them. */
 const poolWords = 1_024;

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 function run(code: string) {
   const source = `
     import { setImmediate, setTimeout } from "node:timers/promises";
-    import { interrupt } from "../rejections.ts";
+    import { interrupt } from "../async/rejections.ts";
     import "./node.ts";
     const controller = new AbortController();
     const { signal } = controller;

@@ -1,4 +1,4 @@
-import { isIgnoredRejection } from "../rejections.ts";
+import { isIgnoredRejection } from "../async/rejections.ts";
 
 /** Keeps the ignored rejections from ending the process. */
 export function filterRejections(): void {

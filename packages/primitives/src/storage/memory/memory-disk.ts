@@ -1,5 +1,5 @@
 import { MosaikError } from "../../error.ts";
-import type { Digest } from "../../ids.ts";
+import type { Digest } from "../../identity/ids.ts";
 import { checkOptions, type OptionNames } from "../../options.ts";
 import { type Random, seededRandom } from "../../random.ts";
 import type { Directory, OpenFile } from "../directory.ts";

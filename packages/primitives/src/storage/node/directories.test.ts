@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { digest } from "../../ids.ts";
+import { digest } from "../../identity/ids.ts";
 import type { Directory } from "../directory.ts";
 import { MemoryDisk } from "../memory/index.ts";
 import { unusable } from "./directories.ts";

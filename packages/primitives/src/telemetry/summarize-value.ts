@@ -1,0 +1,44 @@
+import { isBinary } from "../codec/binary.ts";
+
+/**
+ * Formats any value as text for people: JSON in which values that JSON cannot express are described,
+ * cut to `lengthMax` characters. Never throws.
+ */
+export function summarizeValue(value: unknown, lengthMax: number): string {
+  const errors = new Map<Error, object>();
+  function replace(this: Record<string, unknown>, key: string, part: unknown): unknown {
+    return describe(this[key], part, errors);
+  }
+  try {
+    return (JSON.stringify(value, replace) ?? String(value)).slice(0, lengthMax);
+  } catch {
+    return "(cannot be displayed)"; // a cycle, or a toJSON that throws
+  }
+}
+
+function describe(original: unknown, value: unknown, errors: Map<Error, object>): unknown {
+  // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
+  if (isBinary(original)) return { bytes: original.byteLength };
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "symbol" || typeof value === "function") return `(${typeof value})`;
+  if (value instanceof Map) return { map: [...value] };
+  if (value instanceof Set) return { set: [...value] };
+  if (!(value instanceof Error)) return value;
+  // An error that is met again must yield the same object, or JSON would not notice the cycle.
+  const described = errors.get(value) ?? { ...value, message: messagesOf(value) };
+  errors.set(value, described);
+  return described;
+}
+
+/** The most causes of an error that are shown. Causes can form a cycle. */
+const causesMax = 8;
+
+/** The message of an error with those of its causes, all of which JSON leaves out. */
+function messagesOf(error: Error): string {
+  const chain: unknown[] = [error];
+  for (let { cause } = error; cause !== undefined && chain.length <= causesMax; ) {
+    chain.push(cause instanceof Error || typeof cause !== "object" ? cause : "(object)");
+    cause = cause instanceof Error ? cause.cause : undefined;
+  }
+  return chain.map(String).join(", caused by ");
+}
