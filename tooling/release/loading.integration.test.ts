@@ -152,7 +152,7 @@ it("loads only what a client needs", { timeout }, async () => {
     /groups\/src\/(raft\/node|member\/group-node)\.ts/,
     /store\/src\/(server\/data-node\/data-node\.ts|engine\/(machine|store)\.ts|engine\/disk\/)/,
     /mosaik\/src\/(node|operations|opentelemetry|testing|zones)\//,
-    /transport\/src\/libp2p\/(circuits|lan|relay|webrtc|websockets)\.ts/,
+    /transport\/src\/libp2p\/(\w+\/)?(circuits|lan|relay|webrtc|websockets)\.ts/,
     /node_modules\/(@libp2p\/(circuit|noise|tls|websockets)|multicast-dns)/,
     /node_modules\/(@noble\/ciphers|@chainsafe\/as-[^/]+|@opentelemetry|@peculiar|jose|ws)\//,
   ];

@@ -1,9 +1,9 @@
 import { noise } from "@libp2p/noise";
 import { yamux } from "@libp2p/yamux";
-import { isLocal, isWebRtcDirect, isWebSocket } from "./addresses.ts";
-import { coalesced } from "./coalesce.ts";
+import { isLocal, isWebRtcDirect, isWebSocket } from "./addressing/addresses.ts";
+import { coalesced } from "./connecting/coalesce.ts";
 import type { AddressFilter, Platform } from "./node.ts";
-import { safeWebSockets } from "./websockets.ts";
+import { safeWebSockets } from "./sockets/websockets.ts";
 
 /** The platform of browsers and workers: WebSockets, encrypted with noise. */
 export const browserPlatform: Platform = {

@@ -6,7 +6,7 @@
  */
 
 import type { TransportFactory } from "../transport.ts";
-import { settingsFor } from "./exposure.ts";
+import { settingsFor } from "./addressing/exposure.ts";
 import { usesMdns } from "./internal.ts";
 import { type Libp2pTransportOptions, readOptions } from "./options.ts";
 

@@ -6,7 +6,7 @@
 
 import type { Libp2pTransportOptions } from "./options.ts";
 
-export { isServiceName, parseAddress } from "./addresses.ts";
+export { isServiceName, parseAddress } from "./addressing/addresses.ts";
 
 /** True if a transport with these options looks for other nodes by mDNS. In a browser it never does. */
 export function usesMdns(options: Libp2pTransportOptions, hasSeeds: boolean): boolean {

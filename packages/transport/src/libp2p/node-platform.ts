@@ -1,16 +1,16 @@
 import { tcp } from "@libp2p/tcp";
-import { isWebSocket } from "./addresses.ts";
-import { loadedOnUse } from "./coalesce.ts";
-import { dnsNames } from "./names.ts";
+import { isWebSocket } from "./addressing/addresses.ts";
+import { dnsNames } from "./addressing/names.ts";
+import { ownHosts } from "./addressing/own-hosts.ts";
+import { loadedOnUse } from "./connecting/coalesce.ts";
+import { socketTls } from "./connecting/tls.ts";
 import type { Platform } from "./node.ts";
-import { ownHosts } from "./own-hosts.ts";
-import { withOwnPorts } from "./own-ports.ts";
-import { sharedPortOf, withSharedPorts } from "./shared-ports.ts";
-import { withoutSilentSockets } from "./silent-sockets.ts";
-import { socketTls } from "./tls.ts";
-import { Tunnelling } from "./tunnelling.ts";
-import { checkWebSocketMasking } from "./websocket-masking.ts";
-import { webSocketsOnDial } from "./websockets-on-dial.ts";
+import { Tunnelling } from "./relays/tunnelling.ts";
+import { withOwnPorts } from "./sockets/own-ports.ts";
+import { sharedPortOf, withSharedPorts } from "./sockets/shared-ports.ts";
+import { withoutSilentSockets } from "./sockets/silent-sockets.ts";
+import { checkWebSocketMasking } from "./sockets/websocket-masking.ts";
+import { webSocketsOnDial } from "./sockets/websockets-on-dial.ts";
 import { socketYamux } from "./yamux/muxer.ts";
 
 /** False in Bun and Deno: they refuse the certificates of libp2p, so their connections use noise. */
@@ -25,7 +25,7 @@ async function loadNoise() {
 /** Only listeners use the package `ws`. It is not checked in Bun, which has its own version without a `Sender`. */
 async function loadListeningWebSockets() {
   if (!("bun" in process.versions)) await checkWebSocketMasking();
-  return (await import("./websockets.ts")).safeWebSockets;
+  return (await import("./sockets/websockets.ts")).safeWebSockets;
 }
 
 const socketTcp = tcp({ inboundSocketInactivityTimeout: 0, outboundSocketInactivityTimeout: 0 });
@@ -49,11 +49,11 @@ export const nodePlatform: Platform = {
   encrypters: () => [...(isNode ? [socketTls()] : []), loadedOnUse("/noise", loadNoise)],
   muxer: (limits) => socketYamux(limits),
   discovery: async (init) => {
-    const { LanDiscovery } = await import("./lan.ts");
+    const { LanDiscovery } = await import("./addressing/lan.ts");
     return new LanDiscovery(init);
   },
   createRelay: async (init) => {
-    const { Relay } = await import("./relay.ts");
+    const { Relay } = await import("./relays/relay.ts");
     return new Relay(init);
   },
   tunnelling: (init) => new Tunnelling(init),

@@ -12,8 +12,8 @@ import { createLibp2p, type Libp2p, type Libp2pInit } from "libp2p";
 import { HalfOpen } from "../connections/half-open.ts";
 import type { ReachabilityInit } from "../connections/reachability.ts";
 import type { AddressNames, ReachabilityWatch } from "../transport.ts";
+import type { LanDiscoveryInit } from "./addressing/lan.ts";
 import type { LibComponents } from "./components.ts";
-import type { LanDiscoveryInit } from "./lan.ts";
 import { libp2pLoggers } from "./log.ts";
 import {
   handshakeTimeoutMs,
@@ -22,8 +22,8 @@ import {
   writeBufferBytesMax,
 } from "./options.ts";
 import { privateFields } from "./private-fields.ts";
-import type { Relay, RelayInit } from "./relay.ts";
-import type { Tunnelling, TunnellingInit } from "./tunnelling.ts";
+import type { Relay, RelayInit } from "./relays/relay.ts";
+import type { Tunnelling, TunnellingInit } from "./relays/tunnelling.ts";
 
 /** A libp2p node, as far as it is used here. */
 export interface LibNode {

@@ -5,7 +5,7 @@ import {
   hideOptions,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { parseAddress, parseListenAddress } from "./addresses.ts";
+import { parseAddress, parseListenAddress } from "./addressing/addresses.ts";
 
 /** Options of `libp2pTransport()`. */
 export interface Libp2pTransportOptions {

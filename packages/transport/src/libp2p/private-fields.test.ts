@@ -2,10 +2,10 @@ import { createServer } from "node:net";
 import type { Connection, Transport } from "@libp2p/interface";
 import { silentLogger } from "@mosaik/primitives";
 import { expect, test } from "vitest";
-import { limitBeforeAdmission } from "./before-admission.ts";
-import { withOwnPorts } from "./own-ports.ts";
-import { withoutSilentSockets } from "./silent-sockets.ts";
-import { protectListener } from "./websockets.ts";
+import { limitBeforeAdmission } from "./connecting/before-admission.ts";
+import { withOwnPorts } from "./sockets/own-ports.ts";
+import { withoutSilentSockets } from "./sockets/silent-sockets.ts";
+import { protectListener } from "./sockets/websockets.ts";
 
 const bare = (): Transport => ({ createListener: () => ({}) }) as never;
 

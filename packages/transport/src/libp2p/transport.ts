@@ -23,17 +23,17 @@ import {
   loopbackLast,
   parseAddress,
   withoutPeer,
-} from "./addresses.ts";
-import { orderAddresses } from "./announced-addresses.ts";
-import { limitBeforeAdmission } from "./before-admission.ts";
-import { Libp2pConnection } from "./connection.ts";
-import { dialFirst, listenFailure, routesTo } from "./dial.ts";
+} from "./addressing/addresses.ts";
+import { orderAddresses } from "./addressing/announced-addresses.ts";
+import { limitBeforeAdmission } from "./connecting/before-admission.ts";
+import { Libp2pConnection } from "./connecting/connection.ts";
+import { dialFirst, listenFailure, routesTo } from "./connecting/dial.ts";
 import { type AddressFilter, createLibp2pNode, type LibNode, type Platform } from "./node.ts";
 import { addressRefreshMs, type Libp2pSettings, unusedConnectionMs } from "./options.ts";
 import { fromLibPeer, privateKeyOf, toLibPeer } from "./peers.ts";
-import { Relaying } from "./relaying.ts";
-import type { Tunnelling } from "./tunnelling.ts";
-import { WebRtcDirect } from "./webrtc-direct.ts";
+import { Relaying } from "./relays/relaying.ts";
+import type { Tunnelling } from "./relays/tunnelling.ts";
+import { WebRtcDirect } from "./sockets/webrtc-direct.ts";
 
 /** Creates a transport with a libp2p node of its own. */
 export async function createLibp2pTransport(

@@ -3,7 +3,7 @@ import { networkId, silentLogger } from "@mosaik/primitives";
 import { systemClock as clock, systemRandom as random } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { LanDiscovery, type LanDiscoveryInit } from "../../src/libp2p/lan.ts";
+import { LanDiscovery, type LanDiscoveryInit } from "../../src/libp2p/addressing/lan.ts";
 
 const isOnLan = Object.values(networkInterfaces())
   .flatMap((addresses) => addresses ?? [])

@@ -1,7 +1,7 @@
 import { request } from "node:http";
 import { expect, it } from "vitest";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
-import { mayConnect } from "../../src/libp2p/websockets.ts";
+import { mayConnect } from "../../src/libp2p/sockets/websockets.ts";
 import { createEchoNode } from "./echo.ts";
 
 /** The status with which a node answers a WebSocket of a page. */

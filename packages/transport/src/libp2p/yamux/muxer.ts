@@ -10,8 +10,8 @@ import { yamux } from "@libp2p/yamux";
 import { countRead, systemClock } from "@mosaik/primitives/system";
 import type { Uint8ArrayList } from "uint8arraylist";
 import { freeRead } from "../../read-buffers.ts";
+import { tlsSocketOf } from "../connecting/tls.ts";
 import type { MuxerLimits } from "../node.ts";
-import { tlsSocketOf } from "../tls.ts";
 import {
   BacklogLimit,
   flags,

@@ -1,6 +1,6 @@
 import { AbstractStream, type AbstractStreamInit, type SendResult } from "@libp2p/utils";
 import type { Uint8ArrayList } from "uint8arraylist";
-import type { DirectStream } from "../connection.ts";
+import type { DirectStream } from "../connecting/connection.ts";
 import {
   dataBytesMax,
   flags,

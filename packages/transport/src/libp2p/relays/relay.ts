@@ -5,11 +5,11 @@ import {
 } from "@libp2p/circuit-relay-v2";
 import type { PeerId as LibPeerId, Startable, Stream, StreamHandler } from "@libp2p/interface";
 import type { Clock, Meter, PeerId, Timer } from "@mosaik/primitives";
-import { transportMetrics } from "../metrics.ts";
-import { directFirst, type LibComponents } from "./components.ts";
-import { type RelaySettings, relayPeriodMs } from "./options.ts";
-import { fromLibPeer } from "./peers.ts";
-import { privateFields } from "./private-fields.ts";
+import { transportMetrics } from "../../metrics.ts";
+import { directFirst, type LibComponents } from "../components.ts";
+import { type RelaySettings, relayPeriodMs } from "../options.ts";
+import { fromLibPeer } from "../peers.ts";
+import { privateFields } from "../private-fields.ts";
 
 /** The statistics of a relay. */
 export interface RelayCounts {

@@ -1,7 +1,7 @@
 import type { ConnectionEncrypter, MessageStream, SecuredConnection } from "@libp2p/interface";
 import { concatBytes, microtasks, OncePerTurn } from "@mosaik/primitives/internal";
 import type { Uint8ArrayList } from "uint8arraylist";
-import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax, pieceBytesMax } from "./options.ts";
+import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax, pieceBytesMax } from "../options.ts";
 
 /**
  * Wraps an encrypter factory so that frames that the muxer writes within one turn are encrypted and sent

@@ -1,9 +1,9 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { type DialRace, raceDials } from "../dial-race.ts";
-import { type FailedDial, formatAddress, unreachable } from "../failed-dials.ts";
-import type { DialTarget } from "../transport.ts";
-import { circuitOf, parseAddress, withoutPeer } from "./addresses.ts";
-import { toLibPeer } from "./peers.ts";
+import { type DialRace, raceDials } from "../../dial-race.ts";
+import { type FailedDial, formatAddress, unreachable } from "../../failed-dials.ts";
+import type { DialTarget } from "../../transport.ts";
+import { circuitOf, parseAddress, withoutPeer } from "../addressing/addresses.ts";
+import { toLibPeer } from "../peers.ts";
 
 /**
  * Races the dials of libp2p, and explains their failures. Only the signal limits their time.

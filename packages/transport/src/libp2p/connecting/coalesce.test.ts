@@ -4,8 +4,8 @@ import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
 import fc from "fast-check";
 import { Uint8ArrayList } from "uint8arraylist";
 import { describe, expect, it } from "vitest";
+import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax } from "../options.ts";
 import { coalesceWrites, WindowUpdates, WriteQueue } from "./coalesce.ts";
-import { heldWindowBytesMax, heldWindowsMax, joinedBytesMax } from "./options.ts";
 
 /** A stream that keeps what is sent, with room for so many bytes until it is emptied. */
 class Sink extends AbstractMessageStream {

@@ -33,9 +33,9 @@ import {
   UTCTime,
 } from "asn1js";
 import type { Uint8ArrayList } from "uint8arraylist";
+import { certificateBytesMax } from "../options.ts";
+import { privateFields } from "../private-fields.ts";
 import { coalesceWrites } from "./coalesce.ts";
-import { certificateBytesMax } from "./options.ts";
-import { privateFields } from "./private-fields.ts";
 
 /**
  * TLS 1.3 as libp2p specifies it. On a TCP socket, the TLS of Node.js reads and writes directly,

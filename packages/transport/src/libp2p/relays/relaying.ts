@@ -1,12 +1,12 @@
 import type { Connection as LibConnection, PeerId as LibPeerId } from "@libp2p/interface";
 import { type Clock, type Logger, type Meter, MosaikError, type Random } from "@mosaik/primitives";
-import type { Diagnostics } from "../diagnostics/diagnostics.ts";
-import { RelaySection } from "../diagnostics/sections.ts";
-import { pathOf, type RelayControl, type TransportListener } from "../transport.ts";
-import type { Circuit } from "./addresses.ts";
+import type { Diagnostics } from "../../diagnostics/diagnostics.ts";
+import { RelaySection } from "../../diagnostics/sections.ts";
+import { pathOf, type RelayControl, type TransportListener } from "../../transport.ts";
+import type { Circuit } from "../addressing/addresses.ts";
+import type { LibNode } from "../node.ts";
+import { type Libp2pSettings, type RelaySettings, relayOnDemand } from "../options.ts";
 import type { Circuits } from "./circuits.ts";
-import type { LibNode } from "./node.ts";
-import { type Libp2pSettings, type RelaySettings, relayOnDemand } from "./options.ts";
 import type { Relay, RelayInit } from "./relay.ts";
 import { Reservations } from "./reservations.ts";
 

@@ -2,8 +2,8 @@ import { createSocket, type RemoteInfo } from "node:dgram";
 import type { Clock, Logger, NetworkId, Random, Timer } from "@mosaik/primitives";
 import { backoffMs, every } from "@mosaik/primitives/internal";
 import multicastDns from "multicast-dns";
+import { lanAddressesMax, lanInterfacesMs, lanQueryBackoff } from "../options.ts";
 import { isLocal, isLocalAddress } from "./addresses.ts";
-import { lanAddressesMax, lanInterfacesMs, lanQueryBackoff } from "./options.ts";
 import { ownHosts } from "./own-hosts.ts";
 
 /** Options of {@link LanDiscovery}. */

@@ -1,6 +1,6 @@
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
-import { dialStaggerMs } from "../config.ts";
+import { dialStaggerMs } from "../../config.ts";
 import { dialFirst, routesTo } from "./dial.ts";
 
 /** How an address behaves: after so many milliseconds it answers, or fails with an error. */

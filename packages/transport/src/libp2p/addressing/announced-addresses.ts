@@ -1,6 +1,6 @@
-import { announcedAddressesMax } from "../config.ts";
+import { announcedAddressesMax } from "../../config.ts";
+import type { Libp2pSettings } from "../options.ts";
 import { isSameHost, loopbackLast, withoutDoubles } from "./addresses.ts";
-import type { Libp2pSettings } from "./options.ts";
 
 /** Everything that a node could announce. */
 export interface AddressSources extends Pick<Libp2pSettings, "listen" | "announce"> {

@@ -1,7 +1,7 @@
 import { start, stop, type Transport, type Upgrader } from "@libp2p/interface";
 import { MosaikError } from "@mosaik/primitives";
-import type { LibNode } from "./node.ts";
-import type { Libp2pSettings, WebRtc } from "./options.ts";
+import type { LibNode } from "../node.ts";
+import type { Libp2pSettings, WebRtc } from "../options.ts";
 
 type Upgrades = Pick<Upgrader, "createInboundAbortSignal">;
 

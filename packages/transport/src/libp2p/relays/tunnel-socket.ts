@@ -9,9 +9,9 @@ import {
   type TunnelListener,
   type TunnelMessage,
   tunnelLimits,
-} from "../connections/tunnels.ts";
-import type { CloseReason } from "../protocol.ts";
-import { writeBufferBytesMax } from "./options.ts";
+} from "../../connections/tunnels.ts";
+import type { CloseReason } from "../../protocol.ts";
+import { writeBufferBytesMax } from "../options.ts";
 
 const { chunkBytesMax, windowBytes } = tunnelLimits;
 

@@ -8,17 +8,17 @@ import {
   TunnelServer,
   type TunnelServerInit,
   tunnelLimits,
-} from "../connections/tunnels.ts";
+} from "../../connections/tunnels.ts";
 import {
   type DialTarget,
   pathOf,
   type ReachabilityPorts,
   type TransportContext,
-} from "../transport.ts";
-import { isSameHost } from "./addresses.ts";
-import type { LibComponents } from "./components.ts";
-import { type Libp2pSettings, relayOnDemand } from "./options.ts";
-import { toLibPeer } from "./peers.ts";
+} from "../../transport.ts";
+import { isSameHost } from "../addressing/addresses.ts";
+import type { LibComponents } from "../components.ts";
+import { type Libp2pSettings, relayOnDemand } from "../options.ts";
+import { toLibPeer } from "../peers.ts";
 import { TunnelSocket } from "./tunnel-socket.ts";
 
 /** Options of {@link Tunnelling}. */

@@ -11,19 +11,19 @@ import { peerIdFromString } from "@libp2p/peer-id";
 import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import { multiaddr } from "@multiformats/multiaddr";
-import type { DialTarget } from "../transport.ts";
-import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "./addresses.ts";
-import { directFirst, replacing } from "./components.ts";
-import type { LibNode } from "./node.ts";
-import type { WebRtcTransports } from "./options.ts";
+import type { DialTarget } from "../../transport.ts";
+import { type Circuit, isWebSocket, loopbackLast, withoutPeer } from "../addressing/addresses.ts";
+import { directFirst, replacing } from "../components.ts";
+import type { LibNode } from "../node.ts";
+import type { WebRtcTransports } from "../options.ts";
 import {
   relayAddressesMax,
   relayedLingerMs,
   webRtcHangsMs,
   webRtcLookMs,
   webRtcTimeoutMs,
-} from "./options.ts";
-import { fromLibPeer } from "./peers.ts";
+} from "../options.ts";
+import { fromLibPeer } from "../peers.ts";
 
 /** Options of {@link Circuits}. */
 export interface CircuitsInit {

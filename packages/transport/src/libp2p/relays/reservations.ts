@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random, Timer } from "@mosaik/primitives";
 import { backoffMs } from "@mosaik/primitives/internal";
-import { knownRelaysMax, relaysMax, reservationBackoff } from "./options.ts";
+import { knownRelaysMax, relaysMax, reservationBackoff } from "../options.ts";
 
 /** A connection to a peer that may be a relay. */
 export interface RelayCandidate {

@@ -8,11 +8,11 @@ import {
   type ConnectionPath,
   type ProtocolTraits,
   pathOf,
-} from "../transport.ts";
-import { withoutPeer } from "./addresses.ts";
+} from "../../transport.ts";
+import { withoutPeer } from "../addressing/addresses.ts";
+import { channelEndTimeoutMs, connectionCloseTimeoutMs } from "../options.ts";
 import { WriteQueue } from "./coalesce.ts";
 import { openFailure } from "./dial.ts";
-import { channelEndTimeoutMs, connectionCloseTimeoutMs } from "./options.ts";
 
 /** Options of a {@link Libp2pConnection}. */
 export interface Libp2pConnectionInit {

@@ -1,6 +1,6 @@
 import type { ListenOptions, Server } from "node:net";
 import type { Listener, Transport } from "@libp2p/interface";
-import { privateFields } from "./private-fields.ts";
+import { privateFields } from "../private-fields.ts";
 
 /**
  * Makes a transport listen on ports that it shares with no other process. Otherwise the workers of

@@ -3,6 +3,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { ed25519 } from "@mosaik/primitives/system";
 import fc from "fast-check";
 import { describe, expect, it, test } from "vitest";
+import { fromLibPeer, privateKeyOf, toLibPeer } from "../peers.ts";
 import {
   circuitOf,
   hostNameOf,
@@ -15,7 +16,6 @@ import {
   parseListenAddress,
   withoutPeer,
 } from "./addresses.ts";
-import { fromLibPeer, privateKeyOf, toLibPeer } from "./peers.ts";
 
 const peer = "12D3KooWQK2qQwm4mwbKgRVJfYuDbCYHCaq1HfVVBbFdgmqgFsN9";
 

@@ -3,8 +3,8 @@ import type { Server } from "node:net";
 import type { Listener, MultiaddrConnection, Transport, Upgrader } from "@libp2p/interface";
 import { type WebSocketsComponents, webSockets } from "@libp2p/websockets";
 import type { Logger } from "@mosaik/primitives";
-import { handshakeTimeoutMs, type Libp2pSettings, webSocketMessageBytesMax } from "./options.ts";
-import { privateFields } from "./private-fields.ts";
+import { handshakeTimeoutMs, type Libp2pSettings, webSocketMessageBytesMax } from "../options.ts";
+import { privateFields } from "../private-fields.ts";
 
 /**
  * libp2p's WebSockets with limits and cleanup. Without them, an invalid frame from a peer crashes

@@ -1,6 +1,6 @@
 import type { Connection, Stream } from "@libp2p/interface";
-import { channelsBeforeAdmissionMax, receivedBeforeAdmissionMax } from "./options.ts";
-import { privateFields } from "./private-fields.ts";
+import { channelsBeforeAdmissionMax, receivedBeforeAdmissionMax } from "../options.ts";
+import { privateFields } from "../private-fields.ts";
 
 /** Fields of libp2p's connection that its types do not show. */
 interface ConnectionFields {

@@ -1,8 +1,8 @@
 import { lookup, resolveSrv } from "node:dns/promises";
-import { unreachable } from "../failed-dials.ts";
-import type { AddressNames } from "../transport.ts";
+import { unreachable } from "../../failed-dials.ts";
+import type { AddressNames } from "../../transport.ts";
+import { dialReason } from "../connecting/dial.ts";
 import { hostNameOf, isServiceName } from "./addresses.ts";
-import { dialReason } from "./dial.ts";
 
 /** Resolves names as other programs of this machine do (A, AAAA, `/etc/hosts`), and services by their SRV records. */
 export const dnsNames: AddressNames = {

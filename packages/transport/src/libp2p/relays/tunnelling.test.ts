@@ -1,8 +1,8 @@
 import { sleep } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import { expect, test, vi } from "vitest";
-import type { DialTarget } from "../transport.ts";
-import { readOptions } from "./options.ts";
+import type { DialTarget } from "../../transport.ts";
+import { readOptions } from "../options.ts";
 import { Tunnelling, type TunnellingInit } from "./tunnelling.ts";
 
 test.each([

@@ -1,8 +1,8 @@
 import { type Transport, transportSymbol } from "@libp2p/interface";
 import type { WebSocketsComponents } from "@libp2p/websockets";
 import type { Logger } from "@mosaik/primitives";
-import { circuitOf, isWebSocket } from "./addresses.ts";
-import type { Libp2pSettings } from "./options.ts";
+import { circuitOf, isWebSocket } from "../addressing/addresses.ts";
+import type { Libp2pSettings } from "../options.ts";
 
 /**
  * The WebSocket transport for a node that does not listen on WebSockets. It is loaded on the first

@@ -1,8 +1,8 @@
 import { MosaikError } from "@mosaik/primitives";
-import { formatAddress } from "../failed-dials.ts";
-import type { TransportContext } from "../transport.ts";
+import { formatAddress } from "../../failed-dials.ts";
+import type { TransportContext } from "../../transport.ts";
+import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from "../options.ts";
 import { isLocalAddress } from "./addresses.ts";
-import { type Libp2pSettings, type Libp2pTransportOptions, readOptions } from "./options.ts";
 
 /**
  * Decides who can reach a node. Anyone who reaches a node without a secret or an `admit` rule can

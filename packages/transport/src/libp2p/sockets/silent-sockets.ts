@@ -1,8 +1,8 @@
 import type { Server, Socket } from "node:net";
 import type { Listener, Transport } from "@libp2p/interface";
-import { HalfOpen } from "../connections/half-open.ts";
-import { handshakeTimeoutMs } from "./options.ts";
-import { privateFields } from "./private-fields.ts";
+import { HalfOpen } from "../../connections/half-open.ts";
+import { handshakeTimeoutMs } from "../options.ts";
+import { privateFields } from "../private-fields.ts";
 
 /**
  * Makes a TCP transport accept an inbound connection only when its first bytes arrive. Until then

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import type { Connection, Transport } from "@libp2p/interface";
-import { privateFields } from "./private-fields.ts";
+import { privateFields } from "../private-fields.ts";
 
 type Dial = Transport["dial"];
 type Upgrader = Parameters<Dial>[1]["upgrader"];
