@@ -11,7 +11,7 @@ import type { RawDefinition } from "./machine/machine-definition.ts";
 import { VersionCommand } from "./machine/machine-versions.ts";
 import type { NamedCall } from "./machine/named-call.ts";
 import type { AnyMember, JoinedGroup } from "./member/joined-group.ts";
-import { answerOperator, queryNamesOf } from "./member/operator-query.ts";
+import { answerOperator, queryNamesOf } from "./member/operator/operator-query.ts";
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { type GroupSettings, settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";

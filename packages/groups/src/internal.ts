@@ -28,8 +28,8 @@ export { hashState } from "./machine/plain-state/hash.ts";
 export { UnsupportedValueError } from "./machine/plain-state/values.ts";
 export { defineRawMachine, type RawMachine } from "./machine/raw-machine.ts";
 export type { StateMachine } from "./machine/state-machine.ts";
-export { failureDomainOf } from "./member/failure-domains.ts";
-export { groupsMetrics } from "./member/metrics.ts";
+export { failureDomainOf } from "./member/membership/failure-domains.ts";
+export { groupsMetrics } from "./member/monitoring/metrics.ts";
 export { writerOf } from "./peers/frames.ts";
 export {
   GroupAlarmRaised,

@@ -19,7 +19,7 @@ import type { Group, Groups, JoinOptions, MemberWiring, Participation } from "./
 import type { MachineDefinition, RawDefinition } from "./machine/machine-definition.ts";
 import { checkOutlines, outlinesOf } from "./machine/outline.ts";
 import { cannotContinue } from "./machine/signature.ts";
-import type { UntypedGroup } from "./member/group-handle.ts";
+import type { UntypedGroup } from "./member/handle/group-handle.ts";
 import type { JoinedGroup } from "./member/joined-group.ts";
 import { HelloAcceptor } from "./peers/hello-acceptor.ts";
 import { foundersMax, type RaftLimits, raftLimits, settingsProblem } from "./raft/limits.ts";

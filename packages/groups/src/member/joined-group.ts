@@ -20,13 +20,18 @@ import type { OpenMachine } from "../replica/machine-folder.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
-import type { Predecessor } from "./departure.ts";
 import type { GroupNode } from "./group-node.ts";
-import { GroupProblems } from "./group-problems.ts";
-import { type Conflict, decideMove, type SwitchingMember } from "./instances.ts";
+import { SharedQueries } from "./handle/shared-queries.ts";
 import type { MemberListener } from "./member-init.ts";
-import { SharedQueries } from "./shared-queries.ts";
-import { countStorageError, groupMeter, removeMetrics, reportChanges } from "./status.ts";
+import type { Predecessor } from "./membership/departure.ts";
+import { type Conflict, decideMove, type SwitchingMember } from "./membership/instances.ts";
+import { GroupProblems } from "./monitoring/group-problems.ts";
+import {
+  countStorageError,
+  groupMeter,
+  removeMetrics,
+  reportChanges,
+} from "./monitoring/status.ts";
 
 /** A member with any state machine. */
 // biome-ignore lint/suspicious/noExplicitAny: the machine's type follows from the group's id

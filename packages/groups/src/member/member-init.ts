@@ -5,8 +5,8 @@ import type { GroupIdentity } from "../group-key.ts";
 import type { GroupPolicy } from "../machine/machine-definition.ts";
 import type { MemberId } from "../raft/membership.ts";
 import type { StoredMachine } from "../replica/stored-state.ts";
-import type { Predecessor } from "./departure.ts";
-import type { Conflict } from "./instances.ts";
+import type { Predecessor } from "./membership/departure.ts";
+import type { Conflict } from "./membership/instances.ts";
 import type { RaftNodeInit } from "./raft-driver.ts";
 
 /** The options and the open storage of a member. Its parts share them. */

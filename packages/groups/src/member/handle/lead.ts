@@ -1,0 +1,99 @@
+import { MosaikError } from "@mosaik/primitives";
+import {
+  backoffMs,
+  detached,
+  interrupt,
+  onAbort,
+  sleep,
+  waitAtMost,
+} from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { leadBackoff, leadStopMs } from "../../config.ts";
+import type { Group, GroupLeadership } from "../../groups.ts";
+import { LeadFailures } from "./lead-failures.ts";
+
+interface LeadInit<Value> {
+  readonly context: Pick<ServiceContext, "clock" | "random" | "log" | "lifecycle" | "diagnostics">;
+  readonly group: Pick<Group, "id" | "overview" | "when" | "transferLeadership">;
+  readonly machineName: string;
+  readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
+  readonly onFailure: (() => void) | undefined;
+  /** Makes a controller abort when the caller gives up or the group closes. */
+  readonly link: (stop: AbortController) => Disposable;
+}
+
+/** Runs a function whenever this member leads, as {@link Group.lead} describes. */
+export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
+  const { context, group } = init;
+  const stop = new AbortController();
+  const { signal } = stop;
+  const ended = Promise.withResolvers<void>();
+  using throws = new LeadFailures(context, init.machineName, group.id);
+  using _linked = init.link(stop);
+  using _work = context.lifecycle.addWork((withinMs) => {
+    stop.abort(new MosaikError("CLOSED", "the node is closing"));
+    return waitAtMost(context.clock, Math.min(withinMs, leadStopMs), ended.promise);
+  });
+  try {
+    for (;;) {
+      await group.when.isLeader({ signal });
+      const outcome = await leadTerm(init, throws, signal);
+      if (outcome !== "interrupted") return outcome.value;
+    }
+  } finally {
+    ended.resolve();
+  }
+}
+
+/** Calls the function until it returns or the present leadership ends. */
+async function leadTerm<Value>(
+  { context, group, run, onFailure }: LeadInit<Value>,
+  throws: LeadFailures,
+  signal: AbortSignal,
+): Promise<{ readonly value: Value } | "interrupted"> {
+  const { clock, random, log } = context;
+  const { isLeader, term, instance } = group.overview.value;
+  if (!isLeader) return "interrupted";
+  const leadership = new AbortController();
+  using _aborting = onAbort(signal, (reason) => leadership.abort(reason));
+  using _watching = group.overview.subscribe((now) => {
+    if (!now.isLeader || now.term !== term || now.instance !== instance) leadership.abort();
+  });
+  throws.beginTerm();
+  for (let failures = 1; !leadership.signal.aborted; failures++) {
+    const attempt = new AbortController();
+    using _ending = onAbort(leadership.signal, (cause) =>
+      // The cause may be an error of the application, whose rejections must not be ignored.
+      interrupt(attempt, new MosaikError("CLOSED", "the leadership has ended", { cause })),
+    );
+    let givesWay = false;
+    try {
+      const value = await detached(() => run({ signal: attempt.signal, token: term }));
+      // A function that returns because the leadership has ended has not finished its work.
+      return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
+    } catch (error) {
+      if (!isAbortOf(attempt.signal, error) && !isAbortOf(signal, error))
+        log.error("the function of lead() failed", { group: group.id, term, failures, error });
+      if (!leadership.signal.aborted) givesWay = throws.record(error) === "give-way";
+    } finally {
+      // What the run has left behind must not overlap with the next run.
+      interrupt(attempt, new MosaikError("CLOSED", "the function has ended"));
+    }
+    if (!leadership.signal.aborted) onFailure?.();
+    if (givesWay) {
+      log.warn("this leader tries to hand over, because lead() keeps failing", { group: group.id });
+      await group.transferLeadership(undefined, { signal: leadership.signal }).catch((error) => {
+        if (!leadership.signal.aborted)
+          log.warn("no voter has taken over", { group: group.id, error });
+      });
+    }
+    const pauseMs = backoffMs(leadBackoff, failures, random);
+    await sleep(clock, pauseMs, leadership.signal).catch(() => {}); // the loop sees the abort
+  }
+  return "interrupted";
+}
+
+/** True if an error only reports an abort. Node.js wraps the reason in an error of its own. */
+function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  return aborted && (error === reason || (error instanceof Error && error.cause === reason));
+}

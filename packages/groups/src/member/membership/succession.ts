@@ -1,0 +1,176 @@
+import {
+  type Clock,
+  condition,
+  type Logger,
+  MosaikError,
+  type PeerId,
+  type Timer,
+  type Watch,
+} from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
+import type { LeaderClient } from "../../client/leader-client.ts";
+import { reluctantRetryMs, requestTimeoutMsOf } from "../../config.ts";
+import { type GroupMember, type GroupStatus, hasStopped } from "../../groups.ts";
+import type { PeerLinks } from "../../peers/peer-links.ts";
+import { type MemberId, type MemberKind, peerOf } from "../../raft/membership.ts";
+import type { RaftDriver } from "../raft-driver.ts";
+
+interface SuccessionInit {
+  readonly id: MemberId;
+  readonly kind: MemberKind;
+  readonly isReluctant: boolean;
+  readonly clock: Clock;
+  readonly log: Logger;
+  readonly driver: RaftDriver;
+  readonly bonds: PeerLinks;
+  readonly leaderClient: LeaderClient;
+  readonly status: Watch<GroupStatus>;
+  /** The error that has stopped the member. */
+  readonly failure: () => MosaikError | undefined;
+}
+
+/**
+ * Moves the leadership between members that keep running.
+ *
+ * 1. A reluctant member, or a member that is known to be unreachable, is never asked to take over.
+ * 2. Voters take turns in the order of their ids, so two failing members cannot keep the lead from a third.
+ * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
+ * 4. A reluctant leader hands over once a normal voter has caught up.
+ */
+export class Succession {
+  readonly #init: SuccessionInit;
+  #timer: Timer | undefined;
+  #isClosed = false;
+
+  constructor(init: SuccessionInit) {
+    this.#init = init;
+  }
+
+  start(): void {
+    if (this.#init.isReluctant) this.#reviewAfter(0);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** The voters that can take over from the leader, in the order of their turns. */
+  get candidates(): GroupMember[] {
+    const { members, leader = "" } = this.#init.status.value;
+    const able = members
+      .filter((member) => member.id !== leader && this.refusalOf(member) === undefined)
+      .sort((one, other) => (one.id < other.id ? -1 : 1));
+    return [...able.filter(({ id }) => id > leader), ...able.filter(({ id }) => id <= leader)];
+  }
+
+  /** Says why a member cannot take over, as far as this node knows. */
+  refusalOf({ id, peer, voting, bonded }: GroupMember): MosaikError | undefined {
+    const { id: me, kind, driver, bonds } = this.#init;
+    if (id === driver.leader) return undefined;
+    if (!voting || bonds.isReluctant(peer)) {
+      const reason = voting ? "it is reluctant" : "it has no vote";
+      const message = `${peer} cannot lead: ${reason}, so choose a normal voter`;
+      return new MosaikError("REJECTED", message, { data: { reason } });
+    }
+    if (kind === "observer") return undefined; // it has bonds with only a few members
+    const isThere =
+      driver.leader === me ? driver.fitnessOf(id) !== "unable" : !driver.isLeaving(id);
+    if (bonded && isThere) return undefined;
+    const message = `${peer} cannot lead: it is unreachable or stopping, so choose another voter`;
+    return new MosaikError("UNAVAILABLE", message, { detail: "unreachable" });
+  }
+
+  /** Makes a peer the leader. It throws the errors of `Group.transferLeadership`. */
+  async transferTo(peer: PeerId, signal: AbortSignal): Promise<void> {
+    const { members } = this.#init.status.value;
+    if (members.length === 0) {
+      const message = "this node has not reached its group yet: wait for `when.online()`";
+      throw new MosaikError("UNAVAILABLE", message);
+    }
+    // A node that has lost its storage may be listed under its former id too.
+    const listed = members.filter((member) => member.peer === peer);
+    const target = listed.find(({ voting }) => voting) ?? listed[0];
+    if (target === undefined)
+      throw new MosaikError("NOT_FOUND", `${peer} is not a member of the group, so it cannot lead`);
+    const refusal = this.refusalOf(target);
+    if (refusal !== undefined) throw refusal;
+    await this.#transfer([target], (leader) => peerOf(leader) === peer, signal);
+  }
+
+  /** Hands over to the next voter, if this member leads. It throws the errors of `Group.transferLeadership`. */
+  async giveWay(signal: AbortSignal): Promise<void> {
+    const { id, driver } = this.#init;
+    if (driver.leader !== id) return;
+    const { candidates } = this;
+    if (candidates.length === 0) {
+      const message = "this member keeps leading, because no other normal voter is connected";
+      throw new MosaikError("UNAVAILABLE", message);
+    }
+    await this.#transfer(candidates, (leader) => leader !== id, signal);
+  }
+
+  /** Tries the targets in their order, until a wanted member leads. */
+  async #transfer(
+    targets: readonly GroupMember[],
+    isWanted: (leader: MemberId) => boolean,
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const { id: me, clock, driver, leaderClient, status, failure } = this.#init;
+    const { limits } = driver.status;
+    const isDone = ({ leader, isLeader }: GroupStatus): boolean =>
+      leader !== undefined && isWanted(leader) && (leader !== me || isLeader);
+    if (isDone(status.value)) return;
+    let askedTerm: number | undefined;
+    let untried: GroupMember[] = [];
+    let timer: Timer | undefined;
+    const ask = (): void => {
+      if (askedTerm !== driver.status.term) untried = [...targets];
+      askedTerm = driver.status.term;
+      const target = leaderClient.isOpen ? untried.shift() : undefined;
+      // The leader gives a target an election timeout, and ignores further requests meanwhile.
+      timer = clock.after(limits.heartbeatMs + (target ? limits.minElectionMs : 0), ask);
+      if (target !== undefined) leaderClient.transfer(target.id);
+    };
+    const timeoutMs = requestTimeoutMsOf(limits);
+    const names = targets.map(({ peer }) => peer).join(" or ");
+    const message = `${names} has not taken over the leadership within ${timeoutMs} ms: check that it is connected and has caught up`;
+    const reason = () => new MosaikError("TIMEOUT", message);
+    using deadline = new Deadline(clock, timeoutMs, { signal, reason });
+    try {
+      ask();
+      await condition(status, (now) => isDone(now) || hasStopped(now), { signal: deadline.signal });
+    } finally {
+      timer?.cancel();
+    }
+    if (hasStopped(status.value))
+      throw failure() ?? new MosaikError("CLOSED", "the member has stopped");
+  }
+
+  #reviewAfter(delayMs: number): void {
+    const { clock, driver, status } = this.#init;
+    if (this.#isClosed) return;
+    // Under load a distant voter never has the latest commit, so it only has to reach the present one by then.
+    const due = status.value.isLeader ? driver.status.commit : undefined;
+    this.#timer = clock.after(delayMs, () => void this.#review(due));
+  }
+
+  /** Lets a reluctant leader hand over to a voter that has stored the position `due`. */
+  async #review(due: number | undefined): Promise<void> {
+    const { id: me, driver, log } = this.#init;
+    let delayMs = driver.status.limits.heartbeatMs;
+    if (due === undefined) return this.#reviewAfter(delayMs);
+    // A starved voter would only hand the leadership back.
+    const fit = this.candidates.filter(
+      ({ id }) => driver.fitnessOf(id) === "fit" && (driver.positionOf(id) ?? 0) >= due,
+    );
+    if (fit.length === 0) return this.#reviewAfter(delayMs);
+    try {
+      await this.#transfer(fit, (leader) => leader !== me);
+    } catch (error) {
+      log.debug("a reluctant leader could not hand over", { error });
+      delayMs = reluctantRetryMs;
+    }
+    this.#reviewAfter(delayMs);
+  }
+}
