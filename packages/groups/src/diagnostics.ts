@@ -31,7 +31,7 @@ const settingKeys = {
   demoteAfterMs: "demoteAfterMs",
   promoteAfterMs: "promoteAfterMs",
   minVoters: "minVoters",
-  maxVoters: "votersMax",
+  maxVoters: "maxVoters",
 } as const satisfies Record<keyof GroupSettings, string>;
 
 const settings = v.object(v.entriesFromList(Object.values(settingKeys), count));

@@ -37,7 +37,7 @@ const produced = v.object({
   /** Id of this run of the producer, and the number of items that it has sent. */
   incarnation: text,
   sequence: count,
-  lag: v.object({ policy: text, itemsMax: count, bytesMax: count }),
+  lag: v.object({ policy: text, maxItems: count, maxBytes: count }),
   /** The bandwidth limits, in total and for each consumer. */
   egress: v.optional(
     v.object({

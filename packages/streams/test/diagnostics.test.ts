@@ -188,7 +188,7 @@ test("diagnostics show the catalog, subscriptions, refusals with reasons, and ev
       name: "text",
       online: true,
       sequence: 200,
-      lag: { policy: "drop-oldest", itemsMax: 8 },
+      lag: { policy: "drop-oldest", maxItems: 8 },
       consumers: { 1: { peer: hub.peer, waitingItems: 8 } },
       refused: { [stranger.peer]: { reason: "not-allowed" } },
     });

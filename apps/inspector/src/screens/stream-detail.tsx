@@ -115,8 +115,8 @@ const producerColumns: readonly Column<ObservedProducer>[] = [
   {
     name: "queue",
     title: "Buffer per consumer",
-    by: ({ lag }) => lag.itemsMax,
-    cell: ({ lag }) => `${formatCount(lag.itemsMax)} items, ${formatBytes(lag.bytesMax)}`,
+    by: ({ lag }) => lag.maxItems,
+    cell: ({ lag }) => `${formatCount(lag.maxItems)} items, ${formatBytes(lag.maxBytes)}`,
   },
   {
     name: "limits",

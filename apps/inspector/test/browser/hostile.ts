@@ -110,7 +110,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           ...identity,
           incarnation: short,
           sequence: 1,
-          lag: { policy: short, itemsMax: 1, bytesMax: 1 },
+          lag: { policy: short, maxItems: 1, maxBytes: 1 },
           consumers: { 1: { peer: other, ...figures, waitingItems: 1, waitingBytes: 1 } },
           lost: { total: 0, lastHour: 0 },
           refusedSends: 1,

@@ -12,7 +12,7 @@ export function producedStream(stream: string, differs: object = {}): ProducedSt
     incarnation: "i",
     sequence: 0,
     lost: { total: 0, lastHour: 0 },
-    lag: { policy: "drop-oldest", itemsMax: 32, bytesMax: 1_000 },
+    lag: { policy: "drop-oldest", maxItems: 32, maxBytes: 1_000 },
     consumers: {},
     refused: {},
     refusedSends: 0,

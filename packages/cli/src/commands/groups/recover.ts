@@ -466,7 +466,7 @@ async function awaitFollowers(
   { peer, instance }: Pick<Restored, "peer" | "instance">,
 ): Promise<PeerId[]> {
   let behind = [...group.reports.keys()].filter((other) => other !== peer);
-  const replicas = Math.min(group.reports.size, group.best.settings?.votersMax ?? 1);
+  const replicas = Math.min(group.reports.size, group.best.settings?.maxVoters ?? 1);
   const limited = { ...session, deadline: session.deadline }; // one deadline for all attempts
   try {
     while (behind.length > 0) {

@@ -368,7 +368,7 @@ test("a consumer for which its producer waits is slow, also if the bytes of its 
   const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
   const problemsAt = (waitingItems: number, policy: string) => {
     const load = { waitingItems, waitingBytes: waitingItems * 1_028 };
-    const lag = { policy, itemsMax: 65_536, bytesMax: 8 * 1024 * 1024 };
+    const lag = { policy, maxItems: 65_536, maxBytes: 8 * 1024 * 1024 };
     return assess([producer("sensor-1", "readings", load, lag), reader]).problems;
   };
   expect(problemsAt(4_081, "disconnect")).toMatchObject([

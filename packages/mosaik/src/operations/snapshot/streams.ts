@@ -168,8 +168,8 @@ function addConsumer(
  * already in it.
  */
 function queueCapacity(
-  { itemsMax, bytesMax }: ProducedStream["lag"],
+  { maxItems, maxBytes }: ProducedStream["lag"],
   { waitingItems, waitingBytes }: ReportedSubscription,
 ): number {
-  return Math.min(itemsMax, Math.ceil((bytesMax * waitingItems) / waitingBytes) || itemsMax);
+  return Math.min(maxItems, Math.ceil((maxBytes * waitingItems) / waitingBytes) || maxItems);
 }
