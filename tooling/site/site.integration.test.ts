@@ -77,13 +77,6 @@ test("the API reference shows a method with its signature, errors and example", 
   expect(textOf("/api/nodes.html")).toContain("dir?: string");
 });
 
-test("the API reference shows the usual form of defineMachine first", () => {
-  expect(textOf("/api/groups.html").match(/Defines a state machine(: a| whose) state/g)).toEqual([
-    "Defines a state machine: a state",
-    "Defines a state machine whose state",
-  ]);
-});
-
 test("the API reference names no internal entry point", () => {
   const api = [...pages.keys()].filter((path) => path.startsWith("/api/"));
   expect(api.filter((path) => /mosaik(\/\w+)?\/internal/.test(textOf(path)))).toEqual([]);

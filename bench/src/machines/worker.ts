@@ -1,5 +1,12 @@
 // A member of a group, with default options.
-import { createNode, defineMachine, type Group, isMosaikError, parseGroupKey } from "mosaik";
+import {
+  createNode,
+  defineCustomMachine,
+  defineMachine,
+  type Group,
+  isMosaikError,
+  parseGroupKey,
+} from "mosaik";
 import { z } from "zod";
 import { keepPending } from "../keep-pending.ts";
 import type { Answers } from "../processes/calls.ts";
@@ -28,7 +35,7 @@ const machines = {
     apply: { increment },
     query: { size: (nonces) => nonces.size },
   }),
-  handWritten: defineMachine("nonces", {
+  handWritten: defineCustomMachine("nonces", {
     commands: { increment: Accounts },
     create: () => {
       const nonces = new Map<string, number>();

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
-import { defineMachine } from "mosaik";
+import { defineCustomMachine } from "mosaik";
 
 class Tally {
   total = 0;
@@ -14,7 +14,7 @@ class Tally {
 }
 
 /** The state machine of the test cluster: a sum. */
-export const Counter = defineMachine("counter", {
+export const Counter = defineCustomMachine("counter", {
   create: () => new Tally(),
   apply: { add: (tally, amount: number) => (tally.total += amount) },
   query: {

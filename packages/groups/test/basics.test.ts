@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { defineMachine } from "../src/index.ts";
+import { defineCustomMachine } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { counterRules, followersOf, inCluster, leaderOf, type Tally } from "./cluster.ts";
 
@@ -44,7 +44,7 @@ it("a node can join again after its machine could not be created", () =>
     const create = (): Tally => {
       throw new Error("not ready");
     };
-    const machine = defineMachine("counter", { ...counterRules, create });
+    const machine = defineCustomMachine("counter", { ...counterRules, create });
     const failing = cluster.join(node, { storage, machine });
     await expect(failing).rejects.toThrow("not ready");
     const group = await cluster.join(node, { storage });

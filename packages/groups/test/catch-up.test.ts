@@ -2,7 +2,7 @@ import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, inject, it } from "vitest";
 import { checkpointBytes } from "../src/config.ts";
 import {
-  defineMachine,
+  defineCustomMachine,
   type GroupStatus,
   type GroupTuning,
   lanTimings,
@@ -15,7 +15,7 @@ import { NotesMember, startNotes } from "./persistent-members.ts";
 const kibibyte = 1_024;
 
 /** Pages of text by their number. A command overwrites a page. */
-const Pages = defineMachine("pages", {
+const Pages = defineCustomMachine("pages", {
   create: () => {
     const pages: string[] = [];
     return {

@@ -9,7 +9,7 @@ import {
   type SimulationInit,
 } from "../../discovery/test/simulated-network.ts";
 import {
-  defineMachine,
+  defineCustomMachine,
   type Group,
   GroupKey,
   groups,
@@ -42,7 +42,7 @@ export class Tally {
 }
 
 /** The machine of most tests: a sum. */
-export const Counter = defineMachine("counter", {
+export const Counter = defineCustomMachine("counter", {
   create: () => new Tally(),
   commands: { add: z.number(), fail: z.string() },
   apply: {

@@ -8,7 +8,7 @@ import {
 } from "@mosaik/testing";
 import { describe, expect, inject, it } from "vitest";
 import { z } from "zod";
-import { defineMachine, type LogStorage, lanTimings } from "../src/index.ts";
+import { defineCustomMachine, type LogStorage, lanTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import {
   at,
@@ -83,7 +83,7 @@ describe("a machine that is not deterministic", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       let made = 0;
-      const Drifting = defineMachine("drifting", {
+      const Drifting = defineCustomMachine("drifting", {
         create: () => ({ isOff: ++made === 1, snapshot: () => [], restore: () => {} }),
         apply: { echo: ({ isOff }, value: number) => (isOff ? value + 1 : value) },
       });
@@ -244,7 +244,7 @@ class Register {
   }
 }
 
-const Registers = defineMachine("registers", {
+const Registers = defineCustomMachine("registers", {
   create: () => new Register(),
   commands: {
     write: z.object({ value: z.number() }),

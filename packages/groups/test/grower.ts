@@ -1,6 +1,6 @@
 import type { PeerId } from "@mosaik/primitives";
 import {
-  defineMachine,
+  defineCustomMachine,
   type Group,
   type Groups,
   type GroupTimings,
@@ -22,7 +22,7 @@ function* firstOf(records: readonly Uint8Array[], count: number): Generator<Uint
 }
 
 /** A machine whose state grows by a number of records with each command. */
-const Grower = defineMachine("grower", {
+const Grower = defineCustomMachine("grower", {
   create: () => {
     const records: Uint8Array[] = [];
     return {

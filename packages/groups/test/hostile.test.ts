@@ -4,7 +4,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { describe, expect, it } from "vitest";
 import { bondLimits } from "../src/config.ts";
 import { groupIdentity } from "../src/group-key.ts";
-import { defineMachine } from "../src/index.ts";
+import { defineCustomMachine } from "../src/index.ts";
 import { encodeFrame, type Frame } from "../src/peers/frames.ts";
 import type { InstanceId } from "../src/raft/membership.ts";
 import { noInstance } from "../src/raft/membership.ts";
@@ -234,7 +234,7 @@ describe("a malicious member", () => {
 describe("a peer that may only read", () => {
   const readOnly = async (cluster: Cluster) => {
     const node = await cluster.node();
-    const machine = defineMachine("counter", {
+    const machine = defineCustomMachine("counter", {
       ...counterRules,
       allow: { write: ({ peer }: PeerInfo) => peer === node.peer },
     });

@@ -1,12 +1,12 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineMachine, type GroupStatus, lanTimings } from "../src/index.ts";
+import { defineCustomMachine, type GroupStatus, lanTimings } from "../src/index.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { inCluster, type Node, Tally, testKey } from "./cluster.ts";
 
 /** Adds numbers. */
-const First = defineMachine("sum", {
+const First = defineCustomMachine("sum", {
   create: () => new Tally(),
   commands: { add: z.number() },
   apply: { add: (tally, amount) => (tally.total += amount) },
@@ -30,7 +30,7 @@ class Cents {
 }
 
 /** Counts in cents, and multiplies too. */
-const Second = defineMachine("sum", {
+const Second = defineCustomMachine("sum", {
   version: 2,
   previous: First,
   *migrate(chunks) {
@@ -150,8 +150,8 @@ it("a member with too many commands in flight announces its version later", { ta
 
 it("a version must follow its previous one, with the same name and codecs", () => {
   const rules = { create: () => new Tally(), apply: First.apply };
-  expect(() => defineMachine("sum", { previous: First, ...rules })).toThrow(RangeError);
-  expect(() => defineMachine("other", { version: 2, previous: First, ...rules })).toThrow(
+  expect(() => defineCustomMachine("sum", { previous: First, ...rules })).toThrow(RangeError);
+  expect(() => defineCustomMachine("other", { version: 2, previous: First, ...rules })).toThrow(
     /same name and codecs/,
   );
 });

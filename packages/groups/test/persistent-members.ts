@@ -5,7 +5,7 @@ import { diagnostics } from "@mosaik/transport";
 import type { SimulatedNetwork, SimulatedNode } from "../../discovery/test/simulated-network.ts";
 import { verifyEveryMs, verifyFirstMs } from "../src/config.ts";
 import {
-  defineMachine,
+  defineCustomMachine,
   type Group,
   type GroupTuning,
   groups,
@@ -140,7 +140,7 @@ export class NotesMember {
       this.nextFault = undefined;
       return fault;
     };
-    return defineMachine("notes", {
+    return defineCustomMachine("notes", {
       create: notesInMemory,
       apply: { add: (notes, note: string, context) => notes.apply(note, context) },
       query: { all: (notes) => notes.query("all") },

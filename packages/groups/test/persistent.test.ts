@@ -8,7 +8,7 @@ import {
   snapshotDiskChunks,
 } from "../src/config.ts";
 import {
-  defineMachine,
+  defineCustomMachine,
   downloadSnapshot,
   lanTimings,
   noMachine,
@@ -138,7 +138,7 @@ describe("a persistent machine", () => {
     const { name } = noMachine;
     const open = () => Promise.reject(new Error("not opened"));
     expect(() =>
-      defineMachine(name, { version: 2, previous: noMachine, ...counterRules, open }),
+      defineCustomMachine(name, { version: 2, previous: noMachine, ...counterRules, open }),
     ).toThrow("a state in files cannot be migrated");
   });
 });

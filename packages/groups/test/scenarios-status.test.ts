@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { defineMachine, type GroupStatus, lanTimings } from "../src/index.ts";
+import { defineCustomMachine, type GroupStatus, lanTimings } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { followersOf, inCluster, leaderOf, nodeOf, ownEntry, peersOf, testKey } from "./cluster.ts";
 
@@ -148,7 +148,7 @@ describe("a member that cannot take snapshots", () => {
   it("raises an alarm until it succeeds again, and then truncates its log", () =>
     inCluster(async (cluster) => {
       let fails = true;
-      const Fragile = defineMachine("fragile", {
+      const Fragile = defineCustomMachine("fragile", {
         apply: { echo: (_, value: number) => value },
         create: () => ({
           snapshot: () => {

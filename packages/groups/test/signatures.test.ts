@@ -1,18 +1,18 @@
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { expect, it } from "vitest";
-import { defineMachine, renewGroupKey } from "../src/index.ts";
+import { defineCustomMachine, renewGroupKey } from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, counterRules, inCluster, type Node, testKey } from "./cluster.ts";
 
-const Unchained = defineMachine("counter", { version: 2, ...counterRules });
+const Unchained = defineCustomMachine("counter", { version: 2, ...counterRules });
 const incompatible = {
   "a version without `previous`": Unchained,
-  "a chain without the first version": defineMachine("counter", {
+  "a chain without the first version": defineCustomMachine("counter", {
     version: 3,
     previous: Unchained,
     ...counterRules,
   }),
-  "another codec": defineMachine("counter", {
+  "another codec": defineCustomMachine("counter", {
     ...counterRules,
     resultCodec: { ...Counter["~raw"].result.codec, id: "other" },
   }),

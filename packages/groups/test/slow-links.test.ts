@@ -1,13 +1,18 @@
 /** @module-tag slow */
 
 import { describe, expect, inject, it } from "vitest";
-import { defineMachine, type Group, type GroupTuning, type Participation } from "../src/index.ts";
+import {
+  defineCustomMachine,
+  type Group,
+  type GroupTuning,
+  type Participation,
+} from "../src/index.ts";
 import { memoryStorage } from "../src/storage/memory/index.ts";
 import { type Cluster, inCluster, testKey } from "./cluster.ts";
 
 const bytesPerSecond = 125_000;
 
-const Blobs = defineMachine("blobs", {
+const Blobs = defineCustomMachine("blobs", {
   create: () => {
     const blobs: Uint8Array[] = [];
     return {

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { diagnosticsLimits } from "../../transport/src/config.ts";
 import { capturesMax } from "../src/config.ts";
 import {
-  defineMachine,
+  defineCustomMachine,
   downloadSnapshot,
   type Group,
   groups,
@@ -19,7 +19,7 @@ import { memoryStorage } from "../src/storage/memory/index.ts";
 import { Counter, testKey } from "./cluster.ts";
 
 /** Texts that fill several chunks. */
-const Notes = defineMachine("notes", {
+const Notes = defineCustomMachine("notes", {
   create: () => {
     const notes: string[] = [];
     return {

@@ -1,15 +1,15 @@
 import { adaptLogger } from "@mosaik/primitives/internal";
 import type { NodeHandle } from "@mosaik/transport";
 import { libp2pLog } from "@mosaik/transport/libp2p";
-import type { CheckedServices, ServiceFactories, ServicesOf } from "mosaik/advanced";
+import type { ServiceFactories } from "mosaik/advanced";
 import {
   type AllOptions,
   checkNodeOptions,
-  type Node,
+  type ExtendedNode,
   type NodeOptions,
+  type ServicesOption,
   startNode,
 } from "./node.ts";
-import type { StandardServices } from "./standard-services.ts";
 
 interface Shared {
   readonly starting: Promise<NodeHandle>;
@@ -49,16 +49,9 @@ const nodesKey = Symbol.for("mosaik.shared-nodes");
  * await node.close(); // only at shutdown
  * ```
  */
-export function sharedNode(options: NodeOptions & { readonly services?: undefined }): Promise<Node>;
-/**
- * Like the form without `services`, but adds services to the node when the first call starts it.
- */
-export function sharedNode<const Added extends ServiceFactories>(
-  options: NodeOptions & {
-    /** Additional services, by the property name that each gets on the node. */
-    readonly services: Added & CheckedServices<Added, keyof Node & string, StandardServices>;
-  },
-): Promise<Node & ServicesOf<Added>>;
+export function sharedNode<const Added extends ServiceFactories | undefined = Record<never, never>>(
+  options: NodeOptions & ServicesOption<Added>,
+): Promise<ExtendedNode<Added>>;
 export async function sharedNode(options: AllOptions): Promise<NodeHandle> {
   checkNodeOptions(options, "sharedNode");
   const global = globalThis as { [nodesKey]?: Map<string, Shared> }; // only this module uses the key

@@ -5,8 +5,8 @@ import { z } from "zod";
 import {
   createGroupKey,
   createNode,
+  defineCustomMachine,
   defineFunction,
-  defineMachine,
   defineQueue,
   defineStream,
   defineView,
@@ -42,7 +42,7 @@ test("no callback runs in the context of a request, and each request keeps its o
     initial: () => 0,
     reduce: (count) => count + Number(note("reducer")),
   });
-  const Tally = defineMachine("tally", {
+  const Tally = defineCustomMachine("tally", {
     commands: { count: z.string() },
     create: () => ({ snapshot: () => [], restore: () => {} }),
     apply: { count: () => note("apply") },

@@ -14,6 +14,7 @@ import {
 import {
   createGroupKey,
   defineCell,
+  defineCustomMachine,
   defineFunction,
   defineList,
   defineMachine,
@@ -123,7 +124,7 @@ it("every function refuses an option that it does not have", () =>
       (wrong) => defineView("a", plus(sum, wrong)),
       (wrong) => defineZone("a", plus({ join: () => true }, wrong)),
       (wrong) => defineMachine("a", plus(machine, wrong)),
-      (wrong) => defineMachine("a", plus(handWritten, wrong)),
+      (wrong) => defineCustomMachine("a", plus(handWritten, wrong)),
       (wrong) => defineMachine("a", { ...machine, allow: wrong }),
       (wrong) => defineProtocol("a", wrong),
       (wrong) => defineMap("a", plus(values, wrong)),

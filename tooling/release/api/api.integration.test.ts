@@ -24,6 +24,7 @@ test("the declarations compile, hide the wiring, and have all that the examples 
   const files = [
     ...(await entryPoints()).map(({ types }) => types),
     join(root, "tooling/release/projects/types/wiring.ts"),
+    join(root, "tooling/release/projects/types/inference.ts"),
     ...globSync(join(root, "examples/*.ts")).filter((file) => !file.endsWith(".test.ts")),
   ];
   const flags =

@@ -7,8 +7,8 @@ import { join } from "node:path";
 import {
   createGroupKey,
   createNode,
+  defineCustomMachine,
   defineFunction,
-  defineMachine,
   defineMap,
   defineQueue,
   defineStream,
@@ -29,8 +29,8 @@ const answering = (answer: number) => ({
   apply: { ask: () => answer },
   query: { answer: () => answer },
 });
-const First = defineMachine("answer", answering(1));
-const Second = defineMachine("answer", {
+const First = defineCustomMachine("answer", answering(1));
+const Second = defineCustomMachine("answer", {
   ...answering(2),
   version: 2,
   previous: First,

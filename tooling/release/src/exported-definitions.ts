@@ -4,6 +4,7 @@ import {
   createGroupKey,
   createNode,
   defineCell,
+  defineCustomMachine,
   defineEventLog,
   defineFunction,
   defineList,
@@ -63,7 +64,7 @@ export const CounterWithReset = defineMachine("counter", {
   query: Counter.query,
 });
 export const Idle = defineMachine("idle", { initial: () => ({}), apply: {} });
-export const Echo = defineMachine("echo", {
+export const Echo = defineCustomMachine("echo", {
   create: () => ({ snapshot: () => [], restore: () => {} }),
   apply: { echo: (_state, input: number) => input },
   query: { echo: (_state, input: string) => input },

@@ -126,17 +126,13 @@ export function taskOfDeclaration(declaration: DeclarationReflection): Task {
   return taskOf(fileOf(declaration).replace(/^.*\/packages\//, ""));
 }
 
-/** These functions declare their usual form last, because the compiler explains a wrong call by the last overload. */
-const usualFormLast: ReadonlySet<string> = new Set(["defineMachine"]);
-
-/** The signatures of a declaration, with the usual form first. */
+/** The signatures of a function, a method or a getter. */
 export function signaturesOf({
-  name,
   signatures = [],
   getSignature,
 }: DeclarationReflection): SignatureReflection[] {
   if (getSignature !== undefined) return [getSignature];
-  return usualFormLast.has(name) ? signatures.toReversed() : signatures;
+  return signatures;
 }
 
 function hasMethods({ children = [] }: DeclarationReflection): boolean {

@@ -2,7 +2,7 @@ import type { Codec } from "@mosaik/primitives";
 import type { GroupPolicy, MachineDefinition } from "./machine-definition.ts";
 import type { MachineFiles, PersistentState } from "./persistent-machine.ts";
 
-/** The options of {@link defineMachine} that every kind of machine has. */
+/** The options that {@link defineMachine} and {@link defineCustomMachine} share. */
 interface CommonMachineOptions<Commands, Apply, Queries, Previous> {
   /**
    * The schemas of commands, by name. A command without a schema takes the type of its handler's second parameter, and
@@ -80,8 +80,8 @@ export type NeededMigration<Previous, State> = [StateOf<Previous>] extends [Stat
   ? unknown
   : { readonly migrate: (previous: StateOf<Previous>) => State };
 
-/** Options of {@link defineMachine} for a machine whose state writes its own snapshots. */
-export interface MachineOptions<State, Commands, Apply, Queries, Previous>
+/** Options of {@link defineCustomMachine}, for a machine whose state writes its own snapshots. */
+export interface CustomMachineOptions<State, Commands, Apply, Queries, Previous>
   extends CommonMachineOptions<Commands, Apply, Queries, Previous> {
   /** Creates the initial state in memory. It must be a {@link CustomState}. */
   readonly create: () => State;

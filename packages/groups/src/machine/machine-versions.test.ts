@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { createMachine, First, versionOf } from "../../test/machines/numbered.ts";
-import { defineMachine } from "./define-machine.ts";
+import { defineCustomMachine } from "./define-machine.ts";
 import { UnknownVersion, VersionCommand } from "./machine-versions.ts";
 import { Rejection } from "./state-machine.ts";
 
@@ -31,9 +31,9 @@ it.runIf("Buffer" in globalThis)(
       },
       restore: (chunk: Uint8Array) => void restored.push(chunk),
     });
-    const previous = defineMachine("bytes", { create, apply: {} });
+    const previous = defineCustomMachine("bytes", { create, apply: {} });
     const { switchTo } = createMachine(
-      defineMachine("bytes", { version: 2, previous, create, apply: {} }),
+      defineCustomMachine("bytes", { version: 2, previous, create, apply: {} }),
     );
     expect(switchTo(2)).toThrow(Rejection);
     expect(restored.map(([byte]) => byte)).toEqual([1, 2, 3]);

@@ -29,7 +29,7 @@ export interface StateMachine<Command, Result, Query, Answer> extends CustomStat
 
 /**
  * A state that writes its own snapshots, because it is very large or is not plain data. The `create` option of
- * {@link defineMachine} returns it, with any further members that the handlers need.
+ * {@link defineCustomMachine} returns it, with any further members that the handlers need.
  */
 export interface CustomState {
   /**

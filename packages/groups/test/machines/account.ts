@@ -1,6 +1,7 @@
 import { encodeUtf8 } from "@mosaik/primitives/internal";
 import {
   type ApplyContext,
+  defineCustomMachine,
   defineMachine,
   type MachineDefinition,
   Rejection,
@@ -63,8 +64,8 @@ export function account(release: Release = {}): Account {
     },
     query: { all: (state: State) => state.query("all") },
   };
-  if (form === "create") return defineMachine("account", { ...rules, create });
-  return defineMachine("account", {
+  if (form === "create") return defineCustomMachine("account", { ...rules, create });
+  return defineCustomMachine("account", {
     ...rules,
     create,
     open: (files) => openModel(files, create()),

@@ -1,6 +1,6 @@
 import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
-import { defineMachine } from "../../src/index.ts";
+import { defineCustomMachine, defineMachine } from "../../src/index.ts";
 import { Host, read, withHosts } from "./hosts.ts";
 
 interface Order {
@@ -22,7 +22,7 @@ const Plain = defineMachine("orders", {
   query: { all: (orders) => orders },
 });
 
-const HandWritten = defineMachine("orders", {
+const HandWritten = defineCustomMachine("orders", {
   create: () => ({ orders: [] as Order[], snapshot: () => [], restore: () => {} }),
   apply: { add: ({ orders }, command: Order) => add(orders, command) },
   query: { all: ({ orders }) => orders },
@@ -91,7 +91,7 @@ it("an async apply is refused before it has run", () => {
   const rules = { apply: { go: async () => 1 } };
   expect(() => defineMachine("late", { ...rules, initial: () => ({}) })).toThrow(/synchronous/);
   const create = () => ({ snapshot: () => [], restore: () => {} });
-  expect(() => defineMachine("late", { ...rules, create })).toThrow(/synchronous/);
+  expect(() => defineCustomMachine("late", { ...rules, create })).toThrow(/synchronous/);
 });
 
 it("a command is rejected if an ordinary function returns a promise for it", () =>

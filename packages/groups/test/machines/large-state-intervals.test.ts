@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { defineMachine } from "../../src/index.ts";
+import { defineCustomMachine, defineMachine } from "../../src/index.ts";
 import { ownEntry } from "../cluster.ts";
 import { withHosts } from "./hosts.ts";
 
@@ -61,7 +61,7 @@ it.each([
     withHosts(async (network) => {
       const encodedAt: number[] = [];
       let position = 0;
-      const Large = defineMachine("large", {
+      const Large = defineCustomMachine("large", {
         create: () => ({
           snapshot: () => {
             encodedAt.push(position);

@@ -1,5 +1,5 @@
 import { expect, expectTypeOf, it } from "vitest";
-import { defineMachine } from "../../src/index.ts";
+import { defineCustomMachine, defineMachine } from "../../src/index.ts";
 import { peerOfMember } from "../cluster.ts";
 import { read, withHosts } from "./hosts.ts";
 
@@ -47,12 +47,12 @@ const Second = defineMachine("sum", {
     return { total: 2 * old.total };
   },
 });
-const Third = defineMachine("sum", {
+const Third = defineCustomMachine("sum", {
   ...handWritten(3),
   previous: Second,
   migrate: ({ total }) => [Uint8Array.of(2 * total)],
 });
-const Fourth = defineMachine("sum", {
+const Fourth = defineCustomMachine("sum", {
   ...handWritten(4),
   previous: Third,
   migrate: (chunks) => [Uint8Array.of(2 * totalOf(chunks))],
@@ -91,7 +91,9 @@ it("migrate is demanded if the state gains a field or the form changes", () => {
   defineMachine("sum", { ...wider, migrate: (old) => old });
   // @ts-expect-error: chunks are not a state
   expect(() => defineMachine("sum", { ...plain(4), previous: Third })).toThrow("`migrate`");
-  expect(() => defineMachine("sum", { ...handWritten(2), previous: First })).toThrow("`migrate`");
+  expect(() => defineCustomMachine("sum", { ...handWritten(2), previous: First })).toThrow(
+    "`migrate`",
+  );
 });
 
 it("a migrate that throws half-way leaves the old state and the old rules", () =>

@@ -3,6 +3,7 @@ import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import {
   type CommandInput,
+  defineCustomMachine,
   defineMachine,
   type Group,
   type MachineDefinition,
@@ -161,12 +162,12 @@ test(
         return Object.assign(tally, { apply, query: () => tally.total });
       };
       const form = { create, open: (files: MachineFiles) => openModel(files, create()) };
-      const Old = defineMachine("sum", {
+      const Old = defineCustomMachine("sum", {
         ...form,
         apply: { add: (sum, amount: number, context) => sum.apply(amount, context) },
         query: { all: (sum) => sum.query("all") },
       });
-      const New = defineMachine("sum", {
+      const New = defineCustomMachine("sum", {
         ...form,
         apply: { ...Old.apply, double: (sum, _, context) => sum.apply(sum.query("all"), context) },
         query: Old.query,
@@ -223,6 +224,17 @@ test("a schema without a handler is refused", () => {
   expect(() => defineMachine("seats", options)).toThrow("has a schema, but no handler");
 });
 
+test("each kind of machine needs its own option for the state, and refuses the other", () => {
+  const create = () => ({ snapshot: () => [], restore: () => {} });
+  const both = { initial: () => ({}), create, apply: {} };
+  expect(() => defineMachine("idle", both)).toThrow('has no option "create"');
+  expect(() => defineCustomMachine("idle", both)).toThrow('has no option "initial"');
+  // @ts-expect-error: the state is missing
+  expect(() => defineMachine("idle", { apply: {} })).toThrow("initial must be a function");
+  // @ts-expect-error: the state is missing
+  expect(() => defineCustomMachine("idle", { apply: {} })).toThrow("create must be a function");
+});
+
 test("a codec sees only inputs, and is not asked for a command without one", () =>
   withHosts(async ({ host }) => {
     const Blobs = defineMachine("blobs", {
@@ -270,7 +282,7 @@ test("code that is generic in the machine can pass its handle on as a `Group`", 
 
 test("handlers get the type of a state that `create` writes inline", () =>
   withHosts(async ({ host }) => {
-    const Tally = defineMachine("tally", {
+    const Tally = defineCustomMachine("tally", {
       create: () => ({
         total: 0,
         snapshot(): Uint8Array[] {

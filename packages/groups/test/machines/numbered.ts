@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8 } from "@mosaik/primitives/internal";
 import { expect } from "vitest";
-import { defineMachine } from "../../src/machine/define-machine.ts";
+import { defineCustomMachine } from "../../src/machine/define-machine.ts";
 import type { MachineDefinition } from "../../src/machine/machine-definition.ts";
 import { VersionCommand, VersionedMachine } from "../../src/machine/machine-versions.ts";
 
@@ -10,7 +10,7 @@ export function versionOf(
   previous?: MachineDefinition,
   migrate = (chunks: Iterable<Uint8Array>) => chunks,
 ) {
-  return defineMachine("number", {
+  return defineCustomMachine("number", {
     version,
     ...(previous && { previous }),
     migrate,

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { defineMachine } from "../../src/index.ts";
+import { defineCustomMachine, defineMachine } from "../../src/index.ts";
 import { type Host, read, withHosts } from "./hosts.ts";
 
 const tuning = { snapshotEntries: 16, snapshotTrailing: 100 };
@@ -15,7 +15,7 @@ function slowDown({ node: { clock } }: Host): void {
 it("a generator may read the live state, reuse its buffer and yield chunks above 1 MiB", () =>
   withHosts(async (network) => {
     const chunkBytes = 1_100_000;
-    const Counter = defineMachine("counter", {
+    const Counter = defineCustomMachine("counter", {
       create: () => {
         let count = 0;
         const restored: { bytes: number; number: number | undefined; count: number }[] = [];

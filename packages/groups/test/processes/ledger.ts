@@ -1,4 +1,4 @@
-import { defineMachine } from "../../src/index.ts";
+import { defineCustomMachine } from "../../src/index.ts";
 
 /** A change of one register, by an operation that is unlike any other. */
 export interface Change {
@@ -78,7 +78,7 @@ function cut(kind: number, words: readonly number[]): Uint8Array[] {
 }
 
 /** The machine that the members replicate. */
-export const Ledger = defineMachine("ledger", {
+export const Ledger = defineCustomMachine("ledger", {
   create: () => new Registers(),
   apply: { change: (registers, change: Change) => registers.apply(change) },
   query: { at: (registers, key: number) => registers.at(key), book: ({ book }) => book },

@@ -1,5 +1,5 @@
 import { fail, MosaikError, ok } from "@mosaik/primitives";
-import { type ApplyContext, defineMachine, type MachineDefinition } from "../../src/index.ts";
+import { type ApplyContext, defineCustomMachine, type MachineDefinition } from "../../src/index.ts";
 import type { MachineFiles } from "../../src/machine/persistent-machine.ts";
 import type { StateMachine } from "../../src/machine/state-machine.ts";
 import { type ModelOptions, openModel } from "../model-machine.ts";
@@ -121,7 +121,7 @@ export class History {
    */
   machine(ballastBytes: number, model?: ModelOptions): RegistersMachine {
     const padding = new Uint8Array(ballastBytes);
-    return defineMachine("registers", {
+    return defineCustomMachine("registers", {
       commandCodec: { id: "command", encode: encodeCommand, decode: decodeCommand },
       resultCodec: { id: "bit", encode: (bit: number) => Uint8Array.of(bit), decode: decodeBit },
       create: () => this.#create([padding]),

@@ -2,7 +2,7 @@
 
 import { encodeUtf8 } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
-import { defineMachine, type Group, lanTimings } from "../../src/index.ts";
+import { defineCustomMachine, type Group, lanTimings } from "../../src/index.ts";
 import { type CrashOutcome, MemoryDisk, memoryStorage } from "../../src/storage/memory/index.ts";
 import { type Cluster, inCluster, type Node, testKey } from "../cluster.ts";
 
@@ -14,7 +14,7 @@ const { MOSAIK_COMPLETE } = process.env;
 const stride = MOSAIK_COMPLETE ? 1 : 97;
 
 /** A machine that stores the numbers that it receives, in order. */
-const Numbers = defineMachine("numbers", {
+const Numbers = defineCustomMachine("numbers", {
   create: () => {
     const numbers: number[] = [];
     return {

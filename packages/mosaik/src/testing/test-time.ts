@@ -30,21 +30,16 @@ export interface TestTime {
    */
   advance(ms: number): Promise<void>;
   /**
-   * Advances time until your own promise has settled, and returns its value. You do not need this
-   * for mosaik's own calls, such as `queue.waitFor(job)`.
+   * Advances time until your own promise has settled, and returns its value, or until a synchronous
+   * condition is true. You do not need this for mosaik's own calls, such as `queue.waitFor(job)`.
    *
-   * @throws The promise's error if it rejects, and `Error` if `withinMs` passes first.
+   * @throws The error of the promise or the condition, and `Error` if `withinMs` passes first.
    * @example
    * ```ts
    * const firstRun = new Promise((resolve) => void testNode.schedule("report", "@hourly", resolve));
    * await testNode.advanceUntil(firstRun);
    * ```
-   */
-  advanceUntil<Value>(promise: PromiseLike<Value>, options?: AdvanceUntilOptions): Promise<Value>;
-  /**
-   * Advances time until a synchronous condition is true.
    *
-   * @throws Whatever the condition throws, and `Error` if `withinMs` passes first.
    * @example
    * ```ts
    * let runs = 0;
@@ -52,7 +47,10 @@ export interface TestTime {
    * await testNode.advanceUntil(() => runs === 2);
    * ```
    */
-  advanceUntil(condition: () => boolean, options?: AdvanceUntilOptions): Promise<void>;
+  advanceUntil<Value = void>(
+    goal: PromiseLike<Value> | (() => boolean),
+    options?: AdvanceUntilOptions,
+  ): Promise<Value>;
 }
 
 /** @throws `RangeError` unless `ms` is a finite duration. */
@@ -107,6 +105,6 @@ export function testTime(driver: Driver): TestTime {
       checkOpen(driver, "advance()");
       await driver.advance("advance()", ms);
     },
-    advanceUntil: advanceUntil as TestTime["advanceUntil"], // one function for both overloads
+    advanceUntil: advanceUntil as TestTime["advanceUntil"], // it returns the value of the promise
   };
 }

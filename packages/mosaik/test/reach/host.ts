@@ -4,15 +4,15 @@ import { condition, type PeerId } from "@mosaik/primitives";
 import { z } from "zod";
 import {
   createNode,
+  defineCustomMachine,
   defineFunction,
-  defineMachine,
   defineStream,
   parseGroupKey,
 } from "../../src/index.ts";
 
 const Greetings = defineStream<string>("greetings");
 const Greet = defineFunction("greet", { input: z.string(), output: z.string() });
-const machine = defineMachine("nothing", {
+const machine = defineCustomMachine("nothing", {
   create: () => ({ snapshot: () => [], restore: () => {} }),
   apply: {},
 });

@@ -7,7 +7,13 @@ import { sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { createGroupKey, defineMachine, defineQueue, silentLogger } from "../../src/index.ts";
+import {
+  createGroupKey,
+  defineCustomMachine,
+  defineMachine,
+  defineQueue,
+  silentLogger,
+} from "../../src/index.ts";
 import { createTestCluster, createTestNode } from "../../src/testing.ts";
 
 /** With this, a test hangs if time waits for something that needs virtual time. */
@@ -53,7 +59,7 @@ test("time waits for a group's storage on the real disk", async () => {
 test("time waits while a machine opens its files", async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const node = await cluster.addNode({ hasDisk: true });
-  const Unreadable = defineMachine("unreadable", {
+  const Unreadable = defineCustomMachine("unreadable", {
     create: () => ({ snapshot: () => [], restore: () => {} }),
     open: () => realSleep(20).then(() => Promise.reject(new Error("unreadable"))),
     apply: { touch: () => {} },

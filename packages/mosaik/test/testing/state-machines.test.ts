@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from "vitest";
 import {
   createGroupKey,
+  defineCustomMachine,
   defineMachine,
   type Group,
   type MachineDefinition,
@@ -41,7 +42,7 @@ async function startAlone(machine: MachineDefinition) {
 }
 
 describe("a snapshot that loses the state", () => {
-  const Users = defineMachine("users", {
+  const Users = defineCustomMachine("users", {
     create: () => {
       const users = new Map<string, unknown>();
       return {
@@ -88,7 +89,7 @@ test("a snapshot that throws fails the test of a restart", { tags: "slow" }, asy
   const snapshot = () => [encode(1n)];
   const create = () => ({ snapshot, restore: () => {} });
   const rules = { create, apply: { add: () => {} }, query: { read: () => {} } };
-  const scene = await startGroup(defineMachine("totals", rules));
+  const scene = await startGroup(defineCustomMachine("totals", rules));
   await scene.group.execute("add", 1);
   await read(await scene.restart("close"));
   expect(String(await failure)).toMatch(/"totals" cannot be restored .*BigInt/);
@@ -157,7 +158,7 @@ test("a snapshot from a generator does not include the commands that follow it",
   tags: "slow",
 }, async () => {
   let snapshots = 0;
-  const machine = defineMachine("payments", {
+  const machine = defineCustomMachine("payments", {
     create: () => {
       const payments: string[] = [];
       return {

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import {
   createGroupKey,
+  defineCustomMachine,
   defineFunction,
-  defineMachine,
   defineMap,
   defineQueue,
   defineStream,
@@ -174,7 +174,7 @@ test("a seed repeats its faults and everything that follows from them", {
 test("only a node with a disk joins groups as a durable member", async () => {
   await using cluster = await createTestCluster({ dataNodes: 1 });
   const [plain, durable] = [await cluster.addNode(), await cluster.addNode({ hasDisk: true })];
-  const machine = defineMachine("idle", {
+  const machine = defineCustomMachine("idle", {
     create: () => ({ snapshot: () => [], restore: () => {} }),
     apply: {},
   });

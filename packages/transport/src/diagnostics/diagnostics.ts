@@ -159,20 +159,12 @@ const actionOptions: OptionNames<Omit<Action<unknown, unknown>, "name">> = {
  * const Cache = defineSection("cache", { version: 1, value: z.object({ entries: z.number() }) });
  * ```
  */
-export function defineSection<Value>(
+export function defineSection<Value, Query = undefined>(
   name: string,
   options: {
     readonly version: number;
     readonly value: Schema<Value>;
-    readonly isContent?: boolean;
-  },
-): Section<Value>;
-export function defineSection<Value, Query>(
-  name: string,
-  options: {
-    readonly version: number;
-    readonly value: Schema<Value>;
-    readonly query: Schema<Query>;
+    readonly query?: Schema<Query>;
     readonly isContent?: boolean;
   },
 ): Section<Value, Query>;

@@ -5,7 +5,13 @@ import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { Keyspace } from "../../client/keyspace.ts";
 import { version } from "../../version.ts";
-import { isEventLog, type LogViewDefinition, type StreamViewDefinition } from "./define-view.ts";
+import {
+  type ItemOrigin,
+  isEventLog,
+  type LogViewDefinition,
+  type StreamViewDefinition,
+  type ViewDefinition,
+} from "./define-view.ts";
 import { type ReportedView, ViewsSection } from "./diagnostics.ts";
 import type { AnyViewDefinition } from "./entries.ts";
 import { LogView } from "./log-view.ts";
@@ -69,6 +75,9 @@ export class Views {
    * Computes a view of an event log on this node, and keeps it up to date. It begins with the first
    * event, or with the shared checkpoint if it has a `version`, and outlasts outages of the data nodes.
    *
+   * A view of a live stream begins with the initial state and the recent items of each producer, and
+   * needs no data node. Only such a view has the option `peers`.
+   *
    * @returns The view, which cannot be read until `when.ready()` is met.
    * @throws `ALREADY_EXISTS` if this node already folds the view, and `CLOSED` if the node is closed.
    * @example
@@ -81,18 +90,10 @@ export class Views {
    * }
    * ```
    */
-  fold<Event, Value, Part = Event>(
-    definition: LogViewDefinition<Event, Value, Part>,
-    options?: Pick<FoldOptions, "signal">,
-  ): LogView<Value>;
-  /**
-   * Computes a view of a live stream. It begins with the initial state and the recent items of each
-   * producer, and needs no data node.
-   */
-  fold<Item, Value, Part = Item>(
-    definition: StreamViewDefinition<Item, Value, Part>,
-    options?: FoldOptions,
-  ): View<Value>;
+  fold<From, Event, Value, Info, Part = Event>(
+    definition: ViewDefinition<From, Event, Value, Info, Part>,
+    options?: Info extends ItemOrigin ? FoldOptions : Pick<FoldOptions, "signal">,
+  ): Info extends ItemOrigin ? View<Value> : LogView<Value>;
   fold(
     definition: LogViewDefinition<unknown, unknown> | StreamViewDefinition<unknown, unknown>,
     options: FoldOptions = {},
