@@ -72,6 +72,10 @@ export function countEvents<Event>(
   );
 }
 
+export function sum<Log extends EventLogDefinition<number>>(from: Log): LogView<number> {
+  return node.views.fold(defineView("sum", { from, initial: () => 0, reduce: (a, b) => a + b }));
+}
+
 export function countItems<Item>(
   from: StreamDefinition<Item>,
   key: (item: Item) => string,
