@@ -1,6 +1,7 @@
 /** @module-tag slow */
 
 import { expect, test } from "vitest";
+import { defineStream } from "../../../packages/streams/src/index.ts";
 import { scenarios } from "./scenarios.ts";
 import { simulate } from "./simulate.ts";
 import type { Workload } from "./workload.ts";
@@ -14,6 +15,39 @@ async function expectSameCourse(scenario: string, seed: number): Promise<void> {
 }
 
 test("a seed always takes the same course", () => expectSameCourse("definitions", 1));
+
+test("one different byte on the network changes the hash, although the events are the same", async () => {
+  const Words = defineStream<string>("words");
+  const send = async (word: string) => {
+    const workload: Workload = {
+      name: "one word",
+      plan: () => null,
+      conditions: () => ({ dataNodes: 0 }),
+      plantedBugs: [],
+      create(sim) {
+        const [from, to] = [sim.addMachine({ name: "from" }), sim.addMachine({ name: "to" })];
+        return {
+          async start() {
+            await Promise.all([from.start(), to.start()]);
+            const consumer = to.process?.node.streams.consume(Words);
+            await from.process?.node.streams.produce(Words).send(word);
+            expect(await consumer?.receive()).toBe(word);
+          },
+          settle: async () => {},
+          check: () => [],
+        };
+      },
+    };
+    const events: string[] = [];
+    const { hash, errors } = await simulate([workload], 1, (line) => events.push(line));
+    expect(errors).toEqual([]);
+    return { hash, events };
+  };
+  const [first, again, other] = [await send("cat"), await send("cat"), await send("car")];
+  expect(again).toEqual(first);
+  expect(other.events).toEqual(first.events);
+  expect(other.hash).not.toBe(first.hash);
+});
 
 test("lowered limits end with their seed, even if it throws", async () => {
   const limits = { page: 100 };

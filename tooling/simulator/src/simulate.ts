@@ -21,7 +21,7 @@ export interface Outcome {
   readonly errors: readonly string[];
   /** How often each thing happened. */
   readonly counts: Readonly<Record<string, number>>;
-  /** A hash of the trace, which is the same whenever the seed is run. */
+  /** A hash of the trace and of all frames on the network, which is the same whenever the seed is run. */
   readonly hash: number;
 }
 
@@ -61,7 +61,11 @@ export async function simulate(
     bytesPerSecond: conditions.bytesPerSecond,
     patienceMs: 3_600_000, // nothing here waits for the real world, so a slow machine is no reason for a warning
   });
-  await using cluster = new SimulatedCluster({ ...settings, skipsIdleTime: false });
+  await using cluster = new SimulatedCluster({
+    ...settings,
+    skipsIdleTime: false,
+    tracesFrames: true,
+  });
   const sim = new Simulation(cluster, conditions, print);
   sim.trace(JSON.stringify({ plans, conditions }));
   const runs = workloads.map((workload, at) =>

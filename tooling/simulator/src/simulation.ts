@@ -40,7 +40,7 @@ export class Simulation {
   readonly #machines: Machine[] = [];
   readonly #degradations = new Set<Partial<MemoryConditions>>();
   readonly #print: ((line: string) => void) | undefined;
-  #hash = 0;
+  #linesHash = 0;
 
   constructor(cluster: SimulatedCluster, conditions: Conditions, print?: (line: string) => void) {
     this.conditions = conditions;
@@ -57,9 +57,9 @@ export class Simulation {
     return this.world.elapsedMs;
   }
 
-  /** A hash of the trace, which is the same whenever the seed is run. */
+  /** A hash of the trace and of all frames on the network, which is the same whenever the seed is run. */
   get hash(): number {
-    return this.#hash;
+    return hashText(`${this.#linesHash} ${this.world.trace.hash}`);
   }
 
   /** The machines that belong to the cluster, whether they run or not. */
@@ -219,7 +219,7 @@ export class Simulation {
   /** Adds a line to the trace, which `--trace` prints. */
   trace(text: string): void {
     const line = `${this.now.toFixed(1).padStart(8)} ${text}`;
-    this.#hash = hashText(`${this.#hash}${line}`);
+    this.#linesHash = hashText(`${this.#linesHash}${line}`);
     this.#print?.(line);
   }
 

@@ -137,6 +137,8 @@ export interface ClusterSettings {
   readonly quotaBytes: number | undefined;
   /** False if every heartbeat is simulated, however long nothing else happens. */
   readonly skipsIdleTime: boolean;
+  /** True if the trace of the world hashes every frame of the network, which takes time for each byte. */
+  readonly tracesFrames: boolean;
 }
 
 /** @throws `TypeError` or `RangeError` if an option is not valid. */
@@ -166,6 +168,7 @@ export function readClusterSettings(options: TestClusterOptions): ClusterSetting
     log,
     quotaBytes,
     skipsIdleTime: true,
+    tracesFrames: false,
   };
 }
 
