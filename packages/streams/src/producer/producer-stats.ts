@@ -8,8 +8,8 @@ import { formatLagChoice } from "../lag-choice.ts";
 import { LossCount } from "../loss-count.ts";
 import { LossWatch } from "../loss-watch.ts";
 import { GroupLosing } from "../problems.ts";
-import type { LiveGroup } from "./live-group.ts";
-import type { MemberStream } from "./member-stream.ts";
+import type { LiveGroup } from "../work/assigning/live-group.ts";
+import type { MemberStream } from "../work/assigning/member-stream.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
 /** Metrics and events of a producer, and the consumers that it refused. */

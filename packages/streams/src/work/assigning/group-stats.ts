@@ -1,6 +1,6 @@
 import type { Counter, Gauge, MeterScope } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
-import { streamsMetrics } from "../diagnostics.ts";
+import { streamsMetrics } from "../../diagnostics.ts";
 
 /** The metrics of a consumer group at a producer. Peers choose the names of groups, so the series end with their group. */
 export class GroupStats implements Disposable {

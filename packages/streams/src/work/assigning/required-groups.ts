@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../config.ts";
+import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../../config.ts";
 import { HandledSend } from "./handled-send.ts";
 import type { GroupBatch, LiveGroup } from "./live-group.ts";
 

@@ -1,9 +1,9 @@
 import type { Clock } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
-import { settledMax } from "../config.ts";
-import type { Assign, ReturnedParcel, Settle } from "../wire.ts";
-import type { RawSource } from "./raw-source.ts";
+import { settledMax } from "../../config.ts";
+import type { RawSource } from "../../consumer/raw-source.ts";
+import type { Assign, ReturnedParcel, Settle } from "../../wire.ts";
 
 /** An `assign` message with its encoded items. */
 export interface Assignment extends Assign {

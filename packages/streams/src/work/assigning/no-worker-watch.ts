@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@mosaik/primitives";
-import { noWorkerMs } from "../config.ts";
+import { noWorkerMs } from "../../config.ts";
 
 /** Measures how long the items of a consumer group have had no worker. */
 export class NoWorkerWatch {

@@ -5,9 +5,9 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { concurrencyMax, groupNameLengthMax } from "../config.ts";
-import type { StreamGap } from "../gap.ts";
-import type { ConsumeOptions } from "./raw-consumer.ts";
+import { concurrencyMax, groupNameLengthMax } from "../../config.ts";
+import type { ConsumeOptions } from "../../consumer/raw-consumer.ts";
+import type { StreamGap } from "../../gap.ts";
 
 /** One attempt to handle an item of a consumer group. */
 export interface ItemRun {

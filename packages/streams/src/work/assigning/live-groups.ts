@@ -1,14 +1,14 @@
 import type { PeerId, Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { afterIdle } from "@mosaik/transport/internal";
-import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../config.ts";
-import type { StreamIdentity } from "../define-stream.ts";
-import type { ProducedStream } from "../diagnostics.ts";
-import { hasSpace, least, oneBatch } from "./lag-policies.ts";
+import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../../config.ts";
+import type { StreamIdentity } from "../../define-stream.ts";
+import type { ProducedStream } from "../../diagnostics.ts";
+import { hasSpace, least, oneBatch } from "../../producer/lag-policies.ts";
+import type { EncodedBatch, Lag, LaggingConsumer, Space } from "../../producer/outgoing-queue.ts";
+import type { ProducerStats } from "../../producer/producer-stats.ts";
 import { LiveGroup } from "./live-group.ts";
 import type { JoiningMember, MemberStream } from "./member-stream.ts";
-import type { EncodedBatch, Lag, LaggingConsumer, Space } from "./outgoing-queue.ts";
-import type { ProducerStats } from "./producer-stats.ts";
 import { RequiredGroups } from "./required-groups.ts";
 
 /** The producer of {@link LiveGroups}. */

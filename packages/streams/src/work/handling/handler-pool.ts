@@ -22,13 +22,13 @@ import {
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { FailureWatch, itemCost } from "@mosaik/transport/internal";
-import { abortedHandlerMs, prefetchWaitMs, workWarningIntervalMs } from "../config.ts";
-import { decodeItem, type StreamDefinition } from "../define-stream.ts";
-import { itemOfTraced, traceOfTraced } from "../item-trace.ts";
-import type { ReturnedParcel } from "../wire.ts";
+import { abortedHandlerMs, prefetchWaitMs, workWarningIntervalMs } from "../../config.ts";
+import type { MemberListener } from "../../consumer/incoming-stream.ts";
+import type { RawSource } from "../../consumer/raw-source.ts";
+import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
+import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
+import type { ReturnedParcel } from "../../wire.ts";
 import { type Assignment, type GroupSource, Settlements } from "./assignments.ts";
-import type { MemberListener } from "./incoming-stream.ts";
-import type { RawSource } from "./raw-source.ts";
 import type { ItemHandler, ItemRun, StreamWorkOptions, WorkSettings } from "./work-options.ts";
 
 /**

@@ -9,8 +9,8 @@ import {
   noWorkerMs,
   redeliveryPauseMs,
   stuckMemberMs,
-} from "../config.ts";
-import { ItemFailing, ItemsUnreadable, MemberStuck, NoWorker } from "../problems.ts";
+} from "../../config.ts";
+import { ItemFailing, ItemsUnreadable, MemberStuck, NoWorker } from "../../problems.ts";
 import { GroupStats } from "./group-stats.ts";
 import type { HandledSend } from "./handled-send.ts";
 import { MemberCircuits } from "./member-circuits.ts";
