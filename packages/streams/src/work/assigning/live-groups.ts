@@ -19,10 +19,12 @@ export interface LiveGroupsInit {
   /** The names of the required groups. */
   readonly required: readonly string[];
   readonly stats: ProducerStats;
-  /** Called when the queue of a group may have got shorter. */
-  onProgress(): void;
-  /** Called when a member has left. */
-  onLeave(): void;
+  readonly producer: {
+    /** Called when the queue of a group may have got shorter. */
+    progressed(): void;
+    /** Called when a member has left. */
+    changed(): void;
+  };
 }
 
 /**
@@ -219,7 +221,7 @@ export class LiveGroups {
   }
 
   #create(name: string): LiveGroup {
-    const { context, definition, required, stats, onLeave } = this.#init;
+    const { context, definition, required, stats, producer } = this.#init;
     const group: LiveGroup = new LiveGroup({
       context,
       stream: definition.name,
@@ -230,12 +232,12 @@ export class LiveGroups {
         if (this.#groups.get(name) === group && group.members.size === 0 && !group.isRequired) {
           const timer = context.clock.after(idleGroupMs, () => {
             this.#forget(group);
-            this.#init.onProgress();
+            this.#init.producer.progressed();
           });
           this.#idle.set(group, timer);
         }
         stats.countReturned(member, returned);
-        onLeave();
+        producer.changed();
       },
     });
     this.#groups.set(name, group);
@@ -272,7 +274,7 @@ export class LiveGroups {
       const timeout = { idleMs: stallMs, watched: () => this.members };
       this.#stall ??= afterIdle(this.#init.context.clock, timeout, () => {
         this.#isStalled = true;
-        this.#init.onProgress();
+        this.#init.producer.progressed();
       });
       return;
     }
@@ -287,7 +289,7 @@ export class LiveGroups {
       group.isStopped = true;
       for (const member of [...group.members]) member.finish();
     }
-    this.#init.onProgress();
+    this.#init.producer.progressed();
     this.#init.stats.measureUnacknowledged(() => this.unacknowledged);
   }
 }

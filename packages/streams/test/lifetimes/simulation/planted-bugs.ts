@@ -6,7 +6,9 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "answer-does-not-wait",
     bug: "a producer with recent items closes without waiting for the known consumers",
-    patches: [{ from: "if (this.#arrival !== undefined) await this.#arrival.promise;", to: "" }],
+    patches: [
+      { from: "if (this.#flushes.arrival !== undefined) await this.#flushes.arrival;", to: "" },
+    ],
     violation: /in a calm cluster/,
     seed: 1,
   },
