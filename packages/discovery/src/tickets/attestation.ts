@@ -11,6 +11,7 @@ import {
   type OptionNames,
 } from "@mosaik/primitives/internal";
 import type { TicketRule } from "@mosaik/transport";
+import { fromBase64Url } from "@mosaik/transport/internal";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";
 import { retryRefusalMs, verifyOnce } from "./verified-tickets.ts";
@@ -56,8 +57,9 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
     const [format, text = ""] = ticket.split(":");
     const verifier = verifiers.find((each) => each.format === format);
     if (verifier === undefined) return 0;
-    const evidence = base64url.decode(text);
-    if (ticket !== evidenceTicket(verifier.format, evidence)) throw rewritten();
+    const evidence = fromBase64Url(text);
+    if (evidence === undefined || ticket !== evidenceTicket(verifier.format, evidence))
+      throw rewritten();
     const until = await verifier.verify(evidence, peer, now);
     checkDate("the result of verify()", until);
     return until.getTime();

@@ -220,12 +220,15 @@ describe("the renewal of an answer", () => {
     expect(state.asked).toBe(9);
   });
 
-  it("ends the access with a no that comes after the timeout", async () => {
-    const { world, clock, state, allows } = await allowed(hang);
-    state.rule = () => new Promise((resolve) => void clock.after(11_000, () => resolve(false)));
-    await world.run(26_001);
-    expect(allows(peer())).toBe(false);
-  });
+  it.each([false, { until: new Date(1) }])(
+    "ends the access with %j after the timeout",
+    async (no) => {
+      const { world, clock, state, allows } = await allowed(hang);
+      state.rule = () => new Promise((resolve) => void clock.after(11_000, () => resolve(no)));
+      await world.run(26_001);
+      expect(allows(peer())).toBe(false);
+    },
+  );
 
   it("is overtaken by a first question if it hangs until the answer ends", async () => {
     const brief: Rule<Entry> = async (_, now) => ({ until: new Date(now + 3_000) });

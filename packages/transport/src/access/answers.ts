@@ -263,13 +263,16 @@ export class Answers {
       const message = `the rule did not answer within ${decidingMsMax / 1_000} seconds`;
       settle(() => fail(new MosaikError("UNAVAILABLE", message)));
     });
+    // A no counts even after the timeout, or a slow database could never remove a peer.
     decision.then(
       (value) => {
-        // A no counts even after the timeout, or a slow database could never remove a peer.
-        if (evaluation.pending === undefined && value === false) succeed(value);
-        else settle(() => succeed(value));
+        if (evaluation.pending !== undefined) settle(() => succeed(value));
+        else if ((endOf(value) ?? 0) <= evaluation.at.wallMs) succeed(value);
       },
-      (error) => settle(() => fail(error)),
+      (error) => {
+        if (evaluation.pending !== undefined) settle(() => fail(error));
+        else if (isVerdict(error)) succeed(false);
+      },
     );
   }
 
