@@ -1,3 +1,5 @@
+import { onAbort } from "@mosaik/primitives/internal";
+
 /** A call that waits for its result. */
 interface AwaitedCall<Call, Result> {
   readonly call: Call;
@@ -30,10 +32,10 @@ export class PendingCalls<Call, Result = void> {
   add(call: Call, signal: AbortSignal | undefined, weight = 0): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);
-      const abort = (): void => pending.reject(signal?.reason);
+      const aborting = signal && onAbort(signal, (reason) => pending.reject(reason));
       const remove = (): void => {
         if (this.#calls.delete(pending)) this.#weight -= weight;
-        signal?.removeEventListener("abort", abort);
+        aborting?.[Symbol.dispose]();
       };
       const pending: AwaitedCall<Call, Result> = {
         call,
@@ -46,7 +48,6 @@ export class PendingCalls<Call, Result = void> {
           reject(error);
         },
       };
-      signal?.addEventListener("abort", abort, { once: true });
       this.#calls.add(pending);
       this.#weight += weight;
     });

@@ -63,17 +63,66 @@ export class Cleanup {
 }
 
 /**
+ * The callbacks of one signal, which share one listener. An `EventTarget` scans its listeners whenever one is added or
+ * removed, so thousands of calls with one signal would otherwise take quadratic time.
+ */
+class AbortCallbacks {
+  readonly #signal: AbortSignal;
+  readonly #callbacks = new Map<Disposable, (reason: unknown) => void>();
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal;
+  }
+
+  add(callback: (reason: unknown) => void): Disposable {
+    if (this.#callbacks.size === 0) this.#signal.addEventListener("abort", this.#listener);
+    const entry: Disposable = { [Symbol.dispose]: () => this.#remove(entry) };
+    this.#callbacks.set(entry, callback);
+    return entry;
+  }
+
+  #remove(entry: Disposable): void {
+    // A listener would keep a signal of `AbortSignal.any()` or `AbortSignal.timeout()` in memory.
+    if (this.#callbacks.delete(entry) && this.#callbacks.size === 0)
+      this.#signal.removeEventListener("abort", this.#listener);
+  }
+
+  readonly #listener = (): void => {
+    const errors: unknown[] = [];
+    for (const [entry, callback] of this.#callbacks) {
+      this.#remove(entry);
+      try {
+        callback(this.#signal.reason);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    if (errors.length === 1) throw errors[0];
+    if (errors.length > 1) throw new AggregateError(errors, "several callbacks of a signal failed");
+  };
+}
+
+const abortCallbacks = new WeakMap<AbortSignal, AbortCallbacks>();
+
+/**
  * Calls a function with the signal's reason when the signal aborts, or immediately if it has
- * already aborted. Dispose of the result to remove the listener.
+ * already aborted. Dispose of the result to remove the function. Both take constant time, however
+ * many functions wait for the signal. They are called in the order in which they were added.
  */
 export function onAbort(
   signal: AbortSignal | undefined,
   aborted: (reason: unknown) => void,
 ): Disposable {
-  const listener = (): void => aborted(signal?.reason);
-  if (signal?.aborted) listener();
-  else signal?.addEventListener("abort", listener, { once: true });
-  return { [Symbol.dispose]: () => signal?.removeEventListener("abort", listener) };
+  if (!signal || signal.aborted) {
+    if (signal) aborted(signal.reason);
+    return { [Symbol.dispose]: () => {} };
+  }
+  let callbacks = abortCallbacks.get(signal);
+  if (callbacks === undefined) {
+    callbacks = new AbortCallbacks(signal);
+    abortCallbacks.set(signal, callbacks);
+  }
+  return callbacks.add(aborted);
 }
 
 /**
