@@ -222,7 +222,8 @@ export const fullLinkSlackBytes = 256 * 1024;
 export const stallWarningMs = 10_000;
 
 /**
- * The maximum number of pending `send()` calls per producer. Further calls fail with `OVERLOADED`.
+ * The maximum number of pending calls of `send()` and `sendMany()` per producer.
+ * Further calls fail with `OVERLOADED`.
  */
 export const pendingSendsMax = 65_536;
 

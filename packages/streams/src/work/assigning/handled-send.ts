@@ -1,25 +1,33 @@
 import { onAbort } from "@mosaik/primitives/internal";
+import type { SendInput } from "../../producer/send-errors.ts";
 
 /**
- * A call of `send()` that waits until the required groups have handled its item.
+ * A call of `send()` or `sendMany()` that waits until the required groups have handled its items.
  *
- * Invariant: once the call has rejected, no required group assigns the item again. The caller will
- * send it again, perhaps from another node, and a copy that stayed here could be handled after later
- * items of its key.
+ * Invariant: once the call has rejected, no required group assigns any of its items again. The caller
+ * will send them again, perhaps from another node, and a copy that stayed here could be handled after
+ * later items of its key.
  */
 export class HandledSend {
-  /** The item as the application has passed it. */
-  readonly item: unknown;
+  readonly input: SendInput;
   readonly #result = Promise.withResolvers<void>();
-  /** The groups that have the item and have not handled it, each with the function that withdraws it. */
-  readonly #groups = new Map<object, () => void>();
+  /** The copies of its items that groups have queued and not handled, each with the function that withdraws it. */
+  readonly #queued = new Map<object, () => void>();
+  /** The number of copies that are not handled, including those of items that still wait for room. */
+  #unhandled: number;
   readonly #aborting: Disposable;
   readonly #onSettled: (send: HandledSend) => void;
   #isRejected = false;
 
-  /** `signal` must not have aborted yet. */
-  constructor(item: unknown, signal: AbortSignal, onSettled: (send: HandledSend) => void) {
-    this.item = item;
+  /** `copies` counts each item once for each required group. `signal` must not have aborted yet. */
+  constructor(
+    input: SendInput,
+    copies: number,
+    signal: AbortSignal,
+    onSettled: (send: HandledSend) => void,
+  ) {
+    this.input = input;
+    this.#unhandled = copies;
     this.#onSettled = onSettled;
     this.#aborting = onAbort(signal, (reason) => this.reject(reason));
   }
@@ -32,22 +40,24 @@ export class HandledSend {
     return this.#isRejected;
   }
 
-  /** Records that a group has queued the item. All groups do so before any of them assigns it. */
-  expect(group: object, withdraw: () => void): void {
-    this.#groups.set(group, withdraw);
+  /** Records that a group has queued its copy of an item. */
+  expect(copy: object, withdraw: () => void): void {
+    this.#queued.set(copy, withdraw);
   }
 
-  /** Records that a group has handled the item. */
-  confirm(group: object): void {
-    if (!this.#groups.delete(group) || this.#groups.size > 0) return;
+  /** Records that a group has handled its copy of an item. */
+  confirm(copy: object): void {
+    if (!this.#queued.delete(copy)) return; // it was withdrawn
+    this.#unhandled--;
+    if (this.#unhandled > 0) return;
     this.#end();
     this.#result.resolve();
   }
 
   reject(error: unknown): void {
     this.#isRejected = true;
-    for (const withdraw of this.#groups.values()) withdraw();
-    this.#groups.clear();
+    for (const withdraw of this.#queued.values()) withdraw();
+    this.#queued.clear();
     this.#end();
     this.#result.reject(error);
   }

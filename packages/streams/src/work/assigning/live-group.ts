@@ -136,7 +136,7 @@ export class LiveGroup implements MemberOwner {
 
   #attach(item: GroupItem, send: HandledSend): void {
     item.send = send;
-    send.expect(this, () => this.#withdraw(item));
+    send.expect(item, () => this.#withdraw(item));
   }
 
   #withdraw(item: GroupItem): void {

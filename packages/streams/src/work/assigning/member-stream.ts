@@ -332,7 +332,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#lastFinished.sinceMs = sinceMs;
     this.#forget(id);
     this.#highestTried = -1;
-    item.send?.confirm(this.#owner);
+    item.send?.confirm(item);
     if (this.#owner.queue.finish(item)) this.#parcels--;
     else {
       const next = this.#assigned.get(id + 1);

@@ -1,7 +1,7 @@
-import { MosaikError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../../config.ts";
+import { notSentError, type SendInput, withdrawnError } from "../../producer/send-errors.ts";
 import { HandledSend } from "./handled-send.ts";
 import type { GroupBatch, LiveGroup } from "./live-group.ts";
 
@@ -56,16 +56,16 @@ export class RequiredGroups {
   }
 
   /**
-   * Begins a call that waits until "handled".
+   * Begins a call that waits until its `count` items are handled.
    *
    * @throws `CLOSED` as invariant 2 demands, or the reason of `signal` if it has aborted.
    */
-  beginSend(item: unknown, signal: AbortSignal): HandledSend {
+  beginSend(input: SendInput, count: number, signal: AbortSignal): HandledSend {
     signal.throwIfAborted();
     const refusal = this.#refusal();
-    if (refusal !== undefined)
-      throw new MosaikError("CLOSED", `${refusal}; the item was not sent`, { data: { item } });
-    const send = new HandledSend(item, signal, (settled) => this.#sends.delete(settled));
+    if (refusal !== undefined) throw notSentError("CLOSED", refusal, input);
+    const copies = count * this.all.length;
+    const send = new HandledSend(input, copies, signal, (settled) => this.#sends.delete(settled));
     this.#sends.add(send);
     return send;
   }
@@ -135,8 +135,6 @@ export class RequiredGroups {
   }
 
   #rejectSends(reason: string): void {
-    const message = `${reason}; the item may or may not have been handled, so send it again`;
-    for (const send of this.#sends)
-      send.reject(new MosaikError("CLOSED", message, { data: { item: send.item } }));
+    for (const send of this.#sends) send.reject(withdrawnError(reason, send.input));
   }
 }

@@ -19,7 +19,7 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
   /** True if its sender has taken it back. A member that has it may still finish it. */
   isWithdrawn: boolean;
   /** The `send()` that waits until the item is handled, if there is one. */
-  send: { confirm(group: object): void } | undefined;
+  send: { confirm(item: GroupItem): void } | undefined;
   /** How often a handler has thrown on it. */
   failures: number;
   /** The members that could not read it. */

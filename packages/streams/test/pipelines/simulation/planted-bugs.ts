@@ -8,8 +8,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a send resolves when the first of two required groups has handled its item",
     patches: [
       {
-        from: "!this.#groups.delete(group) || this.#groups.size > 0",
-        to: "!this.#groups.delete(group)",
+        from: "const copies = count * this.all.length;",
+        to: "const copies = count;",
       },
     ],
     violation: /has resolved before/,
@@ -18,7 +18,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "rejected-item-stays",
     bug: "the item of a rejected send stays in the queues of the required groups",
-    patches: [{ from: "for (const withdraw of this.#groups.values()) withdraw();", to: "" }],
+    patches: [{ from: "for (const withdraw of this.#queued.values()) withdraw();", to: "" }],
     violation: /its send had rejected/,
     seed: 2,
   },

@@ -1,0 +1,112 @@
+import { pendingSendsMax, waitingSendBytesMax } from "../config.ts";
+import { PendingCalls } from "../pending-calls.ts";
+import type { HandledSend } from "../work/assigning/handled-send.ts";
+import type { RawProducer } from "./raw-producer.ts";
+import { notSentError, type SendInput, withdrawnError } from "./send-errors.ts";
+
+/** A validated item with its encoding. */
+export interface PreparedItem {
+  readonly valid: unknown;
+  readonly bytes: Uint8Array;
+}
+
+/** A call of `send()` or `sendMany()` with at least one item. */
+export interface WaitingSend {
+  readonly input: SendInput;
+  readonly items: readonly PreparedItem[];
+  readonly signal: AbortSignal | undefined;
+  /** Set if the call goes on to wait until its items are handled. */
+  readonly handled: HandledSend | undefined;
+  /** The number of its items that are queued. */
+  sent: number;
+}
+
+/** Why a closed producer refuses a call. */
+export const producerClosed = "the producer is closed";
+
+/**
+ * The calls that wait for room in a producer's queues.
+ *
+ * Invariant: items are appended in the order of their calls, and nothing comes between the items of one call. That also
+ * holds if `partitionBy` or the application's logger sends, aborts or closes while an item is appended.
+ */
+export class WaitingSends {
+  readonly #raw: RawProducer;
+  readonly #calls = new PendingCalls<WaitingSend>();
+  #isAppending = false;
+
+  constructor(raw: RawProducer) {
+    this.#raw = raw;
+  }
+
+  /** True if a new item has to wait behind others, even if there is room. */
+  get isBusy(): boolean {
+    return this.#isAppending || this.#calls.size > 0;
+  }
+
+  /**
+   * Adds a call, and appends what has room. Resolves when all of its items are queued.
+   *
+   * @throws `OVERLOADED`, before any item is queued.
+   */
+  add(call: WaitingSend): Promise<void> {
+    const { size, weight } = this.#calls;
+    if (size >= pendingSendsMax) {
+      const reason = `${pendingSendsMax.toLocaleString("en")} sends are already pending: await them, or pass many items to one call of sendMany()`;
+      throw notSentError("OVERLOADED", reason, call.input);
+    }
+    let bytes = 0;
+    // The limit on bytes is for calls that nobody awaits. The others wait in handlers, whose concurrency limits them.
+    if (call.handled === undefined) {
+      for (const item of call.items) bytes += item.bytes.byteLength;
+      // A list that exceeds the limit by itself may wait alone, because no retry could succeed otherwise.
+      if (weight > 0 && weight + bytes > waitingSendBytesMax) {
+        const reason = `sends of ${weight} bytes are already pending: await send() or sendMany() before sending more`;
+        throw notSentError("OVERLOADED", reason, call.input);
+      }
+    }
+    const queued = this.#calls.add(call, call.signal, bytes);
+    this.settle();
+    return queued;
+  }
+
+  /** Appends items for as long as there is room, or rejects all calls if the producer is closed. */
+  settle(): void {
+    if (this.#isAppending || this.#mustWait()) return;
+    this.#isAppending = true;
+    try {
+      for (const { call, resolve, reject } of this.#calls) {
+        this.#append(call, resolve);
+        if (this.#mustWait()) return;
+        if (this.#raw.backpressure.outcome === "closed") reject(closedError(call));
+      }
+    } finally {
+      this.#isAppending = false;
+    }
+  }
+
+  #mustWait(): boolean {
+    const { outcome } = this.#raw.backpressure;
+    return outcome === "full" || outcome === "offline";
+  }
+
+  #append(call: WaitingSend, resolve: () => void): void {
+    const { backpressure, fanOut } = this.#raw;
+    const { items, signal, handled } = call;
+    for (let item = items[call.sent]; item !== undefined; item = items[call.sent]) {
+      if (handled?.isRejected) return resolve();
+      if (backpressure.outcome !== "sent" || signal?.aborted) return;
+      // The item counts as sent first, because an abort can no longer stop it while it is appended.
+      call.sent++;
+      if (call.sent === items.length) resolve();
+      else fanOut.openTurn();
+      if (fanOut.isWanted(item.valid)) fanOut.append(item.bytes, item.valid, handled);
+      else fanOut.skip(item.valid);
+    }
+  }
+}
+
+function closedError({ input, handled, sent }: WaitingSend): Error {
+  if (handled !== undefined && sent > 0) return withdrawnError(producerClosed, input);
+  return notSentError("CLOSED", producerClosed, input, { sent });
+}
