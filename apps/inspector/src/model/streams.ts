@@ -1,4 +1,4 @@
-import type { ObservedStream } from "mosaik/internal";
+import type { ObservedProducer, ObservedStream } from "mosaik/internal";
 
 /** Consumers that share a stream, as its producers report them. */
 export interface ConsumerGroup {
@@ -44,6 +44,29 @@ export function consumerGroupsOf({
     }
   }
   return [...found.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The fate of items for a consumer that is too slow, by lag policy. */
+const policies: ReadonlyMap<string, string> = new Map([
+  ["wait", "the producer waits"],
+  ["drop-oldest", "drops the oldest"],
+  ["disconnect", "disconnects it"],
+]);
+
+/** What a producer does if one of its consumers or groups is too slow, in words. A group is never disconnected. */
+export function slowConsumerRuleOf({
+  lag,
+  consumers,
+  groups = [],
+}: Pick<ObservedProducer, "lag" | "consumers" | "groups">): string {
+  const policy = policies.get(lag.policy) ?? lag.policy;
+  if (groups.length === 0 || lag.policy === "wait") return policy;
+  const rules: string[] = [];
+  if (Object.values(consumers).some(({ group, passive }) => group === undefined && !passive))
+    rules.push(policy);
+  if (groups.some(({ required }) => !required)) rules.push("drops the oldest of a group");
+  if (groups.some(({ required }) => required)) rules.push("waits for a required group");
+  return rules.join("; ");
 }
 
 /** Items that producers dropped in the last hour, also for consumers that have left, and items that consumers could not read. */

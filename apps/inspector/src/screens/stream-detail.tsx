@@ -11,7 +11,7 @@ import {
 import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { type ConsumerGroup, consumerGroupsOf } from "../model/streams.ts";
+import { type ConsumerGroup, consumerGroupsOf, slowConsumerRuleOf } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
@@ -36,23 +36,26 @@ const columns: readonly Column<ObservedSubscription>[] = [
     title: "Buffer",
     numeric: true,
     by: ({ waitingItems }) => waitingItems,
-    cell: ({ waitingItems, waitingMax }) => (
-      <span class="fill">
-        {waitingMax > 0 && (
-          <meter
-            min={0}
-            max={waitingMax}
-            low={waitingMax / 2}
-            high={waitingMax * fullShare}
-            optimum={0}
-            value={waitingItems}
-            aria-label="Share of the send queue in use"
-          />
-        )}
-        {formatCount(waitingItems)}
-        {waitingMax > 0 && <small>of {formatCount(waitingMax)}</small>}
-      </span>
-    ),
+    cell: ({ group, waitingItems, waitingMax }) =>
+      group !== undefined ? (
+        <small>see its group</small>
+      ) : (
+        <span class="fill">
+          {waitingMax > 0 && (
+            <meter
+              min={0}
+              max={waitingMax}
+              low={waitingMax / 2}
+              high={waitingMax * fullShare}
+              optimum={0}
+              value={waitingItems}
+              aria-label="Share of the send queue in use"
+            />
+          )}
+          {formatCount(waitingItems)}
+          {waitingMax > 0 && <small>of {formatCount(waitingMax)}</small>}
+        </span>
+      ),
   },
   countColumn("dropped", "Dropped", ({ dropped, unreadable }) => dropped + unreadable),
   {
@@ -86,13 +89,6 @@ function choiceOf({ filter, lag, group, passive }: ObservedSubscription): string
   return choices.length === 0 ? "all" : choices.join(", ");
 }
 
-/** The fate of items for a consumer that is too slow, by lag policy. */
-const policies: ReadonlyMap<string, string> = new Map([
-  ["wait", "the producer waits"],
-  ["drop-oldest", "drops the oldest"],
-  ["disconnect", "disconnects it"],
-]);
-
 /** The limits of a producer in words. */
 function limitsOf({ egress = {} }: ObservedProducer): string {
   const { bytesPerSecond: all, bytesPerSecondEach: each } = egress;
@@ -109,12 +105,12 @@ const producerColumns: readonly Column<ObservedProducer>[] = [
   {
     name: "policy",
     title: "If a consumer is slow",
-    by: ({ lag }) => lag.policy,
-    cell: ({ lag }) => <SafeText text={policies.get(lag.policy) ?? lag.policy} max={40} />,
+    by: slowConsumerRuleOf,
+    cell: (row) => <SafeText text={slowConsumerRuleOf(row)} max={80} />,
   },
   {
     name: "queue",
-    title: "Buffer per consumer",
+    title: "Buffer per consumer or group",
     by: ({ lag }) => lag.maxItems,
     cell: ({ lag }) => `${formatCount(lag.maxItems)} items, ${formatBytes(lag.maxBytes)}`,
   },

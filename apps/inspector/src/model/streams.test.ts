@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import { slowConsumerRuleOf } from "./streams.ts";
+
+it("a slow group is not said to be disconnected", () => {
+  const lag = { policy: "disconnect", maxItems: 10, maxBytes: 1_000 };
+  const group = {
+    name: "ledger",
+    lost: 0,
+    waitingItems: 5,
+    waitingBytes: 50,
+    unacknowledged: 0,
+    members: {},
+  };
+  const ruleWith = (required: boolean) =>
+    slowConsumerRuleOf({ lag, consumers: {}, groups: [{ ...group, required }] });
+  expect(ruleWith(true)).toBe("waits for a required group");
+  expect(ruleWith(false)).toBe("drops the oldest of a group");
+  expect(slowConsumerRuleOf({ lag, consumers: {} })).toBe("disconnects it");
+});
