@@ -63,7 +63,7 @@ it("the problems of other peers name their source, and have no control character
       {
         title: "All is lost\uFFFD[2J, says web-1",
         evidence: "on web-1 and web-2, really",
-        remedy: "run\uFFFDthis",
+        remedy: "run\\nthis",
       },
     ]);
   }));

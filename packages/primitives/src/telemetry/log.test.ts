@@ -30,6 +30,10 @@ test("a printable text has nothing that steers a terminal, and is one line", () 
   expect(sanitizeText("a\u001b]0;owned\u0007\u009b2J\u202etxt\r\n")).not.toMatch(steering);
 });
 
+test("line breaks and tabs are escaped visibly", () => {
+  expect(sanitizeText("bad row\r\n\tat 3")).toBe(String.raw`bad row\r\n\tat 3`);
+});
+
 test("what is printable stays as it is", () => {
   expect(sanitizeText("sensor-1 日本語 é €")).toBe("sensor-1 日本語 é €");
 });

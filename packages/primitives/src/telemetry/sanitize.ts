@@ -1,11 +1,16 @@
 const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}\p{Co}\p{Cn}]/gu;
+const whitespaceEscapes: Readonly<Record<string, string>> = {
+  "\n": "\\n",
+  "\r": "\\r",
+  "\t": "\\t",
+};
 
 /**
  * Makes text from a peer safe to display: the result is one line, without control or bidirectional
- * characters.
+ * characters. Line breaks and tabs, which ordinary error messages have, become `\n`, `\r` and `\t`.
  */
 export function sanitizeText(text: string): string {
-  return text.replaceAll(unprintable, "\u{FFFD}");
+  return text.replaceAll(unprintable, (letter) => whitespaceEscapes[letter] ?? "\u{FFFD}");
 }
 
 /**

@@ -25,6 +25,11 @@ describe("a log line", () => {
     expect(logLine("x".repeat(5_000))).toMatch(/x…$/);
   });
 
+  it("shows a line break in an error as one escape", () => {
+    const error = new Error("bad row\nat 3");
+    expect(logLine("failed", { error })).toContain(String.raw`bad row\nat 3"`);
+  });
+
   it("leaves out what is secret", () => {
     const facts = { secret: "abc", readKey: "def", seeds: ["mosaik:pGduZXR3b3JrZWxvY2FsZXNlZWRz"] };
     const line = logLine("starts", facts);

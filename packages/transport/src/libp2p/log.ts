@@ -163,11 +163,9 @@ function stackedLine(message: string, facts: LogFacts = {}): string {
 function shown(name: string, fact: unknown): string {
   if (/secret|password|token|ticket|key$/i.test(name)) return "(hidden)";
   const text = textOf(fact);
-  const safe = sanitizeText(shortened(text, factLengthMax)).replaceAll(
-    /mosaik:[\w-]{16,}/g,
-    "(an invite)",
-  );
-  return safe === "" || /[\s"=]/.test(safe) ? JSON.stringify(safe) : safe;
+  const short = shortened(text, factLengthMax).replaceAll(/mosaik:[\w-]{16,}/g, "(an invite)");
+  // Quoting comes first, because it would double the backslash of an escaped line break.
+  return sanitizeText(short === "" || /[\s"=]/.test(short) ? JSON.stringify(short) : short);
 }
 
 function shortened(text: string, lengthMax: number): string {
