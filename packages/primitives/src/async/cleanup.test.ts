@@ -1,5 +1,38 @@
+import { getEventListeners } from "node:events";
 import { describe, expect, it } from "vitest";
-import { Cleanup, closeOnAbort } from "./cleanup.ts";
+import { Cleanup, closeOnAbort, onAbort } from "./cleanup.ts";
+
+describe("onAbort", () => {
+  it("calls the remaining functions of a signal in order, through one listener", () => {
+    const stop = new AbortController();
+    const called: string[] = [];
+    const wait = (name: string) =>
+      onAbort(stop.signal, (reason) => called.push(`${name} ${reason}`));
+    wait("disposed")[Symbol.dispose]();
+    expect(getEventListeners(stop.signal, "abort")).toEqual([]);
+    wait("first");
+    onAbort(stop.signal, () => second[Symbol.dispose]());
+    const second = wait("second");
+    wait("third");
+    expect(getEventListeners(stop.signal, "abort")).toHaveLength(1);
+    stop.abort("stops");
+    wait("late");
+    expect(called).toEqual(["first stops", "third stops", "late stops"]);
+    expect(getEventListeners(stop.signal, "abort")).toEqual([]);
+  });
+
+  it("calls the other functions if one throws, and passes its error on", () => {
+    const { signal } = new AbortController();
+    let calls = 0;
+    onAbort(signal, () => {
+      throw new Error("a bug");
+    });
+    onAbort(signal, () => calls++);
+    // An abort would report the error as an uncaught exception.
+    expect(getEventListeners(signal, "abort")[0]).toThrow("a bug");
+    expect(calls).toBe(1);
+  });
+});
 
 describe("Cleanup", () => {
   it("undoes the last first, each step after the one before it is through", async () => {

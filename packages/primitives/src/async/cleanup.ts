@@ -72,19 +72,22 @@ class AbortCallbacks {
 
   constructor(signal: AbortSignal) {
     this.#signal = signal;
+    abortCallbacks.set(signal, this);
+    signal.addEventListener("abort", this.#listener);
   }
 
   add(callback: (reason: unknown) => void): Disposable {
-    if (this.#callbacks.size === 0) this.#signal.addEventListener("abort", this.#listener);
     const entry: Disposable = { [Symbol.dispose]: () => this.#remove(entry) };
     this.#callbacks.set(entry, callback);
     return entry;
   }
 
   #remove(entry: Disposable): void {
+    if (!this.#callbacks.delete(entry) || this.#callbacks.size > 0) return;
+    // Entries that are left to the garbage collector slow it down.
+    abortCallbacks.delete(this.#signal);
     // A listener would keep a signal of `AbortSignal.any()` or `AbortSignal.timeout()` in memory.
-    if (this.#callbacks.delete(entry) && this.#callbacks.size === 0)
-      this.#signal.removeEventListener("abort", this.#listener);
+    this.#signal.removeEventListener("abort", this.#listener);
   }
 
   readonly #listener = (): void => {
@@ -117,11 +120,7 @@ export function onAbort(
     if (signal) aborted(signal.reason);
     return { [Symbol.dispose]: () => {} };
   }
-  let callbacks = abortCallbacks.get(signal);
-  if (callbacks === undefined) {
-    callbacks = new AbortCallbacks(signal);
-    abortCallbacks.set(signal, callbacks);
-  }
+  const callbacks = abortCallbacks.get(signal) ?? new AbortCallbacks(signal);
   return callbacks.add(aborted);
 }
 
