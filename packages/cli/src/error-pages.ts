@@ -34,6 +34,10 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
     meaning: "The node, service or handle is closed, so the request had no effect.",
     hint: "finish using it before you close it, or open it again",
   },
+  ABORTED: {
+    meaning: "A signal aborted sendMany() after it had sent a first part of its items.",
+    hint: "send only the remaining items again; data.sent counts those that were sent",
+  },
   REJECTED: {
     meaning: "The state machine or the collection refused the change, and its state is unchanged.",
     hint: "read the reason in the message",

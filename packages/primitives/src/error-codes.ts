@@ -30,9 +30,14 @@ export type ErrorCode =
   | "UNKNOWN_OUTCOME"
   /**
    * The node, service or handle is closed, and the request was not carried out. Stop using it, or
-   * open a new one.
+   * open a new one. If a list was sent in part, `data.sent` counts those items.
    */
   | "CLOSED"
+  /**
+   * A signal aborted `sendMany()` after it had sent the first `data.sent` items. The signal's reason is the `cause`.
+   * Send only the remaining items again.
+   */
+  | "ABORTED"
   /**
    * The state machine or the collection refused the change, and its state is unchanged. Read
    * `data.reason`, and change the request.

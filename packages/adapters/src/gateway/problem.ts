@@ -160,6 +160,7 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
     status: 507,
     detail: "The key space or the collection is full, and nothing was written.",
   },
+  ABORTED: { status: 500, detail: "The request was aborted after some of its items were sent." },
   DATA_LOST: { status: 500, detail: "The data nodes have lost the shared data." },
   EVENTS_MISSED: { status: 410, detail: "The event log no longer has these events." },
   POSITION_LOST: {

@@ -38,17 +38,8 @@ export class BatchWriter {
   /** Adds a copy of an item to the current batch, which must not be {@link isFullFor} it. */
   append(item: Uint8Array): void {
     const length = item.byteLength;
+    this.#makeRoom(frameHeaderBytes + length);
     let at = this.#end;
-    if (at + frameHeaderBytes + length > this.#buffer.byteLength) {
-      this.#shared?.release();
-      const isLight = Math.max(this.#turnBytes, this.#lastTurnBytes) < lightTurnBytes;
-      // A busy producer asks for the largest size, so that many items share one batch.
-      const bytesMin = isLight ? 0 : this.#pool.largestBytes;
-      this.#shared = this.#pool.take(Math.max(bytesMin, frameHeaderBytes + length));
-      this.#buffer = this.#shared.bytes;
-      this.#start = 0;
-      at = 0;
-    }
     const buffer = this.#buffer;
     writeFrameHeader(buffer, at, frameKinds.data, length);
     at += frameHeaderBytes;
@@ -58,6 +49,26 @@ export class BatchWriter {
     this.#end = at + length;
     this.#items++;
     this.#turnBytes += frameHeaderBytes + length;
+  }
+
+  /**
+   * Lets items of that total size share a batch, as far as the largest buffer allows. The current batch must not be
+   * {@link isFullFor} them.
+   */
+  reserve(bytes: number): void {
+    this.#makeRoom(Math.min(bytes, this.#pool.largestBytes));
+  }
+
+  #makeRoom(bytes: number): void {
+    if (this.#end + bytes <= this.#buffer.byteLength) return;
+    this.#shared?.release();
+    const isLight = Math.max(this.#turnBytes, this.#lastTurnBytes) < lightTurnBytes;
+    // A busy producer asks for the largest size, so that many items share one batch.
+    const bytesMin = isLight ? 0 : this.#pool.largestBytes;
+    this.#shared = this.#pool.take(Math.max(bytesMin, bytes));
+    this.#buffer = this.#shared.bytes;
+    this.#start = 0;
+    this.#end = 0;
   }
 
   /**

@@ -14,6 +14,8 @@ export interface PreparedItem {
 export interface WaitingSend {
   readonly input: SendInput;
   readonly items: readonly PreparedItem[];
+  /** The size of all its encoded items. */
+  readonly bytes: number;
   readonly signal: AbortSignal | undefined;
   /** Set if the call goes on to wait until its items are handled. */
   readonly handled: HandledSend | undefined;
@@ -55,15 +57,12 @@ export class WaitingSends {
       const reason = `${pendingSendsMax.toLocaleString("en")} sends are already pending: await them, or pass many items to one call of sendMany()`;
       throw notSentError("OVERLOADED", reason, call.input);
     }
-    let bytes = 0;
     // The limit on bytes is for calls that nobody awaits. The others wait in handlers, whose concurrency limits them.
-    if (call.handled === undefined) {
-      for (const item of call.items) bytes += item.bytes.byteLength;
-      // A list that exceeds the limit by itself may wait alone, because no retry could succeed otherwise.
-      if (weight > 0 && weight + bytes > waitingSendBytesMax) {
-        const reason = `sends of ${weight} bytes are already pending: await send() or sendMany() before sending more`;
-        throw notSentError("OVERLOADED", reason, call.input);
-      }
+    const bytes = call.handled === undefined ? call.bytes : 0;
+    // A list that exceeds the limit by itself may wait alone, because no retry could succeed otherwise.
+    if (bytes > 0 && weight > 0 && weight + bytes > waitingSendBytesMax) {
+      const reason = `sends of ${weight} bytes are already pending: await send() or sendMany() before sending more`;
+      throw notSentError("OVERLOADED", reason, call.input);
     }
     const queued = this.#calls.add(call, call.signal, bytes);
     this.settle();
@@ -92,14 +91,15 @@ export class WaitingSends {
 
   #append(call: WaitingSend, resolve: () => void): void {
     const { backpressure, fanOut } = this.#raw;
-    const { items, signal, handled } = call;
+    const { items, bytes, signal, handled } = call;
+    const left = items.length - call.sent;
+    if (left > 1 && backpressure.outcome === "sent") fanOut.keepTogether(left, bytes);
     for (let item = items[call.sent]; item !== undefined; item = items[call.sent]) {
       if (handled?.isRejected) return resolve();
       if (backpressure.outcome !== "sent" || signal?.aborted) return;
       // The item counts as sent first, because an abort can no longer stop it while it is appended.
       call.sent++;
       if (call.sent === items.length) resolve();
-      else fanOut.openTurn();
       if (fanOut.isWanted(item.valid)) fanOut.append(item.bytes, item.valid, handled);
       else fanOut.skip(item.valid);
     }

@@ -14,6 +14,7 @@ import {
   type ConsumerFrom,
   defineStream,
   type ItemRun,
+  type Producer,
   type StreamStart,
   type StreamWorker,
 } from "@mosaik/streams";
@@ -46,6 +47,8 @@ const settleMs = 60_000;
 const closeMs = 3_000;
 /** The longest time that a handler takes unless it is aborted. It is enough to notice a lost connection. */
 const slowMsMax = 10_000;
+/** How long a list waits for room before its sender aborts it, and sends the rest again. */
+const listPatienceMs = 300;
 
 const passivePlan: ConsumerPlan = {
   isPassive: true,
@@ -217,7 +220,9 @@ class Story implements WorkloadRun {
         peer: node.peer,
         plan,
         openedAt: this.#sim.now,
-        sent: 0,
+        get sent(): number {
+          return producer.position.sequence;
+        },
         isOpen: true,
         isClosing: false,
         reportedLost: 0,
@@ -225,18 +230,19 @@ class Story implements WorkloadRun {
       this.#runs.push(run);
       runs.push(run);
       const initialState = () => stateAfter(run.sent).map((n) => orderOf(id, n));
-      const producer = node.streams.produce(Orders, {
+      const producer: Producer<Order> = node.streams.produce(Orders, {
         lag: plan.lag,
         onlineWhen: { atLeast: plan.waits ? 1 : 0 },
         ...(plan.recent > 0 && { recent: { items: plan.recent } }),
         ...(plan.hasState && { initialState }),
       });
       const send = async (count: number): Promise<void> => {
-        for (const end = run.sent + count; run.sent < end; run.sent++) {
+        for (const end = run.sent + count; run.sent < end; ) {
           if (plan.waits && producer.online && producer.consumers.every(({ passive }) => passive)) {
             this.#sim.violation(`run ${id} is online without a consumer that counts`);
           }
-          await producer.send(orderOf(id, run.sent));
+          if (count % 3 === 0) await this.#sendList(process, producer, run, end - run.sent);
+          else await producer.send(orderOf(id, run.sent));
         }
       };
       const close = async (): Promise<void> => {
@@ -262,6 +268,33 @@ class Story implements WorkloadRun {
       this.#reopening.add(process);
       await close();
       this.#reopening.delete(process);
+    }
+  }
+
+  /** Sends the next items as a list, and gives up if they find no room soon. */
+  async #sendList(
+    process: Process,
+    producer: Producer<Order>,
+    run: Run,
+    count: number,
+  ): Promise<void> {
+    const first = run.sent;
+    const orders = Array.from({ length: count }, (_, index) => orderOf(run.id, first + index));
+    const stop = new AbortController();
+    const timer = process.clock.after(listPatienceMs, () => stop.abort());
+    let reported = count;
+    try {
+      await producer.sendMany(orders, { signal: stop.signal });
+    } catch (error) {
+      reported = isMosaikError(error) ? Number(error.data["sent"]) : 0;
+      if (reported > 0) this.#sim.count("listsSentInPart");
+      if (error !== stop.signal.reason && !isMosaikError(error, "ABORTED")) throw error;
+    } finally {
+      timer.cancel();
+      if (reported !== run.sent - first)
+        this.#sim.violation(
+          `run ${run.id} has sent ${run.sent - first} items of a list, but reports ${reported}`,
+        );
     }
   }
 
