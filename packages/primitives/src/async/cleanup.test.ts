@@ -29,7 +29,8 @@ describe("onAbort", () => {
     });
     onAbort(signal, () => calls++);
     // An abort would report the error as an uncaught exception.
-    expect(getEventListeners(signal, "abort")[0]).toThrow("a bug");
+    const [listener] = getEventListeners(signal, "abort");
+    expect(() => Object(listener).handleEvent()).toThrow("a bug");
     expect(calls).toBe(1);
   });
 });

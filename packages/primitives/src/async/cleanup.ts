@@ -73,27 +73,27 @@ class AbortCallbacks {
   constructor(signal: AbortSignal) {
     this.#signal = signal;
     abortCallbacks.set(signal, this);
-    signal.addEventListener("abort", this.#listener);
+    signal.addEventListener("abort", this);
   }
 
   add(callback: (reason: unknown) => void): Disposable {
-    const entry: Disposable = { [Symbol.dispose]: () => this.#remove(entry) };
+    const entry = new AbortEntry(this);
     this.#callbacks.set(entry, callback);
     return entry;
   }
 
-  #remove(entry: Disposable): void {
+  remove(entry: Disposable): void {
     if (!this.#callbacks.delete(entry) || this.#callbacks.size > 0) return;
-    // Entries that are left to the garbage collector slow it down.
     abortCallbacks.delete(this.#signal);
     // A listener would keep a signal of `AbortSignal.any()` or `AbortSignal.timeout()` in memory.
-    this.#signal.removeEventListener("abort", this.#listener);
+    this.#signal.removeEventListener("abort", this);
   }
 
-  readonly #listener = (): void => {
+  /** Called by the signal. */
+  handleEvent(): void {
     const errors: unknown[] = [];
     for (const [entry, callback] of this.#callbacks) {
-      this.#remove(entry);
+      this.remove(entry);
       try {
         callback(this.#signal.reason);
       } catch (error) {
@@ -102,7 +102,20 @@ class AbortCallbacks {
     }
     if (errors.length === 1) throw errors[0];
     if (errors.length > 1) throw new AggregateError(errors, "several callbacks of a signal failed");
-  };
+  }
+}
+
+/** Removes one callback. It is a class because a closure for each call is measurably slower. */
+class AbortEntry implements Disposable {
+  readonly #owner: AbortCallbacks;
+
+  constructor(owner: AbortCallbacks) {
+    this.#owner = owner;
+  }
+
+  [Symbol.dispose](): void {
+    this.#owner.remove(this);
+  }
 }
 
 const abortCallbacks = new WeakMap<AbortSignal, AbortCallbacks>();
