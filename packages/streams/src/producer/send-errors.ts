@@ -5,18 +5,27 @@ export type SendInput = { readonly item: unknown } | { readonly items: readonly 
 
 /** The error of a call that has queued only its first `sent` items, by default none. */
 export function notSentError(
-  code: "CLOSED" | "OVERLOADED" | "ABORTED",
+  code: "CLOSED" | "OVERLOADED",
   reason: string,
   input: SendInput,
-  { sent = 0, cause }: { readonly sent?: number; readonly cause?: unknown } = {},
+  sent = 0,
 ): MosaikError {
   if ("item" in input)
-    return new MosaikError(code, `${reason}; the item was not sent`, { cause, data: input });
+    return new MosaikError(code, `${reason}; the item was not sent`, { data: input });
   const outcome =
     sent === 0
       ? "no item was sent"
       : `only the first ${sent} of ${input.items.length} items were sent`;
-  return new MosaikError(code, `${reason}; ${outcome}`, { cause, data: { ...input, sent } });
+  return new MosaikError(code, `${reason}; ${outcome}`, { data: { ...input, sent } });
+}
+
+/**
+ * The error of a list whose signal has aborted after a first part. Other calls may share the signal's reason,
+ * so that cannot carry the count.
+ */
+export function abortedError(items: readonly unknown[], sent: number, cause: unknown): MosaikError {
+  const message = `the signal has aborted; only the first ${sent} of ${items.length} items were sent`;
+  return new MosaikError("ABORTED", message, { cause, data: { items, sent } });
 }
 
 /** The error of a call that can no longer wait until its items are handled. */

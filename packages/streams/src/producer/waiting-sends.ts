@@ -108,5 +108,5 @@ export class WaitingSends {
 
 function closedError({ input, handled, sent }: WaitingSend): Error {
   if (handled !== undefined && sent > 0) return withdrawnError(producerClosed, input);
-  return notSentError("CLOSED", producerClosed, input, { sent });
+  return notSentError("CLOSED", producerClosed, input, sent);
 }
