@@ -252,8 +252,8 @@ export const groupsMax = 128;
 export const groupsPerPeerMax = 32;
 
 /**
- * The maximum number of items in one `assign` message, so that the message stays within its size
- * limit.
+ * The number of items at which an `assign` message is full, so that it stays within its size limit.
+ * Its last parcel may still complete a batch.
  */
 export const assignedItemsMax = 2_048;
 
@@ -262,6 +262,15 @@ export const settledMax = 512;
 
 /** Largest `concurrency` of a member of a consumer group. */
 export const concurrencyMax = 65_536;
+
+/**
+ * The default `size` of `workBatches()`. If it is too small, a key waits for a round trip every few
+ * items. If it is too large, a failed batch takes long to try item by item.
+ */
+export const batchSizeDefault = 100;
+
+/** The largest `size` of `workBatches()`. One key must be able to fill a batch from one `assign` message. */
+export const batchSizeMax = 2_048;
 
 /** The default of `timeoutMs` of a worker's `close()`. */
 export const workCloseTimeoutMsDefault = 30_000;

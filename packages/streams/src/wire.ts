@@ -4,6 +4,7 @@ import { defineProtocol, type Link } from "@mosaik/transport";
 import * as v from "valibot";
 import {
   assignedItemsMax,
+  batchSizeMax,
   concurrencyMax,
   filterLimits,
   itemBytesMax,
@@ -43,8 +44,10 @@ const Subscribe = v.object({
   group: v.optional(
     v.object({
       name: v.pipe(v.string(), v.minLength(1), v.maxLength(128)),
-      /** How many items the member handles at a time. */
+      /** How many handlers the member runs at a time. */
       concurrency: v.pipe(count(1), v.maxValue(concurrencyMax)),
+      /** The most items that one call of its handler gets. Default: 1. */
+      batchSize: v.optional(v.pipe(count(1), v.maxValue(batchSizeMax))),
     }),
   ),
   /** True if the consumer only looks, see `Subscribers.passive`. A member of a group cannot be passive. */
@@ -141,7 +144,7 @@ const counts = (lengthMax: number) =>
  */
 const Assign = v.object({
   kind: v.literal("assign"),
-  sequences: counts(assignedItemsMax),
+  sequences: counts(assignedItemsMax + batchSizeMax),
   /** The number of items in each parcel. Default: 1 each. */
   lengths: v.optional(counts(assignedItemsMax)),
   /** How often handlers have thrown on the first item of each parcel. Default: 0 each. */

@@ -59,14 +59,18 @@ export class OpenTelemetryTracer implements Tracer {
     return this.#startSpan(description, context, undefined);
   }
 
-  resume(description: SpanDescription, parent: TraceContext | undefined): Span {
+  resume(
+    description: SpanDescription,
+    parent: TraceContext | undefined,
+    others: readonly TraceContext[] = [],
+  ): Span {
     if (parent === undefined || !isTraceContext(parent)) {
       return this.#startSpan(description, inCycle(api.ROOT_CONTEXT, description), undefined);
     }
     const context = new RemoteContext(parent);
     if (!isSampled(parent)) return new UnsampledRemoteSpan(context, inCycle(context, description));
     // The conventions for messaging ask for a link to the sender, even if that is also the parent.
-    const links = description.kind === "server" ? undefined : [{ context: context.spanContext }];
+    const links = description.kind === "server" ? undefined : linksTo(context, others);
     return this.#startSpan(description, inCycle(context, description), links);
   }
 
@@ -79,6 +83,16 @@ export class OpenTelemetryTracer implements Tracer {
     if (links !== undefined) options.links = links;
     return new StartedSpan(context, this.#tracer.startSpan(name, options, context));
   }
+}
+
+/** Returns one link for each sender, which may have sent many of the items of a batch. */
+function linksTo({ spanContext }: RemoteContext, others: readonly TraceContext[]): api.Link[] {
+  if (others.length === 0) return [{ context: spanContext }];
+  const senders = others
+    .filter(isTraceContext)
+    .map((other) => new RemoteContext(other).spanContext);
+  const links = new Map([spanContext, ...senders].map((context) => [context.spanId, { context }]));
+  return [...links.values()];
 }
 
 function isUnsampled(span: api.Span): boolean {

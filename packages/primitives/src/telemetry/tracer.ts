@@ -56,8 +56,14 @@ export interface Tracer {
   /**
    * Starts a child of the span that has sent a context, whichever span is active. It starts a new trace if the context
    * is missing or malformed.
+   *
+   * @param others - the contexts of the other items of a batch, to which the span links.
    */
-  resume(description: SpanDescription, parent: TraceContext | undefined): Span;
+  resume(
+    description: SpanDescription,
+    parent: TraceContext | undefined,
+    others?: readonly TraceContext[],
+  ): Span;
 }
 
 /**

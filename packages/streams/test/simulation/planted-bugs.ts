@@ -6,7 +6,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "throw-acknowledges",
     bug: "a handler that throws acknowledges its item",
-    patches: [{ from: 'if (outcome !== "done") return this.#giveBack(parcel, outcome);', to: "" }],
+    patches: [{ from: "else parcel.giveBack(outcome);", to: "else parcel.finish(count);" }],
     violation: /of its key has only failed/,
     needs: ({ processes }) => processes.some(({ concurrency }) => concurrency > 0),
     seed: 2,

@@ -306,7 +306,7 @@ export class LiveGroup implements MemberOwner {
       const item = member.findStuckItem();
       if (item === undefined) continue;
       stuck.add(member);
-      const text = `a member of a consumer group has been working on one item for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: ${MemberStuck.remedy}`;
+      const text = `a member of a consumer group has been working on one item or batch for ${stuckMemberMs / 1_000} seconds, and later items of the same key wait for it: ${MemberStuck.remedy}`;
       const { sequence } = item;
       this.#problems.set(MemberStuck, { ...facts, member: member.info.peer }, text, { sequence });
     }

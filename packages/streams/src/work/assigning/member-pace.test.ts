@@ -8,7 +8,7 @@ function run(init: {
   readonly rounds: number;
 }) {
   const { latencyMs, itemMs, rounds } = init;
-  const pace = new MemberPace();
+  const pace = new MemberPace(1);
   const limits: number[] = [];
   let [items, now] = [0, 0];
   for (let round = 0; round < rounds; round++) {

@@ -3,7 +3,7 @@
  */
 const aheadMs = 50;
 
-/** Largest number of items that may wait at a member; its window is a limit too. */
+/** Largest number of batches that may wait at a member; its window is a limit too. */
 const waitingMax = 1 << 20;
 
 /**
@@ -31,6 +31,8 @@ interface PacingRound {
  * growing.
  */
 export class MemberPace {
+  readonly #batchSize: number;
+  /** The limit in batches. A part of a batch would occupy a handler for as long as a full one. */
   #limit = 1;
   #round: PacingRound | undefined;
   /** Totals of items taken and sent. */
@@ -39,14 +41,19 @@ export class MemberPace {
   /** An earlier round with another limit. */
   #before = { limit: 0, perMs: 0 };
 
+  constructor(batchSize: number) {
+    this.#batchSize = batchSize;
+  }
+
+  /** The limit in items. */
   get limit(): number {
-    return this.#limit;
+    return this.#limit * this.#batchSize;
   }
 
   /** Records that items were sent. `sent` is the total so far. */
   onSent(sent: number, now: number): void {
     this.#round ??= { start: this.#taken, end: sent, since: now };
-    if (sent - this.#taken >= this.#limit) this.#wasReached = true;
+    if (sent - this.#taken >= this.limit) this.#wasReached = true;
   }
 
   /** Records that the member finished items or gave them back. `taken` is the total so far. */

@@ -43,6 +43,8 @@ export interface JoiningMember {
   readonly info: PeerInfo;
   /** How many handlers the member runs at a time. */
   readonly concurrency: number;
+  /** The most items that one call of its handler gets. */
+  readonly batchSize: number;
   readonly windowBytes: number;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
@@ -86,7 +88,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly #assigned = new Map<number, Assigned>();
   /** The number of items in the gaps that were sent and not acknowledged. */
   #unnoted = 0;
-  #pace = new MemberPace();
+  #pace: MemberPace;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
   /** True while the member wants no items. */
@@ -99,8 +101,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #highestTried = -1;
   /** When progress ended, while the member is only sent the same items again. */
   #repeatsSince: number | undefined;
-  /** When the member last finished an item, and since when it had been working on that item. */
-  readonly #lastFinished = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
+  /** When the member last finished or failed an item, and since when it had been working on that item. */
+  readonly #lastOutcome = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
   #parcels = 0;
   #cost = 0;
   #sent = 0;
@@ -113,6 +115,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#owner = owner;
     this.#clock = clock;
     this.#since = clock.monotonic();
+    this.#pace = new MemberPace(member.batchSize);
     this.#egress = createPace(clock, member.limits, () => this.drained());
   }
 
@@ -159,22 +162,23 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** True if the member can take a parcel now. */
   get hasRoom(): boolean {
-    const { link, concurrency, windowBytes } = this.#member;
+    const { link, concurrency, batchSize, windowBytes } = this.#member;
     if (this.#isBusy || this.#isPaced || link.full || link.closed) return false;
     if (this.#cost >= windowBytes) return false;
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
-    return this.#parcels < concurrency || this.#assigned.size < concurrency + this.#pace.limit;
+    if (this.#parcels < concurrency) return true;
+    return this.#assigned.size < concurrency * batchSize + this.#pace.limit;
   }
 
   /**
    * Returns an item that the member has been working on for `stuckMemberMs`, if there is one. While the
-   * member finishes other items, the item must be that much older than those: handlers that take turns at
-   * a slow next stage all take long, and none of them is stuck.
+   * member finishes or fails other items, the item must be that much older than those: handlers that take
+   * turns at a slow next stage all take long, as do the items of a failed batch, and none of them is stuck.
    */
   findStuckItem(): GroupItem | undefined {
     const now = this.#clock.monotonic();
-    const isMoving = now - this.#lastFinished.atMs < stuckMemberMs;
-    const ms = (isMoving ? this.#lastFinished.sinceMs : now) - stuckMemberMs;
+    const isMoving = now - this.#lastOutcome.atMs < stuckMemberMs;
+    const ms = (isMoving ? this.#lastOutcome.sinceMs : now) - stuckMemberMs;
     for (const [id, { item, sinceMs }] of this.#assigned) {
       if (id >= this.#unsentFrom) break;
       if (sinceMs <= ms && item === item.lane.first) return item;
@@ -182,23 +186,25 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return undefined;
   }
 
-  /** Sends the member up to that many items in one message, as far as it has room. Returns false if it sent none. */
-  fill(itemsMax: number): boolean {
+  /** Sends the member its share of items in one message, as far as it has room. Returns false if it sent none. */
+  fill(share: number): boolean {
     const { queue, circuits } = this.#owner;
     if (queue.peek(this) === undefined) return false;
     const allowance = this.#egress?.allowance() ?? Number.POSITIVE_INFINITY;
     this.#isPaced = allowance <= 0;
     if (this.#isPaced) return false;
-    const { windowBytes, convert } = this.#member;
+    const { windowBytes, batchSize, convert } = this.#member;
     const costMax = Math.min(this.#cost + allowance, windowBytes);
     const sinceMs = this.#clock.monotonic();
     const isAvoided = this.#owner.avoids(this);
-    const batch = new OutgoingParcels();
-    const fits = (item: GroupItem | undefined): item is GroupItem =>
+    const parcels = new OutgoingParcels();
+    const itemsMax = Math.min(share, assignedItemsMax);
+    // A parcel goes beyond the share to complete a batch, because no other member could get the rest of its key.
+    const fits = (item: GroupItem | undefined, parcelLength: number): item is GroupItem =>
       item !== undefined &&
-      batch.sequences.length < Math.min(itemsMax, assignedItemsMax) &&
+      (parcels.sequences.length < itemsMax || parcelLength % batchSize > 0) &&
       this.#cost < costMax;
-    for (let first = queue.peek(this); fits(first) && this.hasRoom; first = queue.peek(this)) {
+    for (let first = queue.peek(this); fits(first, 0) && this.hasRoom; first = queue.peek(this)) {
       if (isAvoided && !circuits.admit(this, first, sinceMs)) {
         // Only the group's next review notices that a trial is due, or that the healthy members are stuck.
         this.#clock.preventSkips?.(groupReviewMs);
@@ -206,28 +212,28 @@ export class MemberStream implements LinkListener<StreamMessage> {
       }
       let length = 0;
       let item: GroupItem | undefined = first;
-      for (; length < this.#pace.limit && fits(item); item = item.next) {
-        const cost = itemCost(batch.add(item, convert(item)) - frameHeaderBytes);
+      for (; length < this.#pace.limit && fits(item, length); item = item.next) {
+        const cost = itemCost(parcels.add(item, convert(item)) - frameHeaderBytes);
         queue.assign(item);
         this.#assigned.set(this.#sent++, { item, cost, sinceMs });
         this.#cost += cost;
         length++;
       }
-      batch.lengths.push(length);
-      batch.failures.push(first.failures);
+      parcels.lengths.push(length);
+      parcels.failures.push(first.failures);
       this.#parcels++;
     }
-    if (batch.sequences.length === 0) return false;
-    this.#send(batch);
+    if (parcels.sequences.length === 0) return false;
+    this.#send(parcels);
     return true;
   }
 
-  #send(batch: OutgoingParcels): void {
+  #send(parcels: OutgoingParcels): void {
     const { link } = this.#member;
-    const { sequences, lengths, failures } = batch;
-    this.#bytes += batch.bytes - sequences.length * frameHeaderBytes;
+    const { sequences, lengths, failures } = parcels;
+    this.#bytes += parcels.bytes - sequences.length * frameHeaderBytes;
     this.#pace.onSent(this.#sent, this.#clock.monotonic());
-    this.#egress?.spend(batch.bytes);
+    this.#egress?.spend(parcels.bytes);
     const highest = Math.max(this.#highestTried, ...sequences);
     // An item that has failed at another member is a repetition too.
     const isNew = highest > this.#highestTried && failures.includes(0);
@@ -239,7 +245,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       ...(lengths.length < sequences.length && { lengths }),
       ...(failures.some((count) => count > 0) && { failures }),
     });
-    for (const frames of batch.parts()) link.sendData(frames);
+    for (const frames of parcels.parts()) link.sendData(frames);
     if (link.full) this.#unsentFrom = this.#sent - sequences.length;
   }
 
@@ -311,13 +317,15 @@ export class MemberStream implements LinkListener<StreamMessage> {
     }
     let firstFailures = 0;
     for (const { id, reason } of returned.toReversed()) {
-      if (reason === "failed" && this.#firstOfParcel(id)?.item.failures === 0) firstFailures++;
+      const failed = reason === "failed" ? this.#firstOfParcel(id) : undefined;
+      if (failed !== undefined) this.#recordOutcome(failed, now);
+      if (failed?.item.failures === 0) firstFailures++;
       if (!this.#takeBack(id, reason)) return false;
     }
     // A report does not say in which order its items ended, so failures beside a success are not consecutive.
     if (done.length > 0) this.#owner.circuits.succeed(this);
     else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
-    if (isBusy) this.#pace = new MemberPace(); // it had more than it could begin
+    if (isBusy) this.#pace = new MemberPace(this.#member.batchSize); // it had more than it could begin
     this.#isBusy = isBusy;
     this.#hasStopped ||= hasStopped;
     this.#pace.onTaken(this.#sent - this.#assigned.size, now);
@@ -327,9 +335,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #finish(id: number, now: number): boolean {
     const assigned = this.#firstOfParcel(id);
     if (assigned === undefined) return false;
-    const { item, sinceMs } = assigned;
-    this.#lastFinished.atMs = now;
-    this.#lastFinished.sinceMs = sinceMs;
+    const { item } = assigned;
+    this.#recordOutcome(assigned, now);
     this.#forget(id);
     this.#highestTried = -1;
     item.send?.confirm(item);
@@ -339,6 +346,13 @@ export class MemberStream implements LinkListener<StreamMessage> {
       if (next !== undefined) next.sinceMs = now;
     }
     return true;
+  }
+
+  #recordOutcome({ sinceMs }: Assigned, now: number): void {
+    // Of the items of a key that end together, only the first says how long their batch has taken.
+    if (sinceMs === now) return;
+    this.#lastOutcome.atMs = now;
+    this.#lastOutcome.sinceMs = sinceMs;
   }
 
   #takeBack(id: number, reason: ReturnReason): boolean {

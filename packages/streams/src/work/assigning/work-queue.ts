@@ -1,4 +1,5 @@
 import { invariant } from "@mosaik/primitives/internal";
+import { type Linked, LinkedList } from "../linked-list.ts";
 
 /** An encoded item: the bytes `from` up to `to` (exclusive) of `frames` are its frame. */
 export interface FramedItem {
@@ -277,42 +278,4 @@ function detach(item: FramedItem): void {
   item.frames = new Uint8Array(item.frames.subarray(item.from, item.to));
   item.from = 0;
   item.to = item.frames.byteLength;
-}
-
-interface Linked<Element> {
-  before: Element | undefined;
-  after: Element | undefined;
-}
-
-/** A doubly linked list whose elements hold the links, so that any of them is removed in constant time. */
-class LinkedList<Element extends Linked<Element>> {
-  first: Element | undefined;
-  #last: Element | undefined;
-
-  append(element: Element): void {
-    this.#insert(element, this.#last, undefined);
-  }
-
-  prepend(element: Element): void {
-    this.#insert(element, undefined, this.first);
-  }
-
-  remove(element: Element): void {
-    const { before, after } = element;
-    if (before === undefined) this.first = after;
-    else before.after = after;
-    if (after === undefined) this.#last = before;
-    else after.before = before;
-    element.before = undefined;
-    element.after = undefined;
-  }
-
-  #insert(element: Element, before: Element | undefined, after: Element | undefined): void {
-    element.before = before;
-    element.after = after;
-    if (before === undefined) this.first = element;
-    else before.after = element;
-    if (after === undefined) this.#last = element;
-    else after.before = element;
-  }
 }

@@ -69,13 +69,13 @@ export class Settlements {
     this.#nextReport = new OncePerTurn(clock, () => this.#send());
   }
 
-  /** Acknowledges an item. */
-  finish(id: number, cost: number): void {
+  /** Acknowledges `count` items, from the item with this id on. */
+  finish(id: number, count: number, cost: number): void {
     const done = this.#done;
-    const count = done[done.length - 1] ?? 0;
-    if (done.length > 0 && (done[done.length - 2] ?? 0) + count === id) {
-      done[done.length - 1] = count + 1;
-    } else done.push(id, 1);
+    const lastCount = done[done.length - 1] ?? 0;
+    if (done.length > 0 && (done[done.length - 2] ?? 0) + lastCount === id) {
+      done[done.length - 1] = lastCount + count;
+    } else done.push(id, count);
     this.#added(cost);
   }
 

@@ -1,8 +1,6 @@
 import {
   isMosaikError,
   type Logger,
-  MosaikError,
-  type PeerId,
   type Span,
   type SpanDescription,
   type Timer,
@@ -12,7 +10,6 @@ import {
   createAsyncVariable,
   detached,
   inSpan,
-  interrupt,
   isPromise,
   messagingSpan,
   microtasks,
@@ -21,35 +18,20 @@ import {
   workerCircuit,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { FailureWatch, itemCost } from "@mosaik/transport/internal";
+import { FailureWatch } from "@mosaik/transport/internal";
 import { abortedHandlerMs, prefetchWaitMs, workWarningIntervalMs } from "../../config.ts";
 import type { MemberListener } from "../../consumer/incoming-stream.ts";
 import type { RawSource } from "../../consumer/raw-source.ts";
-import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
-import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
-import type { ReturnedParcel } from "../../wire.ts";
+import type { StreamDefinition } from "../../define-stream.ts";
 import { type Assignment, type GroupSource, Settlements } from "./assignments.ts";
-import type { ItemHandler, ItemRun, StreamWorkOptions, WorkSettings } from "./work-options.ts";
+import { HandlerBatch } from "./handler-batch.ts";
+import type { HandlerRun, PrepareCall } from "./handler-run.ts";
+import { Parcel } from "./parcel.ts";
+import { ParcelQueue } from "./parcel-queue.ts";
+import type { StreamWorkOptions, WorkSettings } from "./work-options.ts";
 
-/**
- * Items with the same key that a member handles in order. They are the assignment's items from `at`
- * up to but not including `end`.
- */
-interface Parcel {
-  readonly settlements: Settlements;
-  readonly assignment: Assignment;
-  readonly origin: Pick<ItemRun, "producer" | "incarnation">;
-  readonly arrivedAtMs: number;
-  readonly end: number;
-  at: number;
-  /** How often handlers have thrown on the item `at`. */
-  failures: number;
-  /** The attempt that is running. */
-  run: HandlerRun | undefined;
-}
-
-/** The outcome of an attempt. */
-type HandlerOutcome = "done" | ReturnedParcel["reason"];
+/** The outcome of an attempt for its items. They are `suspect` if it is not known which of them has failed. */
+type HandlerOutcome = "done" | "suspect" | "failed" | "not-begun";
 
 /** The attempt whose handler has led to the running code. It is created late, because in Node 22 it slows down every promise. */
 let callers: AsyncVariable<HandlerRun> | undefined;
@@ -62,24 +44,32 @@ function callAs(run: HandlerRun, handle: () => unknown): unknown {
 /**
  * Runs the handler of a group member on the items that producers assign to it. To keep each key
  * in order, it only has to work through each parcel in order: see `work-queue.ts`.
+ * Each call of the handler gets a batch, which for `work()` has a single item.
  *
- * Invariant: an item is acknowledged only after the handler has returned for it.
+ * Invariants:
+ * 1. An item is acknowledged only after the handler has returned for it.
+ * 2. A parcel is either in one of the two queues or in one running batch.
+ * 3. A producer only learns of the failures of items that were alone in their batch.
  */
 export class HandlerPool<Item> implements MemberListener {
   readonly counts = { completed: 0, failed: 0 };
   readonly #context: ServiceContext;
   readonly #log: Logger;
   readonly #definition: StreamDefinition<Item, never>;
-  readonly #handler: ItemHandler<Item>;
+  readonly #prepareCall: PrepareCall<Item>;
   readonly #options: StreamWorkOptions;
   readonly #settings: WorkSettings;
   readonly #span: SpanDescription;
   readonly #failures: FailureWatch;
   readonly #sources = new Map<RawSource, Settlements>();
-  readonly #running = new Set<Parcel>();
-  /** The parcels from {@link #head} on have not been started. */
-  #waiting: Parcel[] = [];
-  #head = 0;
+  readonly #running = new Map<HandlerRun, HandlerBatch<Item>>();
+  /** The parcels that have not been in a batch yet. */
+  readonly #waiting = new ParcelQueue();
+  /**
+   * The parcels that have been in a batch, and have items left. They go first, and are not given back
+   * for having waited: the items of a batch that fails slowly would form the same batch again.
+   */
+  readonly #begun = new ParcelQueue();
   /** Handlers do not run inside the callback of a link, which they could close or write to. */
   readonly #nextStart = new OncePerTurn(microtasks, () => this.#start());
   #prefetchTimer: Timer | undefined;
@@ -93,14 +83,14 @@ export class HandlerPool<Item> implements MemberListener {
   constructor(init: {
     readonly context: ServiceContext;
     readonly definition: StreamDefinition<Item, never>;
-    readonly handler: ItemHandler<Item>;
+    readonly prepareCall: PrepareCall<Item>;
     readonly options: StreamWorkOptions;
     readonly settings: WorkSettings;
   }) {
     this.#context = init.context;
     this.#log = init.context.log.child(init.definition.name);
     this.#definition = init.definition;
-    this.#handler = init.handler;
+    this.#prepareCall = init.prepareCall;
     this.#options = init.options;
     this.#settings = init.settings;
     this.#span = messagingSpan("process", {
@@ -118,17 +108,17 @@ export class HandlerPool<Item> implements MemberListener {
   /** Whether the running code is a part of a handler that {@link leave} would wait for. */
   get isCalledByHandler(): boolean {
     const caller = callers?.getStore();
-    return caller !== undefined && [...this.#running].some(({ run }) => run === caller);
+    return caller !== undefined && this.#running.has(caller);
   }
 
   /**
-   * Gives back the items that have not been started, and waits up to `withinMs` for the running
+   * Gives back the items that no handler is working on, and waits up to `withinMs` for the running
    * handlers.
    */
   async leave(withinMs: number): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
-    this.#giveBackWaiting();
+    this.#giveBackAll();
     if (this.#running.size > 0) {
       await waitAtMost(this.#context.clock, withinMs, idle.promise);
     }
@@ -138,10 +128,10 @@ export class HandlerPool<Item> implements MemberListener {
       this.#warn(text, { handlers: this.#running.size });
     }
     this.#hasLeft = true;
-    const running = [...this.#running];
-    for (const { run } of running) run?.overdue?.cancel(); // the warning above has reported them
+    const running = [...this.#running.values()];
+    for (const run of this.#running.keys()) run.overdue?.cancel(); // the warning above has reported them
     for (const settlements of [...this.#sources.values()]) {
-      if (!running.some((parcel) => parcel.settlements === settlements)) settlements.stop();
+      if (!running.some((batch) => batch.settlements === settlements)) settlements.stop();
       settlements.flush();
     }
   }
@@ -157,13 +147,11 @@ export class HandlerPool<Item> implements MemberListener {
     const settlements = this.#sources.get(source);
     if (settlements === undefined) return;
     const { items, lengths, failures: counts } = assignment;
-    const origin = { producer: source.peer, incarnation: source.incarnation };
     const arrivedAtMs = this.#context.clock.monotonic();
     for (let [index, at] = [0, 0]; at < items.length; index++) {
       const end = at + (lengths?.[index] ?? 1);
       const failures = counts?.[index] ?? 0;
-      const run = undefined;
-      this.#waiting.push({ settlements, assignment, origin, arrivedAtMs, at, end, failures, run });
+      this.#waiting.push(new Parcel({ settlements, assignment, arrivedAtMs, at, end, failures }));
       at = end;
     }
     this.#nextStart.schedule();
@@ -188,9 +176,10 @@ export class HandlerPool<Item> implements MemberListener {
     // Other members will get these items, and then later items with the same keys, so none of them
     // may start here.
     settlements.isOver = true;
-    this.#waiting = this.#takeWaiting().filter((parcel) => parcel.settlements !== settlements);
-    for (const parcel of [...this.#running]) {
-      if (parcel.settlements === settlements && parcel.run !== undefined) this.#abort(parcel.run);
+    this.#waiting.drop(settlements);
+    this.#begun.drop(settlements);
+    for (const [run, batch] of [...this.#running]) {
+      if (batch.settlements === settlements) this.#abort(run, batch);
     }
   }
 
@@ -199,135 +188,138 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Aborts a handler, and reports it if it outlasts the time for which its key is sure to be held. */
-  #abort(run: HandlerRun): void {
+  #abort(run: HandlerRun, batch: HandlerBatch<Item>): void {
     if (this.#definition.partitionBy !== undefined && !this.#hasLeft) {
       run.overdue = this.#context.clock.after(abortedHandlerMs, () => {
         const text = `a handler is still running ${abortedHandlerMs / 1_000} seconds after it was aborted, so it may overlap with later items of its key and overwrite their results: end the handler when run.signal aborts`;
-        this.#warn(text, { producer: run.producer, sequence: run.sequence });
+        this.#warn(text, { producer: run.producer, sequence: batch.firstSequence });
       });
     }
     run.abort("the subscription has ended, so the item goes to another member of the group");
   }
 
-  /** Starts waiting parcels while handlers are free. */
+  /** Starts batches while handlers are free. */
   #start(): void {
-    if (this.#onIdle !== undefined) {
-      this.#giveBackWaiting();
-      if (this.#running.size === 0) this.#onIdle();
-      return;
+    // A handler may call close(), so that is checked before each batch.
+    while (this.#onIdle === undefined && this.#running.size < this.#settings.concurrency) {
+      if (this.#begun.oldest === undefined) this.#setBusy(false);
+      const first = this.#begun.oldest ?? this.#waiting.oldest;
+      if (first === undefined) break;
+      const batch = this.#takeBatch(first);
+      // Its items may all be unreadable, and reporting that may have ended the subscription.
+      if (batch.size > 0 && !batch.settlements.isOver) this.#attempt(batch);
     }
-    while (this.#running.size < this.#settings.concurrency) {
-      this.#setBusy(false);
-      const parcel = this.#waiting[this.#head];
+    if (this.#onIdle === undefined) return this.#watchWaiting();
+    this.#giveBackAll();
+    if (this.#running.size === 0) this.#onIdle();
+  }
+
+  /** Fills a batch from a queued parcel, and from the others that may share a batch with it. */
+  #takeBatch({ settlements, state }: Parcel): HandlerBatch<Item> {
+    const sizeMax = state === "suspect" ? 1 : this.#settings.batchSize;
+    const batch = new HandlerBatch(this.#definition, settlements, sizeMax);
+    while (!batch.isFull) {
+      const parcel = this.#begun.take(settlements, state) ?? this.#waiting.take(settlements, state);
       if (parcel === undefined) break;
-      this.#head++;
-      this.#running.add(parcel);
-      this.#work(parcel);
-      if (this.#onIdle !== undefined) return this.#start(); // the handler has called close()
+      try {
+        batch.add(parcel);
+      } catch (error) {
+        const text =
+          "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
+        const { sequence } = parcel.itemAt(0);
+        this.#warn(text, { producer: settlements.source.peer, sequence, error });
+        parcel.giveBack("unreadable");
+      }
     }
-    if (this.#head * 2 >= this.#waiting.length) this.#waiting = this.#takeWaiting();
-    this.#watchWaiting();
+    return batch;
   }
 
-  /** Handles the items of a parcel until it ends, or until a handler returns a promise. */
-  #work(parcel: Parcel): void {
-    while (parcel.at < parcel.end && !parcel.settlements.isOver) {
-      if (this.#onIdle !== undefined) {
-        this.#giveBack(parcel, "not-begun");
-        break;
-      }
-      const outcome = this.#attempt(parcel);
-      if (outcome instanceof Promise) {
-        void outcome.then((settled) => {
-          this.#settle(parcel, settled);
-          this.#work(parcel);
-          this.#start();
-        });
-        return;
-      }
-      this.#settle(parcel, outcome);
-    }
-    this.#running.delete(parcel);
+  /** Calls the handler, and settles the batch when it has ended. */
+  #attempt(batch: HandlerBatch<Item>): void {
+    const { run, call } = this.#prepareCall(batch);
+    this.#running.set(run, batch);
+    const outcome = this.#outcomeOf(call, run, batch);
+    if (typeof outcome === "string") return this.#settle(run, batch, outcome);
+    void outcome.then((settled) => {
+      this.#settle(run, batch, settled);
+      this.#start();
+    });
   }
 
-  /** Calls the handler with the next item of a parcel. Never throws or rejects. */
-  #attempt(parcel: Parcel): HandlerOutcome | Promise<HandlerOutcome> {
-    const { assignment, settlements, origin, at } = parcel;
-    const sequence = assignment.sequences[at] ?? 0;
-    const bytes = assignment.items[at] ?? new Uint8Array();
-    const { traces, version } = settlements.source;
-    let item: Item;
-    try {
-      item = decodeItem(this.#definition, traces ? itemOfTraced(bytes) : bytes, version);
-    } catch (error) {
-      const text =
-        "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
-      this.#warn(text, { producer: origin.producer, sequence, error });
-      return "unreadable";
-    }
-    const run = new HandlerRun(origin, sequence, parcel.failures + 1);
-    parcel.run = run;
-    const handler = this.#handler;
-    const span = this.#startSpan(run, traces ? bytes : undefined);
-    const handle = () => callAs(run, () => handler(item, run));
+  /** Makes the call of a handler. Never throws or rejects. */
+  #outcomeOf(
+    call: () => unknown,
+    run: HandlerRun,
+    batch: HandlerBatch<Item>,
+  ): HandlerOutcome | Promise<HandlerOutcome> {
+    const span = this.#startSpan(batch);
+    const handle = () => callAs(run, call);
     try {
       const result = detached(span === undefined ? handle : () => inSpan(span, handle));
       if (!isPromise(result)) return "done";
-      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(error, run));
+      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(error, run, batch));
     } catch (error) {
-      return this.#fail(error, run);
+      return this.#fail(error, run, batch);
     }
   }
 
-  /** Starts the span of an attempt. `traced` is the item with its trace context, if its source sends those. */
-  #startSpan(run: HandlerRun, traced: Uint8Array | undefined): Span | undefined {
-    const span = this.#context.tracer?.resume(this.#span, traced && traceOfTraced(traced));
-    span?.set("mosaik.item.sequence", run.sequence);
-    span?.set("mosaik.item.attempt", run.attempt);
+  /** Starts the span of an attempt. It continues the first trace among the items, and links to the others. */
+  #startSpan(batch: HandlerBatch<Item>): Span | undefined {
+    const { tracer } = this.#context;
+    if (tracer === undefined) return undefined;
+    const [parent, ...others] = batch.traceContexts();
+    const span = tracer.resume(this.#span, parent, others);
+    if (batch.size > 1) span.set("messaging.batch.message_count", batch.size);
+    else span.set("mosaik.item.sequence", batch.firstSequence);
+    span.set("mosaik.item.attempt", batch.attempt);
     return span;
   }
 
-  /** Reports that a handler has thrown, unless its item has already gone to another member. */
-  #fail(error: unknown, run: HandlerRun): HandlerOutcome {
-    const { producer, sequence, attempt, isAborted } = run;
+  /** Reports that a handler has thrown, unless its items have already gone to another member. */
+  #fail(error: unknown, run: HandlerRun, batch: HandlerBatch<Item>): HandlerOutcome {
+    const { producer, attempt, isAborted } = run;
     if (isAborted) return "failed";
     // Otherwise each attempt could leave a send behind, which would go on beside the next attempt.
-    run.abort("the handler has thrown, so its item will be tried again");
-    // The shutdown has ended the handler, which says nothing about its item or its member.
+    run.abort("the handler has thrown, so its work will be tried again");
+    // The shutdown has ended the handler, which says nothing about its items or its member.
     if (this.#onIdle !== undefined && isMosaikError(error, "CLOSED")) return "not-begun";
     this.counts.failed++;
+    if (batch.size > 1) {
+      const text =
+        "a handler threw an error on a batch, so its items will be tried alone: to skip a bad item, catch its kind of error only when the item is alone, or the whole batch is dropped";
+      this.#warn(text, { producer, items: batch.size, error });
+      return "suspect";
+    }
     if (attempt === 1) this.#failures.fail(error);
     else this.#failures.failAgain(error);
     const text =
-      "a handler threw an error, so its item will be tried again, and later items of the same key wait for it: to skip an item, catch the error in the handler";
-    this.#warn(text, { producer, sequence, attempt, error });
+      "a handler threw an error, so its item will be tried again, and later items of the same key wait for it: to skip a bad item, catch only the kind of error that it causes, and in a batch only when the item is alone";
+    this.#warn(text, { producer, sequence: batch.firstSequence, attempt, error });
     return "failed";
   }
 
-  #settle(parcel: Parcel, outcome: HandlerOutcome): void {
-    const { assignment, settlements, at } = parcel;
-    parcel.run?.overdue?.cancel();
-    parcel.run = undefined;
+  /** Applies the outcome of an attempt to each of its parcels, and queues what is left of them. */
+  #settle(run: HandlerRun, batch: HandlerBatch<Item>, outcome: HandlerOutcome): void {
+    const { settlements, parts } = batch;
+    run.overdue?.cancel();
+    this.#running.delete(run);
     if (settlements.isOver) return;
-    if (outcome !== "done") return this.#giveBack(parcel, outcome);
-    this.counts.completed++;
-    this.#failures.succeed();
-    parcel.at++;
-    parcel.failures = 0;
-    settlements.finish(assignment.firstId + at, itemCost(assignment.items[at]?.byteLength ?? 0));
-  }
-
-  #giveBack(parcel: Parcel, reason: ReturnedParcel["reason"]): void {
-    const { assignment, settlements, at, end } = parcel;
-    const rest = assignment.items.slice(at, end);
-    const cost = rest.reduce((sum, item) => sum + itemCost(item.byteLength), 0);
-    parcel.at = end;
-    settlements.giveBack({ id: assignment.firstId + at, reason }, cost);
+    if (outcome === "done") {
+      this.counts.completed += batch.size;
+      this.#failures.succeed();
+    }
+    for (const { parcel, count } of parts) {
+      if (outcome === "done") parcel.finish(count);
+      else if (outcome === "suspect") parcel.suspect(count);
+      else parcel.giveBack(outcome);
+      if (settlements.isOver) return; // a full report is sent at once, which may end the subscription
+      if (parcel.length > 0) this.#begun.push(parcel);
+    }
   }
 
   /** Gives back the waiting parcels once the oldest has waited too long: another member may be idle. */
   #watchWaiting(): void {
-    const oldest = this.#waiting[this.#head];
+    const oldest = this.#waiting.oldest;
     if (oldest === undefined || this.#prefetchTimer !== undefined) return;
     const { clock } = this.#context;
     const leftMs = oldest.arrivedAtMs + prefetchWaitMs - clock.monotonic();
@@ -342,14 +334,12 @@ export class HandlerPool<Item> implements MemberListener {
     this.#prefetchTimer?.cancel();
     this.#prefetchTimer = undefined;
     this.#setBusy(true);
-    for (const parcel of this.#takeWaiting()) this.#giveBack(parcel, "not-begun");
+    this.#waiting.giveBack();
   }
 
-  #takeWaiting(): Parcel[] {
-    const parcels = this.#waiting.slice(this.#head);
-    this.#waiting = [];
-    this.#head = 0;
-    return parcels;
+  #giveBackAll(): void {
+    this.#giveBackWaiting();
+    this.#begun.giveBack();
   }
 
   #setBusy(isBusy: boolean): void {
@@ -371,35 +361,3 @@ export class HandlerPool<Item> implements MemberListener {
 }
 
 const done = (): HandlerOutcome => "done";
-
-class HandlerRun implements ItemRun {
-  readonly producer: PeerId;
-  readonly incarnation: string;
-  readonly sequence: number;
-  readonly attempt: number;
-  /** Reports an aborted handler that does not return in time. */
-  overdue: Timer | undefined;
-  /** Created on demand, because it costs more than everything else that is done for an item. */
-  #controller: AbortController | undefined;
-
-  constructor(origin: Parcel["origin"], sequence: number, attempt: number) {
-    this.producer = origin.producer;
-    this.incarnation = origin.incarnation;
-    this.sequence = sequence;
-    this.attempt = attempt;
-  }
-
-  get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    return this.#controller.signal;
-  }
-
-  get isAborted(): boolean {
-    return this.#controller?.signal.aborted === true;
-  }
-
-  abort(message: string): void {
-    this.#controller ??= new AbortController();
-    interrupt(this.#controller, new MosaikError("CLOSED", message));
-  }
-}

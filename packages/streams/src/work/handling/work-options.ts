@@ -5,7 +5,12 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { concurrencyMax, groupNameLengthMax } from "../../config.ts";
+import {
+  batchSizeDefault,
+  batchSizeMax,
+  concurrencyMax,
+  groupNameLengthMax,
+} from "../../config.ts";
 import type { ConsumeOptions } from "../../consumer/raw-consumer.ts";
 import type { StreamGap } from "../../gap.ts";
 
@@ -22,7 +27,7 @@ export interface ItemRun {
   readonly sequence: number;
   /**
    * 1 for the first attempt, plus one for each time that a handler has thrown on this item. Crashes
-   * are not counted, so an item may be a redelivery even if this is 1.
+   * and failed batches are not counted, so an item may be a redelivery even if this is 1.
    */
   readonly attempt: number;
   /**
@@ -41,6 +46,29 @@ export interface ItemRun {
  * promise resolves. If the handler throws, the item is redelivered after a pause of one second.
  */
 export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
+
+/**
+ * One attempt to handle a batch of a consumer group. A batch has no identity of its own, because its
+ * items may be in different batches when they are delivered again.
+ */
+export interface BatchRun extends Pick<ItemRun, "producer" | "incarnation" | "signal"> {
+  /**
+   * The number of each item in the producer's run, in the order of the batch. Together with
+   * `producer` and `incarnation`, it identifies the item across redeliveries.
+   */
+  readonly sequences: readonly number[];
+  /**
+   * 1, plus one for each time that a handler has thrown on an item alone. For several items, it is the
+   * highest of their attempts. Crashes and failed batches are not counted.
+   */
+  readonly attempt: number;
+}
+
+/**
+ * Handles from 1 to `size` items of one producer. All of them are acknowledged when the handler
+ * returns or its promise resolves. If it throws on several items, it is called with each of them alone.
+ */
+export type BatchHandler<Item> = (items: Item[], run: BatchRun) => unknown;
 
 /** Options of {@link Streams.work}. */
 export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own"> {
@@ -68,10 +96,22 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
   };
 }
 
-/** The checked arguments of `work()`, with their defaults. */
+/** Options of {@link Streams.workBatches}. */
+export interface StreamBatchOptions extends StreamWorkOptions {
+  /** The maximum number of items in a batch, up to 2,048. Default: 100. */
+  readonly size?: number;
+  /**
+   * How many batches this member handles at a time, up to 65,536. A key is in only one of them.
+   * Default: 1.
+   */
+  readonly concurrency?: number;
+}
+
+/** The checked arguments of `work()` or `workBatches()`, with their defaults. */
 export interface WorkSettings {
   readonly group: string;
   readonly concurrency: number;
+  readonly batchSize: number;
 }
 
 const workOptions: OptionNames<StreamWorkOptions> = {
@@ -83,29 +123,37 @@ const workOptions: OptionNames<StreamWorkOptions> = {
   tuning: true,
 };
 
+const methods = {
+  work: { optionNames: workOptions, sizeDefault: 1 },
+  workBatches: { optionNames: { ...workOptions, size: true }, sizeDefault: batchSizeDefault },
+} as const;
+
 /**
- * Checks the arguments of `work()`, and fills in the defaults.
+ * Checks the arguments of `work()` or `workBatches()`, and fills in the defaults.
  *
  * @throws `TypeError` if an option is unknown or has the wrong type, `RangeError` if it is out of range.
  */
-export function workSettings<Item>(
+export function workSettings(
+  method: keyof typeof methods,
   group: string,
-  handler: ItemHandler<Item>,
-  options: StreamWorkOptions,
+  handler: unknown,
+  options: StreamBatchOptions,
 ): WorkSettings {
   if (typeof group !== "string") {
     throw new TypeError(
-      'work() needs the name of a consumer group as its second argument, as in work(stream, "shipping", handler)',
+      `${method}() needs the name of a consumer group as its second argument, as in ${method}(stream, "shipping", handler)`,
     );
   }
   checkInteger("the length of the group's name", group.length, 1, groupNameLengthMax);
-  checkFunction("the handler of work()", handler);
-  checkOptions("work()", options, workOptions);
-  const { concurrency = 1, tuning, onGap } = options;
+  checkFunction(`the handler of ${method}()`, handler);
+  const { optionNames, sizeDefault } = methods[method];
+  checkOptions(`${method}()`, options, optionNames);
+  const { concurrency = 1, size = sizeDefault, tuning, onGap } = options;
   checkOptions("tuning", tuning, { windowBytes: true });
   if (onGap !== undefined) checkFunction("onGap", onGap);
   checkInteger("concurrency", concurrency, 1, concurrencyMax);
-  return { group, concurrency };
+  checkInteger("size", size, 1, batchSizeMax);
+  return { group, concurrency, batchSize: size };
 }
 
 function checkFunction(name: string, value: unknown): void {

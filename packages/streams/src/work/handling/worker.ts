@@ -21,11 +21,11 @@ export interface WorkerTotals {
   readonly gaps: number;
   /** The number of items that this member has acknowledged. */
   readonly completed: number;
-  /** How often the handler has thrown. */
+  /** How often the handler has thrown, on an item or on a batch. */
   readonly failed: number;
 }
 
-/** A member of a consumer group, created by {@link Streams.work}. */
+/** A member of a consumer group, created by {@link Streams.work} or {@link Streams.workBatches}. */
 export class StreamWorker {
   readonly #pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler">;
   readonly #raw: RawConsumer;
