@@ -61,8 +61,8 @@ function guardedTracer(tracer: Tracer, guard: Guard): Tracer {
       const span = guard("tracer.start", () => tracer.start(description));
       return new GuardedSpan(span, guard);
     },
-    resume(description, parent) {
-      const span = guard("tracer.resume", () => tracer.resume(description, parent));
+    resume(description, parent, others) {
+      const span = guard("tracer.resume", () => tracer.resume(description, parent, others));
       return new GuardedSpan(span, guard);
     },
   };

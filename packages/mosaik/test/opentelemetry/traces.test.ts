@@ -580,6 +580,26 @@ describe("an item", () => {
   );
 
   it(
+    "continues its trace in a batch if it is the first with a trace, and is linked otherwise",
+    traced(async ({ api, worker, span, ended }) => {
+      const producer = api.streams.produce(Orders, { requiredGroups: ["shipping"] });
+      await producer.send("untraced");
+      await span("first", () => producer.send("a"));
+      await span("second", () => producer.sendMany(["b", "c"]));
+      worker.streams.workBatches(Orders, "shipping", () => {});
+      await producer.flush();
+      const sends = ended
+        .filter(({ kind }) => kind === SpanKind.PRODUCER)
+        .map((send) => send.spanContext().spanId);
+      const batch = ended.find(({ name }) => name === "process orders");
+      expect(sends).toHaveLength(2);
+      expect(batch?.parentSpanContext?.spanId).toBe(sends[0]);
+      expect(batch?.links.map((link) => link.context.spanId)).toEqual(sends);
+      expect(batch?.attributes["messaging.batch.message_count"]).toBe(4);
+    }),
+  );
+
+  it(
     "continues its trace in process(), and leaves the rest of the loop in its own",
     traced(async ({ api, worker, span, tree }) => {
       const producer = api.streams.produce(Orders);
