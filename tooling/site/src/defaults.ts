@@ -122,6 +122,8 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
     ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],
     ["Consumer groups of a producer", count(streams.groupsMax)],
+    ["Items in a batch of `workBatches`", count(streams.batchSizeDefault), "size"],
+    ["Largest `size` of such a batch", count(streams.batchSizeMax)],
     ["Hold on the keys of a group's lost member", time(streams.lostKeysHoldMs)],
   ],
   Groups: [
