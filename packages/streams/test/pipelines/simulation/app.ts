@@ -2,13 +2,16 @@ import { isMosaikError, type LogFacts } from "@mosaik/primitives";
 import { isIgnoredRejection, sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import {
+  type BatchRun,
   defineStream,
   type ItemRun,
   type Producer,
   type StreamDefinition,
   type StreamGap,
+  type StreamWorker,
 } from "@mosaik/streams";
-import { type Copy, type Item, nameOf, type PipelineModel } from "./model.ts";
+import { BatchModel } from "./batch-model.ts";
+import { type Copy, type Item, namesOf, type PipelineModel } from "./model.ts";
 import type { Bystander, Plan, Stage } from "./plan.ts";
 
 /** What all processes of a run share. */
@@ -39,32 +42,54 @@ export class App implements Program {
     });
   }
 
-  work({ group, input, output, concurrency }: Stage): void {
+  work({ group, input, output, concurrency, sizes }: Stage): void {
     const [process, model] = [this.#process, this.#model];
     const passOn = output === undefined ? undefined : this.#senderTo(output);
-    const handler = async (copy: Copy, { attempt, signal }: ItemRun): Promise<void> => {
+    const size = process.dice.pick(sizes);
+    const batches = new BatchModel(this.#sim, process, {
+      group,
+      size: size === "single" ? 1 : size,
+      concurrency,
+      isPartitioned: this.#plan.isPartitioned,
+    });
+    const handleBatch = async (items: Copy[], run: BatchRun): Promise<void> => {
       if (!process.isAlive) return;
-      this.#trace(`${group} begins ${nameOf(copy)}`);
-      model.arrived(group, copy, attempt, process);
+      const copies = items.splice(0); // the array belongs to the handler
+      this.#trace(`${group} begins ${namesOf(copies)}`);
+      model.arrived(group, copies, run, process);
+      const subscription = worker.producers.find(({ peer }) => peer === run.producer);
+      batches.began(copies, run, subscription?.uptimeMs ?? 0);
       try {
-        if (copy.takesMs !== undefined) await sleep(process.clock, copy.takesMs);
-        await this.#useDatabase();
-        await passOn?.(copy, signal);
+        const takesMs = Math.max(...copies.map((copy) => copy.takesMs ?? 0));
+        if (takesMs > 0) await sleep(process.clock, takesMs);
+        await this.#useDatabase(copies.length);
+        await passOn?.(copies, run.signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
-        if (process.isAlive) model.handled(group, copy);
+        if (process.isAlive) for (const copy of copies) model.handled(group, copy);
       } catch (error) {
-        this.#trace(`${group} throws on ${nameOf(copy)}: ${error}`);
+        this.#trace(`${group} throws on ${namesOf(copies)}: ${error}`);
         const isShutdown = process.isClosing && isMosaikError(error, "CLOSED");
-        if (!isShutdown) model.failed(group, copy);
+        const alone = onlyOf(copies);
+        if (!isShutdown && alone !== undefined) model.failed(group, alone);
+        batches.failed(copies, run);
         throw error;
+      } finally {
+        batches.ended(run);
       }
     };
+    const handleItem = (copy: Copy, run: ItemRun): Promise<void> =>
+      handleBatch([copy], { ...run, signal: run.signal, sequences: [run.sequence] });
     const onGap = ({ count }: StreamGap): void => {
       // A worker cannot know what a restarted producer still had. The source never restarts.
       if (count === undefined && input > 0) this.#sim.count("gapsOfUnknownSize");
       else this.#reportsLoss(`${group} has a gap of ${count} items`);
     };
-    process.node.streams.work(this.#stream(input), group, handler, { concurrency, onGap });
+    const { streams } = process.node;
+    const stream = this.#stream(input);
+    const worker: StreamWorker =
+      size === "single"
+        ? streams.work(stream, group, handleItem, { concurrency, onGap })
+        : streams.workBatches(stream, group, handleBatch, { size, concurrency, onGap });
   }
 
   async watch({ kind, input, msPerItem }: Bystander): Promise<void> {
@@ -75,22 +100,28 @@ export class App implements Program {
   }
 
   /** Sends until "handled", and sometimes gives up early. */
-  async send(producer: Producer<Copy>, copy: Copy, outer?: AbortSignal): Promise<void> {
+  async send(
+    producer: Producer<Copy>,
+    copies: readonly Copy[],
+    outer?: AbortSignal,
+  ): Promise<void> {
     const { clock, dice } = this.#process;
     const timeout = new AbortController();
     if (this.#misbehaves()) clock.after(dice.pick([0, 5, 30, 1_500]), () => timeout.abort());
     const signal = outer ? AbortSignal.any([outer, timeout.signal]) : timeout.signal;
     try {
-      await producer.send(copy, { until: "handled", signal });
-      if (this.#process.isAlive) this.#model.resolved(copy);
+      const alone = onlyOf(copies);
+      if (alone === undefined) await producer.sendMany(copies, { until: "handled", signal });
+      else await producer.send(alone, { until: "handled", signal });
+      if (this.#process.isAlive) for (const copy of copies) this.#model.resolved(copy);
     } catch (error) {
-      this.#model.rejected(copy);
+      for (const copy of copies) this.#model.rejected(copy);
       const isShutdown = this.#process.isClosing && isMosaikError(error, "CLOSED");
       if (this.#process.isAlive && !isShutdown && error !== signal.reason)
-        this.#sim.violation(`the send of ${nameOf(copy)} has failed: ${error}`);
+        this.#sim.violation(`the send of ${namesOf(copies)} has failed: ${error}`);
       if (outer?.aborted && error === outer.reason && !isIgnoredRejection(error))
         this.#sim.violation(
-          `the aborted send of ${nameOf(copy)} would end the process if it were not awaited yet`,
+          `the aborted send of ${namesOf(copies)} would end the process if it were not awaited yet`,
         );
       throw error;
     }
@@ -114,16 +145,23 @@ export class App implements Program {
     return defineStream<Copy>(`pipeline-${number}`, options);
   }
 
-  #senderTo(stream: number): (item: Item, signal: AbortSignal) => Promise<void> {
+  #senderTo(stream: number): (items: readonly Item[], signal: AbortSignal) => Promise<void> {
     const producer = this.produce(stream);
-    return (item, signal) => this.send(producer, this.#model.copy(item, stream), signal);
+    return (items, signal) => {
+      const copies = items.map((item) => this.#model.copy(item, stream, this.#process));
+      return this.send(producer, copies, signal);
+    };
   }
 
   /** Takes some time, during which the handler ignores its signal, and may throw. */
-  async #useDatabase(): Promise<void> {
+  async #useDatabase(rows: number): Promise<void> {
     const { clock, dice, machine } = this.#process;
     if (this.#misbehaves()) await sleep(clock, dice.pick([200, 200, 1_000, 6_000]));
     else if (dice.chance(0.5)) await sleep(clock, dice.between(1, 30));
+    if (rows > 1 && this.#sim.isStormy && dice.chance(this.#plan.batchFailures)) {
+      await sleep(clock, dice.pick([0, 1_500, 3_000]));
+      throw new Error("the batch fails as a whole");
+    }
     machine.throwIfFailing();
     if (this.#misbehaves()) throw new Error("the handler throws at its beginning");
   }
@@ -140,4 +178,8 @@ export class App implements Program {
   #trace(text: string): void {
     this.#sim.trace(`${this.#process.machine.name}: ${text}`);
   }
+}
+
+function onlyOf(copies: readonly Copy[]): Copy | undefined {
+  return copies.length === 1 ? copies[0] : undefined;
 }

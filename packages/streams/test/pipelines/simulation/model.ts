@@ -1,4 +1,6 @@
+import type { PeerId } from "@mosaik/primitives";
 import type { Process, Simulation } from "@mosaik/simulator";
+import type { BatchRun } from "@mosaik/streams";
 import type { Plan } from "./plan.ts";
 
 /** What travels through the pipeline. The items of a key are numbered from 0. */
@@ -7,7 +9,7 @@ export interface Item {
   readonly number: number;
 }
 
-/** An item as one call of `send()` has sent it. Each stage and each retry makes a new copy. */
+/** An item as one call of `send()` or `sendMany()` has sent it. Each stage and each retry makes a new copy. */
 export interface Copy extends Item {
   readonly id: number;
   /** How long a handler needs for this copy, in milliseconds, if it is slow. */
@@ -16,6 +18,7 @@ export interface Copy extends Item {
 
 interface Send {
   readonly stream: number;
+  readonly sender: PeerId;
   readonly handledBy: Set<string>;
   /** The group of each failure that justifies another attempt. */
   readonly failures: string[];
@@ -56,9 +59,9 @@ export class PipelineModel {
     return { key, number };
   }
 
-  copy({ key, number }: Item, stream: number): Copy {
+  copy({ key, number }: Item, stream: number, sender: Process): Copy {
     const id = this.#sends.length;
-    this.#sends.push({ stream, handledBy: new Set(), failures: [] });
+    this.#sends.push({ stream, sender: sender.node.peer, handledBy: new Set(), failures: [] });
     return { key, number, id };
   }
 
@@ -76,22 +79,38 @@ export class PipelineModel {
     this.#sim.count("rejectedSends");
   }
 
-  arrived(group: string, copy: Copy, attempt: number, worker: Process): void {
-    const what = `${group} gets ${nameOf(copy)}`;
-    const previous = { key: copy.key, number: copy.number - 1 };
-    if (this.#plan.isPartitioned && copy.number > 0 && !this.#handled.has(entryOf(group, previous)))
-      this.#sim.violation(`${what} before it has handled the previous item of that key`);
-    const { failures, rejectedAt } = this.#sendOf(copy);
-    // An item may be on its way when its send rejects, but not to a later process, or after a later failure.
-    if (rejectedAt !== undefined && rejectedAt < worker.startedAt)
-      this.#sim.violation(`${what} in a new process, although its send had rejected`);
-    if (attempt > 1 + failures.filter((one) => one === group).length) {
-      const why =
-        rejectedAt === undefined ? "it has not failed that often" : "its send had rejected";
-      this.#sim.violation(`${what} for attempt ${attempt}, although ${why}`);
+  /** A handler has been called with one item, or with a batch. */
+  arrived(group: string, copies: readonly Copy[], run: BatchRun, worker: Process): void {
+    const earlier = new Set<string>();
+    for (const copy of copies) {
+      const what = `${group} gets ${nameOf(copy)}`;
+      const previous = entryOf(group, { key: copy.key, number: copy.number - 1 });
+      const isInOrder = copy.number === 0 || this.#handled.has(previous) || earlier.has(previous);
+      if (this.#plan.isPartitioned && !isInOrder)
+        this.#sim.violation(`${what} before it has handled the previous item of that key`);
+      earlier.add(entryOf(group, copy));
+      const { sender, rejectedAt } = this.#sendOf(copy);
+      if (sender !== run.producer) this.#sim.violation(`${what} in the batch of another producer`);
+      // An item may be on its way when its send rejects, but not to a later process, or after a later failure.
+      if (rejectedAt !== undefined && rejectedAt < worker.startedAt)
+        this.#sim.violation(`${what} in a new process, although its send had rejected`);
     }
+    this.#checkAttempt(group, copies, run.attempt);
   }
 
+  #checkAttempt(group: string, copies: readonly Copy[], attempt: number): void {
+    const what = `${group} gets ${namesOf(copies)} for attempt ${attempt}`;
+    const sends = copies.map((copy) => this.#sendOf(copy));
+    const counts = sends.map(({ failures }) => failures.filter((one) => one === group).length);
+    if (attempt > 1 + Math.max(...counts)) {
+      const isRejected = sends.some(({ rejectedAt }) => rejectedAt !== undefined);
+      const why = isRejected ? "its send had rejected" : "it has not failed that often alone";
+      this.#sim.violation(`${what}, although ${why}`);
+    } else if (attempt > 1 && counts.includes(0))
+      this.#sim.violation(`${what}, so failed items share a batch with fresh ones`);
+  }
+
+  /** A handler has thrown on an item that was alone. */
   failed(group: string, copy: Copy): void {
     const { failures, rejectedAt } = this.#sendOf(copy);
     if (rejectedAt === undefined) failures.push(group);
@@ -113,6 +132,10 @@ export class PipelineModel {
 
 export function nameOf({ key, number, id }: Copy): string {
   return `item ${number} of key ${key} (copy ${id})`;
+}
+
+export function namesOf(copies: readonly Copy[]): string {
+  return copies.map(nameOf).join(", ");
 }
 
 function entryOf(group: string, { key, number }: Item): string {

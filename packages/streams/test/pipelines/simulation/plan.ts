@@ -10,6 +10,8 @@ export interface Stage {
   /** The numbers of the machines that run a worker. */
   readonly hosts: readonly number[];
   readonly concurrency: number;
+  /** Each worker draws the size of its batches from these. With `"single"`, it calls `work()`. */
+  readonly sizes: readonly (number | "single")[];
 }
 
 /** A reader that no producer requires, and that may therefore lose items. */
@@ -31,6 +33,8 @@ export interface Plan {
   readonly isPartitioned: boolean;
   /** What the sends of the source wait for. All later stages send until "handled". */
   readonly sourceUntil: "queued" | "handled";
+  /** The probability that a batch of several items fails as a whole, often slowly. */
+  readonly batchFailures: number;
   /** The probability of each way in which a handler can misbehave. */
   readonly hostility: number;
   readonly faults: readonly FaultName[];
@@ -70,7 +74,11 @@ export function planOf(dice: Dice, seed: number): Plan {
     hosts: machines === 8 ? [2 * input, 2 * input + 1] : anyHosts(),
   }));
   const audit = { group: "audit", input: dice.between(0, 3), output: undefined, hosts: anyHosts() };
-  const stages = [...row, audit].map((one) => ({ ...one, concurrency: dice.pick([1, 4, 16]) }));
+  const stages = [...row, audit].map((one) => ({
+    ...one,
+    concurrency: dice.pick([1, 4, 16]),
+    sizes: dice.pick<Stage["sizes"]>([["single"], [3], [100], ["single", 1, 2, 100]]),
+  }));
   // An outage that takes all producers of the stage with it would leave nobody to wait for the stage.
   const leavesProducer = ({ input, hosts }: Stage): boolean =>
     row[input - 1]?.hosts.some((host) => !hosts.includes(host)) ?? true;
@@ -89,6 +97,7 @@ export function planOf(dice: Dice, seed: number): Plan {
     keys: dice.pick([2, 6, 12]),
     isPartitioned: dice.chance(0.8),
     sourceUntil: dice.pick(["queued", "queued", "handled"]),
+    batchFailures: dice.pick([0, 0.1, 0.3]),
     hostility: dice.pick([0, 0.02, 0.08]),
     faults: dice.sample(faults, dice.between(0, 5)),
     outage: {

@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the item of a rejected send stays in the queues of the required groups",
     patches: [{ from: "for (const withdraw of this.#queued.values()) withdraw();", to: "" }],
     violation: /its send had rejected/,
-    seed: 2,
+    seed: 3,
   },
   {
     name: "abort-ends-the-stage",
@@ -40,5 +40,29 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [{ from: "if (isRenewed || this.isDrained)", to: "if (this.isDrained)" }],
     violation: /reports a loss/,
     seed: 5,
+  },
+  {
+    name: "batch-failure-counts",
+    bug: "a failed batch counts as a failure of its items",
+    patches: [{ from: "parcel.suspect(count);", to: 'parcel.giveBack("failed");' }],
+    violation: /has not failed that often alone/,
+    needs: ({ batchFailures }) => batchFailures > 0,
+    seed: 6,
+  },
+  {
+    name: "slow-batch-is-given-back",
+    bug: "the items of a batch that has failed slowly are given back for having waited",
+    patches: [{ from: "this.#begun.push(parcel);", to: "this.#waiting.push(parcel);" }],
+    violation: /alone after its batch failed/,
+    needs: ({ batchFailures }) => batchFailures > 0,
+    seed: 11,
+  },
+  {
+    name: "failed-item-joins-fresh-ones",
+    bug: "an item that has failed shares a batch with fresh items",
+    patches: [{ from: 'this.#failures > 0 ? "failed" : "fresh"', to: '"fresh"' }],
+    violation: /share a batch with fresh ones/,
+    needs: ({ hostility }) => hostility > 0,
+    seed: 2,
   },
 ];

@@ -8,10 +8,10 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 /** Long enough for the held keys of a lost worker to pass on while faults still begin. */
 const stormMs = 25_000;
-/** The mean time between two items of the source, in milliseconds. */
-const itemEveryMs = 150;
+/** The mean time between two sends of the source, in milliseconds. */
+const sendEveryMs = 250;
 
-/** A source feeds four stages, which pass each item on until it is "handled". Only the source never ends. */
+/** A source feeds four stages, which pass items on, alone or in batches, until they are "handled". Only the source never ends. */
 export const pipelines: Workload<Plan> = {
   name: "pipelines",
   plan: planOf,
@@ -86,22 +86,23 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     const { clock, dice } = this.#source.process;
     this.#feeds++;
     while (this.sim.isStormy) {
-      await this.#send(this.model.nextItem(key));
-      // Half of the items follow at once, so that they could overtake each other.
-      if (dice.chance(0.5)) await sleep(clock, dice.between(1, 4 * itemEveryMs * this.plan.keys));
+      const length = dice.pick([1, 1, 1, 2, 5]);
+      await this.#send(Array.from({ length }, () => this.model.nextItem(key)));
+      // Half of the sends follow at once, so that they could overtake each other.
+      if (dice.chance(0.5)) await sleep(clock, dice.between(1, 4 * sendEveryMs * this.plan.keys));
     }
     this.#feeds--;
   }
 
-  async #send(item: Item): Promise<void> {
+  async #send(items: readonly Item[]): Promise<void> {
     const { app, producer, process } = this.#source;
-    const copy = this.model.copy(item, 0);
-    if (this.plan.sourceUntil === "queued") return producer.send(copy);
+    const copies = items.map((item) => this.model.copy(item, 0, process));
+    if (this.plan.sourceUntil === "queued") return producer.sendMany(copies);
     try {
-      await app.send(producer, copy);
+      await app.send(producer, copies);
     } catch {
       await sleep(process.clock, 1);
-      await this.#send(item);
+      await this.#send(items);
     }
   }
 
@@ -138,7 +139,7 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     const items = isAlone ? Math.min(3, plan.lags[0]?.maxItems ?? 3) : 1;
     for (let sent = 0; sent < items; sent++)
       await producer.send({
-        ...model.copy(model.nextItem(0), 0),
+        ...model.copy(model.nextItem(0), 0, process),
         ...(isAlone && { takesMs: 10_000 }),
       });
     const closing = isAlone ? producer.close() : process.node.close();
