@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
+import { assignedItemsMax, batchSizeMax } from "./config.ts";
 import { type StreamMessage, StreamProtocol } from "./wire.ts";
 
 const { message } = StreamProtocol;
@@ -20,6 +21,16 @@ const examples: StreamMessage[] = [
 ];
 
 describe("a message of the streams protocol", () => {
+  it("has room for the largest assignment", () => {
+    const value: StreamMessage = {
+      kind: "assign",
+      sequences: Array(assignedItemsMax + batchSizeMax).fill(Number.MAX_SAFE_INTEGER),
+      lengths: Array(assignedItemsMax).fill(batchSizeMax),
+      failures: Array(assignedItemsMax).fill(Number.MAX_SAFE_INTEGER),
+    };
+    expect(message.decode(message.encode(value))).toEqual({ ok: true, value });
+  });
+
   it("survives encoding and decoding", () => {
     for (const value of examples) {
       expect(message.decode(message.encode(value))).toEqual({ ok: true, value });

@@ -27,6 +27,10 @@ const starts: Record<string, (node: TestNode, handle: Handler, signal: AbortSign
     node.streams.work(Items, "group", (_, run) => handle(run));
     return node.streams.produce(Items, { requiredGroups: ["group"] }).send(1);
   },
+  batch: (node, handle) => {
+    node.streams.workBatches(Items, "group", (_, run) => handle(run));
+    return node.streams.produce(Items, { requiredGroups: ["group"] }).sendMany([1, 2]);
+  },
   call: (node, handle) => {
     node.functions.serve(Wait, (_, call) => handle(call));
     node.functions.call(Wait, 1).catch(() => {});

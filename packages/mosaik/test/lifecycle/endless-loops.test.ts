@@ -299,6 +299,16 @@ const workers: Record<
     const worker = node.streams.work(Stream, "all", handler, options);
     return [worker, (value) => producer.send(value)];
   },
+  "workBatches()": async (node, handler, options) => {
+    const producer = node.streams.produce(Stream);
+    const worker = node.streams.workBatches(
+      Stream,
+      "all",
+      (values, run) => Promise.all(values.map((value) => handler(value, run))),
+      options,
+    );
+    return [worker, (value) => producer.send(value)];
+  },
   "work() of a queue": async (node, handler, options) => {
     const jobs = await node.open(Jobs);
     return [jobs.work(handler, options), (value) => jobs.add(value)];
