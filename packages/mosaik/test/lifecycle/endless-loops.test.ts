@@ -300,9 +300,10 @@ const workers: Record<
     return [worker, (value) => producer.send(value)];
   },
   "workBatches()": async (node, handler, options) => {
-    const producer = node.streams.produce(Stream);
+    const Batched = defineStream<number>("batched");
+    const producer = node.streams.produce(Batched);
     const worker = node.streams.workBatches(
-      Stream,
+      Batched,
       "all",
       (values, run) => Promise.all(values.map((value) => handler(value, run))),
       options,
