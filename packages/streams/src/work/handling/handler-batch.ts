@@ -14,7 +14,6 @@ export class HandlerBatch<Item> {
   /** How many items it has of each parcel. */
   readonly parts: { readonly parcel: Parcel; readonly count: number }[] = [];
   readonly items: Item[] = [];
-  readonly sequences: number[] = [];
   readonly #definition: StreamDefinition<Item, never>;
   readonly #sizeMax: number;
   #size = 0;
@@ -62,11 +61,7 @@ export class HandlerBatch<Item> {
     const countMax = Math.min(alike, this.#sizeMax - this.#size);
     let count = 0;
     try {
-      for (; count < countMax; count++) {
-        const { bytes, sequence } = parcel.itemAt(count);
-        this.items.push(this.#decode(bytes));
-        this.sequences.push(sequence);
-      }
+      for (; count < countMax; count++) this.items.push(this.#decode(parcel.itemAt(count).bytes));
     } catch (error) {
       // A later item is read again when those before it are done, and only then can it be given back.
       if (count === 0) throw error;
@@ -74,6 +69,15 @@ export class HandlerBatch<Item> {
     this.parts.push({ parcel, count });
     this.#size += count;
     this.#attempt = Math.max(this.#attempt, parcel.failures + 1);
+  }
+
+  /** Returns the sequence of each item. */
+  sequences(): number[] {
+    const sequences: number[] = [];
+    for (const { parcel, count } of this.parts) {
+      for (let index = 0; index < count; index++) sequences.push(parcel.itemAt(index).sequence);
+    }
+    return sequences;
   }
 
   /** Returns the trace contexts of the items that have one. */

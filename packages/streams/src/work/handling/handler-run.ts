@@ -70,6 +70,6 @@ class RunOfBatch extends HandlerRun implements BatchRun {
 
   constructor(batch: HandlerBatch<unknown>) {
     super(batch);
-    this.sequences = batch.sequences;
+    this.sequences = batch.sequences();
   }
 }

@@ -31,6 +31,7 @@ export class ParcelQueue {
 
   /** Removes and returns the oldest parcel of a producer that has this state, if there is one. */
   take(settlements: Settlements, state: ParcelState): Parcel | undefined {
+    if (this.oldest === undefined) return undefined;
     const alike = this.#alikeOf(settlements, state);
     const parcel = alike.first;
     if (parcel === undefined) return undefined;
