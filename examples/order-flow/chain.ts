@@ -45,7 +45,7 @@ type State = {
 };
 
 export const Chain = defineMachine("chain", {
-  commands: { submit: PricedOrder, markPublished: z.string() },
+  commands: { submit: z.array(PricedOrder), markPublished: z.string() },
   initial: (): State => ({
     next: { height: 0, parent: "", orders: [] },
     nextBytes: 0,
@@ -64,15 +64,19 @@ export const Chain = defineMachine("chain", {
 });
 export type ChainGroup = Group<typeof Chain>;
 
-function submit(state: State, order: PricedOrder): void {
+function submit(state: State, orders: readonly PricedOrder[]): void {
   const { next, nonces } = state;
   // Orders arrive at least once, and those of one account arrive in order.
-  if (order.nonce <= (nonces.get(order.account) ?? -1)) return;
-  const bytes = state.nextBytes + Buffer.byteLength(JSON.stringify(order));
-  if (bytes > ordersBytesMax) throw new Rejection("the order does not fit into the next block");
-  state.nextBytes = bytes;
-  nonces.set(order.account, order.nonce);
-  next.orders.push(order);
+  const isNew = (order: PricedOrder) => order.nonce > (nonces.get(order.account) ?? -1);
+  const bytesOf = (order: PricedOrder) => Buffer.byteLength(JSON.stringify(order));
+  const bytes = orders.filter(isNew).reduce((sum, order) => sum + bytesOf(order), state.nextBytes);
+  if (bytes > ordersBytesMax) throw new Rejection("the batch does not fit into the next block");
+  for (const order of orders) {
+    if (!isNew(order)) continue;
+    state.nextBytes += bytesOf(order);
+    nonces.set(order.account, order.nonce);
+    next.orders.push(order);
+  }
 }
 
 function seal(state: State): void {

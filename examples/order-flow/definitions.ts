@@ -10,9 +10,9 @@ export const Orders = defineStream("orders", {
   partitionBy: (order) => order.account,
 });
 
-/** Resolves when the builders have committed the order. They ignore an order that they already have. */
+/** Resolves when the builders have committed the orders. They ignore an order that they already have. */
 export const Submit = defineFunction("submit", {
-  input: PricedOrder,
+  input: z.array(PricedOrder),
   output: z.void(),
   idempotent: true,
 });

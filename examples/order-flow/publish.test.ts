@@ -11,7 +11,7 @@ async function chainOf(node: Node, accounts: readonly string[]): Promise<ChainGr
     founders: [node.peer],
   });
   for (const account of accounts) {
-    await chain.execute("submit", { account, nonce: 0, amount: 1, fee: 1 });
+    await chain.execute("submit", [{ account, nonce: 0, amount: 1, fee: 1 }]);
     await chain.execute("seal");
   }
   return chain;
@@ -50,7 +50,7 @@ test("an order that would not fit into an event is rejected, and full blocks are
 }, async () => {
   await using node = await createTestNode();
   const order = { account: "€".repeat(100_000), nonce: 0, amount: 1, fee: 1 };
-  expect(() => Chain.apply.submit(Chain.initial(), order)).toThrow("does not fit");
+  expect(() => Chain.apply.submit(Chain.initial(), [order])).toThrow("does not fit");
 
   const chain = await chainOf(node, []);
   const account = "\0".repeat(64); // JSON needs six bytes for each of these
@@ -60,7 +60,7 @@ test("an order that would not fit into an event is rejected, and full blocks are
       account,
       nonce: 650 * block + n,
     }));
-    const outcomes = await Promise.allSettled(orders.map((one) => chain.execute("submit", one)));
+    const outcomes = await Promise.allSettled(orders.map((one) => chain.execute("submit", [one])));
     expect(outcomes.at(-1)).toMatchObject({ reason: { code: "REJECTED" } });
     await chain.execute("seal");
   }
@@ -94,7 +94,7 @@ test("more than 100 blocks a second reach the log at a round trip of 60 ms", {
       startMs = pacer.now();
       void (async () => {
         for (let nonce = 0; nonce < 500; nonce++) {
-          void chain.execute("submit", { account: "ann", nonce, amount: 1, fee: 1 });
+          void chain.execute("submit", [{ account: "ann", nonce, amount: 1, fee: 1 }]);
           void chain.execute("seal");
           if (nonce % 5 === 4) await pacer.sleep(40);
         }
@@ -107,4 +107,12 @@ test("more than 100 blocks a second reach the log at a round trip of 60 ms", {
     if (offset === 499) return;
   }
   expect.unreachable("the log ended before its last block");
+});
+
+test("a batch that repeats some orders adds only the new orders", () => {
+  const state = Chain.initial();
+  const orders = [0, 1, 2].map((nonce) => ({ account: "ann", nonce, amount: 1, fee: 1 }));
+  Chain.apply.submit(state, orders.slice(0, 2));
+  Chain.apply.submit(state, orders.slice(1));
+  expect(state.next.orders).toEqual(orders);
 });

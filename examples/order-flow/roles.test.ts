@@ -34,8 +34,8 @@ async function setUpFlow() {
   const addBuilder = async (region: string) => {
     const { node, zone } = await addMember("builder", `region=${region}`);
     const accounts: string[] = [];
-    zone.serve(Submit, ({ account }) => {
-      if (account !== "probe") accounts.push(account);
+    zone.serve(Submit, (orders) => {
+      for (const { account } of orders) if (account !== "probe") accounts.push(account);
     });
     return { node, accounts };
   };
@@ -48,7 +48,7 @@ async function setUpFlow() {
   /** A call does not wait for the link to a preferred builder if another link is open, so this opens both. */
   const openLinks = async () => {
     await cluster.advance(2_000);
-    const probe = { ...order("probe"), fee: 1 };
+    const probe = [{ ...order("probe"), fee: 1 }];
     const results = await simulator.node.functions.callAll(simulator.zone.function(Submit), probe);
     expect(results).toMatchObject([{ ok: true }, { ok: true }]);
   };
@@ -101,9 +101,9 @@ test.each(["ticket", "role"])(
     const zone = await intruder.zones.join(defineZone(PrivateFlow.name, { join: () => true }));
     const consumer = zone.consume(Orders);
     const producer = zone.produce(Orders, alwaysOnline);
-    await expect(zone.call(Submit, { ...order("eve"), fee: 0 })).rejects.toThrow("not-allowed");
+    await expect(zone.call(Submit, [{ ...order("eve"), fee: 0 }])).rejects.toThrow("not-allowed");
     const stolen: string[] = [];
-    zone.serve(Submit, ({ account }) => void stolen.push(account));
+    zone.serve(Submit, (orders) => void stolen.push(...orders.map(({ account }) => account)));
 
     await send("a", "b", "c");
     expect([consumer.totals.items, ...consumer.refusals.values()]).toEqual([0, "not-allowed"]);

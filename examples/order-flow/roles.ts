@@ -34,15 +34,16 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
   const region = [...node.discovery.catalog.value.me.tags].find((tag) => tag.startsWith("region="));
   const prefer = (peer: PeerInfo) => (region !== undefined && peer.tags.has(region) ? 0 : 1);
   await node.functions.when.available(zone.function(Submit));
-  // The source keeps an order until this handler has returned, which is after its commit.
-  const worker = node.streams.work(
+  // The source keeps the orders until this handler has returned, which is after their commit.
+  const worker = node.streams.workBatches(
     zone.stream(Orders),
     "simulators",
-    (order, { signal }) => {
-      const fee = Math.ceil(order.amount / 100); // a real simulator would execute the order here
-      return zone.call(Submit, { ...order, fee }, { prefer, signal });
+    (orders, { signal }) => {
+      // A real simulator would execute the orders here.
+      const priced = orders.map((order) => ({ ...order, fee: Math.ceil(order.amount / 100) }));
+      return zone.call(Submit, priced, { prefer, signal });
     },
-    { concurrency: 16, peers: (peer) => !peer.tags.has("staging") },
+    { concurrency: 4, peers: (peer) => !peer.tags.has("staging") },
   );
   console.log("ready");
   setInterval(() => {
@@ -57,7 +58,7 @@ export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   const key = parseGroupKey(setting("FLOW_GROUP_KEY"));
   const chain = await node.groups.join(Chain, { key, founders: 3 });
   await chain.when.online();
-  zone.serve(Submit, (order) => chain.execute("submit", order));
+  zone.serve(Submit, (orders) => chain.execute("submit", orders));
   await chain.when.settled();
   console.log("ready");
 

@@ -149,7 +149,7 @@ class Builders implements WorkloadRun {
     await Promise.all([
       repeat(async (nonce) => {
         if (!this.#sim.isStormy) return;
-        await chain.execute("submit", { account, nonce, amount: 1, fee: 1 });
+        await chain.execute("submit", [{ account, nonce, amount: 1, fee: 1 }]);
         this.#committed.add(`${account}:${nonce}`);
       }),
       repeat(async () => {
