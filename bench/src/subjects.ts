@@ -310,6 +310,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "blocks-msgpackr-150-1to1",
       "raw-1024-1to1",
       "pipeline-64",
+      "ordered-100",
+      "ordered-1000",
     ],
     titles: {
       "typed-text-N-1to1": "Typed items of N bytes with four fields",
@@ -321,9 +323,10 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "raw-N-1to1": "Raw items of N bytes",
       "raw-N-1to16": "Raw items of N bytes, to 16 consumers",
       "pipeline-N": "Three stages with a concurrency of N",
+      "ordered-N": "Three stages in one order, with batches of up to N items, beside JetStream",
     },
     sides: { nats: "NATS", tls: "Bare TLS", libp2p: "Bare libp2p" },
-    packages: [nats, "msgpackr"],
+    packages: [nats, "@nats-io/jetstream", "msgpackr"],
   },
   discovery: {
     summary: "How nodes find each other in large networks, compared with Serf",

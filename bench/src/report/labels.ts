@@ -159,6 +159,7 @@ export const labels: Readonly<Record<string, string>> = {
   // streams
   producerCpuUs: "Producer CPU time per item (µs)",
   consumerCpuUs: "Consumer CPU time per item (µs)",
+  pipelineCpuUs: "CPU time of all processes per item, including a broker (µs)",
   handledCpuUs: 'CPU time of all stages per item, until "handled" (µs)',
   plainCpuUs: "CPU time of all stages per item, with plain sends (µs)",
   handledCpuRatio: 'CPU time until "handled" ÷ with plain sends',

@@ -3,16 +3,19 @@ import { killChildren } from "../processes/child.ts";
 import { endWithSignals } from "../processes/signals.ts";
 import { type OnOutcome, runCases } from "../run-cases.ts";
 import { selectNamed, selectSides } from "../select.ts";
-import { type Broker, startBroker } from "./broker.ts";
+import { type Broker, findBroker } from "./broker.ts";
 import { type BenchCase, benchCases } from "./cases.ts";
 import { Crew } from "./crew.ts";
 import { figuresOf } from "./figures.ts";
 import { measure, plans } from "./measure.ts";
+import { orderedCases } from "./ordered/bench.ts";
 import { pipelineCase } from "./pipeline.ts";
 import { type SideName, sideNames } from "./side.ts";
 
-/** The cases of one hop, which compare mosaik with other systems, and the pipeline, which has no other sides. */
-export const streamCases: readonly { readonly name: string }[] = [...benchCases, pipelineCase];
+const pipelineCases = [pipelineCase, ...orderedCases];
+
+/** The cases of one hop, and those of three stages. */
+export const streamCases: readonly { readonly name: string }[] = [...benchCases, ...pipelineCases];
 
 /**
  * Measures the chosen cases. Returns `false` if one of them failed, and prints the reason to stderr.
@@ -23,9 +26,10 @@ export async function benchStreams(options: BenchOptions, onOutcome: OnOutcome):
   const chosen = selectNamed(streamCases, options.cases);
   const hops = benchCases.filter((one) => chosen.includes(one));
   const hopsPassed = hops.length === 0 || (await benchHops(hops, options, onOutcome));
-  if (!chosen.includes(pipelineCase)) return hopsPassed;
-  const pipelinePassed = await runCases([pipelineCase], { ...options, cases: [] }, onOutcome);
-  return hopsPassed && pipelinePassed;
+  const pipelines = pipelineCases.filter((one) => chosen.includes(one));
+  if (pipelines.length === 0) return hopsPassed;
+  const pipelinesPassed = await runCases(pipelines, { ...options, cases: [] }, onOutcome);
+  return hopsPassed && pipelinesPassed;
 }
 
 async function benchHops(
@@ -105,15 +109,4 @@ async function start(
 
 async function stop(crews: readonly Crew[]): Promise<void> {
   await Promise.all(crews.map((crew) => crew.stop()));
-}
-
-async function findBroker(met: BenchOptions["met"]): Promise<Broker | undefined> {
-  const broker = await startBroker();
-  if (broker !== undefined) met(broker.version);
-  else {
-    console.error(
-      "skipped the peer NATS: there is no 'nats-server' on the PATH (Debian: apt-get install nats-server)",
-    );
-  }
-  return broker;
 }

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { BenchOptions } from "../options.ts";
 
 /** A NATS server of our own. */
 export interface Broker {
@@ -19,13 +20,14 @@ const script =
 const startTimeoutMs = 10_000;
 
 /** Starts a NATS server on a free port of the loopback; `undefined` where none is installed. */
-export async function startBroker(): Promise<Broker | undefined> {
+export async function startBroker({ hasJetStream = false } = {}): Promise<Broker | undefined> {
   const version = spawnSync("nats-server", ["--version"], { encoding: "utf8" });
   if (version.status !== 0) return undefined;
   const directory = await mkdtemp(join(tmpdir(), "bench-nats-"));
+  const jetStream = hasJetStream ? `jetstream { store_dir: "${directory}" }\n` : "";
   await writeFile(
     join(directory, "nats.conf"),
-    `listen: "127.0.0.1:-1"\nports_file_dir: "${directory}"\n`,
+    `listen: "127.0.0.1:-1"\nports_file_dir: "${directory}"\n${jetStream}`,
   );
   const shell = spawn("sh", ["-c", script, "sh", directory], {
     stdio: ["pipe", "ignore", "ignore"],
@@ -45,6 +47,21 @@ export async function startBroker(): Promise<Broker | undefined> {
   }
   await close();
   throw new Error("nats-server did not start");
+}
+
+/** Like {@link startBroker}, but also reports the version of the server, or that it is missing. */
+export async function findBroker(
+  met: BenchOptions["met"],
+  { hasJetStream = false } = {},
+): Promise<Broker | undefined> {
+  const broker = await startBroker({ hasJetStream });
+  if (broker !== undefined) met(broker.version);
+  else {
+    console.error(
+      "skipped the peer NATS: there is no 'nats-server' on the PATH (Debian: apt-get install nats-server)",
+    );
+  }
+  return broker;
 }
 
 /** Reads the file `nats-server_PID.ports`, which the server writes when it listens. */
