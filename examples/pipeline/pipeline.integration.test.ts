@@ -31,15 +31,15 @@ async function replaceConverter(
   const booked: number[] = [];
   const busy = Promise.withResolvers<void>();
   const stopping = Promise.withResolvers<void>();
-  startLedger(ledger, async ({ id }) => {
-    if (booked.length === bookedBeforeStop) {
+  startLedger(ledger, async (entries) => {
+    if (booked.length >= bookedBeforeStop) {
       busy.resolve();
       await stopping.promise;
     }
-    booked.push(id);
+    for (const { id } of entries) booked.push(id);
   });
   const payments = startSource(source);
-  for (const id of ids) await payments.send({ id, account: accountOf(id), dollarCents: 100 });
+  await payments.sendMany(ids.map((id) => ({ id, account: accountOf(id), dollarCents: 100 })));
 
   const converter = startProcess();
   await busy.promise;

@@ -1,23 +1,24 @@
 import { createTestCluster, type TestCluster } from "mosaik/testing";
 import { expect, onTestFinished, test } from "vitest";
 import {
+  followFeed,
+  followLog,
   PaymentLog,
   startConverter,
-  startDurableSource,
   startLedger,
   startSource,
 } from "./stages.ts";
 
-const ids = Array.from({ length: 20 }, (_, id) => id);
+const ids = Array.from({ length: 300 }, (_, id) => id);
 const paymentOf = (id: number) => ({ id, account: "ann", dollarCents: 100 });
 
-/** Adds a ledger that takes 100 ms for each entry. Returns the ids that it books, including repetitions. */
+/** Adds a ledger that takes a second for each batch. Returns the ids that it books, including repetitions. */
 async function addSlowLedger(cluster: TestCluster): Promise<number[]> {
   const booked: number[] = [];
   const node = await cluster.addNode();
-  startLedger(node, async ({ id }) => {
-    await node.sleep(100);
-    booked.push(id);
+  startLedger(node, async (entries) => {
+    await node.sleep(1_000);
+    for (const { id } of entries) booked.push(id);
   });
   return booked;
 }
@@ -33,7 +34,7 @@ async function setUpBacklog() {
   onTestFinished(() => cluster.close());
   const source = await cluster.addNode();
   const payments = startSource(source);
-  for (const id of ids) await payments.send(paymentOf(id));
+  await payments.sendMany(ids.map(paymentOf));
   const converter = await cluster.addNode({ setup: startConverter });
   return { cluster, source, payments, converter };
 }
@@ -45,18 +46,19 @@ test("a crash of the converter loses no payment", async () => {
   const converter = await cluster.addNode({ setup: startConverter });
   const ledger = await cluster.addNode();
   const booked = new Set<number>();
-  startLedger(ledger, async ({ id }) => {
+  startLedger(ledger, async (entries) => {
     await ledger.sleep(1_000); // the database is slow
-    booked.add(id);
+    for (const { id } of entries) booked.add(id);
   });
-  for (const id of [1, 2, 3, 4, 5]) await payments.send({ id, account: "ann", dollarCents: 100 });
+  const sent = Array.from({ length: 300 }, (_, id) => ({ id, account: "ann", dollarCents: 100 }));
+  await payments.sendMany(sent);
 
-  await cluster.advanceUntil(() => booked.size >= 2);
+  await cluster.advanceUntil(() => booked.size > 0);
   cluster.crash(converter);
   await cluster.restart(converter);
 
   await payments.flush();
-  expect([...booked]).toEqual([1, 2, 3, 4, 5]);
+  expect([...booked]).toEqual(sent.map(({ id }) => id));
 });
 
 test("a deploy of the converter neither loses nor repeats a payment", async () => {
@@ -86,13 +88,13 @@ test("a node with all three stages books its backlog if it flushes before it clo
   onTestFinished(() => cluster.close());
   const node = await cluster.addNode({ setup: startConverter });
   const booked: number[] = [];
-  startLedger(node, async ({ id }) => {
-    await node.sleep(100);
-    booked.push(id);
+  startLedger(node, async (entries) => {
+    await node.sleep(1_000);
+    for (const { id } of entries) booked.push(id);
   });
   const payments = startSource(node);
   node.beforeClose((signal) => payments.flush({ signal }));
-  for (const id of ids) await payments.send(paymentOf(id));
+  await payments.sendMany(ids.map(paymentOf));
   await node.close();
   expect(booked).toEqual(ids);
 });
@@ -101,10 +103,10 @@ test("a crash of a source that reads an event log loses no payment", async () =>
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
   const log = await (await cluster.addNode()).open(PaymentLog);
-  for (const id of ids) await log.append(paymentOf(id), { key: "ann" });
+  await log.appendMany(ids.map((id) => ({ value: paymentOf(id) })));
   const booked = await addSlowLedger(cluster);
   await cluster.addNode({ setup: startConverter });
-  const source = await cluster.addNode({ setup: startDurableSource });
+  const source = await cluster.addNode({ setup: followLog });
 
   await untilPartlyBooked(cluster, booked);
   cluster.crash(source);
@@ -114,10 +116,46 @@ test("a crash of a source that reads an event log loses no payment", async () =>
   expect([...new Set(booked)]).toEqual(ids);
 });
 
+test("a source that has reached the end of its log passes on a single new payment", async () => {
+  const cluster = await createTestCluster();
+  onTestFinished(() => cluster.close());
+  const booked = await addSlowLedger(cluster);
+  await cluster.addNode({ setup: startConverter });
+  const log = await (await cluster.addNode({ setup: followLog })).open(PaymentLog);
+  for (const id of [0, 1]) {
+    await cluster.advance(2_000);
+    await log.append(paymentOf(id));
+    await cluster.advanceUntil(() => booked.includes(id));
+  }
+  expect(booked).toEqual([0, 1]);
+});
+
+test("a standby continues a feed at the cursor, and repeats at most one range", async () => {
+  const cluster = await createTestCluster();
+  onTestFinished(() => cluster.close());
+  const booked = await addSlowLedger(cluster);
+  await cluster.addNode({ setup: startConverter });
+  const rangeLength = 10;
+  const feed = async (position: number) =>
+    ids.slice(position, position + rangeLength).map(paymentOf);
+  const [leader, standby] = [await cluster.addNode(), await cluster.addNode()];
+  await followFeed(leader, feed);
+  await cluster.advanceUntil(() => booked.length >= 3 * rangeLength);
+  await followFeed(standby, feed);
+
+  cluster.crash(leader);
+  expect(booked).not.toContain(99);
+  await cluster.advanceUntil(() => booked.includes(99));
+
+  const firstDeliveries = [...new Set(booked)];
+  expect(firstDeliveries).toEqual(ids.slice(0, firstDeliveries.length));
+  expect(booked.length - firstDeliveries.length).toBeLessThanOrEqual(rangeLength);
+});
+
 test("the second of two redundant sources completes what the first has begun", async () => {
   const { cluster, source } = await setUpBacklog();
   const second = startSource(await cluster.addNode());
-  for (const id of ids) await second.send(paymentOf(id));
+  await second.sendMany(ids.map(paymentOf));
   const booked = await addSlowLedger(cluster);
   await untilPartlyBooked(cluster, booked);
   cluster.crash(source);

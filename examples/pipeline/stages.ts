@@ -1,9 +1,10 @@
 // Three stages that convert payments to euros and book them: see docs/guides/pipelines.md.
-import { defineEventLog, defineStream, type Node } from "mosaik";
+import { defineCell, defineEventLog, defineStream, type Node } from "mosaik";
 import { z } from "zod";
 
 const Payment = z.object({ id: z.number(), account: z.string(), dollarCents: z.number() });
 const Entry = z.object({ id: z.number(), account: z.string(), euroCents: z.number() });
+type Payment = z.infer<typeof Payment>;
 export type Entry = z.infer<typeof Entry>;
 
 const byAccount = (item: { account: string }) => item.account;
@@ -14,31 +15,55 @@ export function startSource(node: Node) {
   return node.streams.produce(Payments, { requiredGroups: ["converters"] });
 }
 
+function convert({ id, account, dollarCents }: Payment): Entry {
+  return { id, account, euroCents: Math.round(dollarCents * 0.9) };
+}
+
 export function startConverter(node: Node): void {
   const entries = node.streams.produce(Entries, { requiredGroups: ["ledger"] });
-  node.streams.work(
+  node.streams.workBatches(
     Payments,
     "converters",
-    async ({ id, account, dollarCents }, { signal }) => {
-      const euroCents = Math.round(dollarCents * 0.9); // a real converter would look up the rate
-      await entries.send({ id, account, euroCents }, { until: "handled", signal });
-    },
-    { concurrency: 64 },
+    (payments, { signal }) => entries.sendMany(payments.map(convert), { until: "handled", signal }),
+    { concurrency: 8 },
   );
 }
 
-export function startLedger(node: Node, book: (entry: Entry) => Promise<void>): void {
-  node.streams.work(Entries, "ledger", book, { concurrency: 16 });
+export function startLedger(node: Node, book: (entries: readonly Entry[]) => Promise<void>): void {
+  node.streams.workBatches(Entries, "ledger", book, { size: 500 });
+}
+
+/** Returns some payments from a position on, and waits if there are none yet. */
+type Feed = (position: number, signal: AbortSignal) => Promise<Payment[]>;
+
+export const Cursor = defineCell("payments.cursor", { schema: z.number() });
+
+export async function followFeed(node: Node, feed: Feed): Promise<void> {
+  const payments = startSource(node);
+  const cursor = await node.open(Cursor);
+  void node.elect("source", async ({ signal }) => {
+    let position = (await cursor.get()) ?? 0;
+    while (!signal.aborted) {
+      const range = await feed(position, signal);
+      await payments.sendMany(range, { until: "handled", signal });
+      position += range.length;
+      await cursor.set(position);
+    }
+  });
 }
 
 export const PaymentLog = defineEventLog("payments", { schema: Payment });
 
-export async function startDurableSource(node: Node): Promise<void> {
-  const payments = startSource(node);
+export async function followLog(node: Node): Promise<void> {
   const log = await node.open(PaymentLog);
-  log.work(
-    "sources",
-    (payment, { signal }) => payments.send(payment, { until: "handled", signal }),
-    { concurrency: 64 },
-  );
+  await followFeed(node, async (offset, signal) => {
+    const { nextOffset } = await log.status({ signal });
+    const count = Math.min(nextOffset - offset, 1_000);
+    const range: Payment[] = [];
+    for await (const { value } of log.read({ start: { offset }, signal })) {
+      range.push(value);
+      if (range.length >= count) break;
+    }
+    return range;
+  });
 }
