@@ -26,6 +26,10 @@ export interface Conditions {
   readonly hasSmallLimits?: boolean | undefined;
   /** A message takes between one and this many milliseconds. */
   readonly latencyMsMax: number;
+  /** The machines are spread over this many regions, which add 80 to 300 ms to a round trip between them. Default: 1. */
+  readonly regions?: number | undefined;
+  /** Whether the data nodes are spread over the regions too. Otherwise, they are all in the first. */
+  readonly spreadsDataNodes?: boolean | undefined;
   /** The bandwidth of each connection in each direction. `sim.degradeNetwork` can change it. Default: no limit. */
   readonly bytesPerSecond?: number | undefined;
   /** What the nemesis chooses from. A few faults that meet often find more bugs than all at once (swarm testing). */
@@ -75,6 +79,8 @@ export function combineConditions(
     // Some workloads measure speed, so all must agree.
     hasSmallLimits: all.every((one) => one.hasSmallLimits),
     latencyMsMax: Math.max(...all.map((one) => one.latencyMsMax)),
+    regions: all.find((one) => one.regions)?.regions,
+    spreadsDataNodes: all.find((one) => one.regions)?.spreadsDataNodes,
     bytesPerSecond: all.find((one) => one.bytesPerSecond)?.bytesPerSecond,
     faults: faults.filter((fault) => !excludedFaults.includes(fault)),
     faultEveryMs: Math.min(...all.map((one) => one.faultEveryMs)),

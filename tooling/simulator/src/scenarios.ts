@@ -39,6 +39,7 @@ import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";
 import { placed } from "./placed.ts";
+import { distant } from "./regions.ts";
 import type { Workload } from "./workload.ts";
 
 /** The workloads that can share a cluster. Each is a scenario, and the scenario `all` runs them together. */
@@ -117,6 +118,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["moves", [movers({ hasRestores: true }), moves]],
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["interruptions-moved", [movers(), interruptions]],
+  ["events-distant", [distant(events)]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
   ...[data, queue, workflows, events, definitions, webClients, webStores, outbox, groupOutput].map(

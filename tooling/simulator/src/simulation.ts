@@ -9,6 +9,7 @@ import { Machine, type MachineOptions } from "./machine.ts";
 import type { MovableSet, MoveStep } from "./movable-set.ts";
 import { type FaultRecord, type InflictOptions, Nemesis } from "./nemesis.ts";
 import { calmAfter, isCalm, type Period } from "./period.ts";
+import { Regions } from "./regions.ts";
 import { balancerAddress, Routes, seedName } from "./routes.ts";
 import type { SimulatedCluster } from "./test-kit.ts";
 
@@ -21,6 +22,7 @@ export class Simulation {
   readonly world: World;
   readonly network: MemoryNetwork;
   readonly nemesis: Nemesis;
+  readonly regions: Regions;
   readonly routes: Routes = new Routes(this);
   /** When an operator was restoring or recovering a space, until all its data nodes had followed. */
   readonly restores: (Period & { readonly space: string })[] = [];
@@ -48,6 +50,8 @@ export class Simulation {
     this.network = cluster.surroundings.network;
     this.#print = print;
     this.nemesis = new Nemesis(this);
+    this.regions = new Regions(conditions, this.dice("regions"));
+    this.#changeNetwork();
     for (const space of conditions.sharesDataNodes ? ["default"] : conditions.spaces)
       for (let left = conditions.dataNodes; left > 0; left--) this.addDataNode(space);
   }
@@ -142,6 +146,7 @@ export class Simulation {
   addMachine(options: MachineOptions): Machine {
     const machine = new Machine(this, this.#machines.length, options);
     this.#machines.push(machine);
+    this.regions.add(machine);
     return machine;
   }
 
@@ -168,21 +173,23 @@ export class Simulation {
 
   /** Makes the whole network worse until the result is disposed of. Several such changes may overlap. */
   degradeNetwork(change: Partial<MemoryConditions>): Disposable {
-    const latencyMs = [1, this.conditions.latencyMsMax];
-    const { bytesPerSecond = Number.POSITIVE_INFINITY } = this.conditions;
-    const apply = (): void => {
-      const healthy = { latencyMs, bytesPerSecond, connectionLoss: 0, connectFailure: 0, split: 0 };
-      this.network.change(Object.assign(healthy, ...this.#degradations));
-    };
     const own = { ...change };
     this.#degradations.add(own);
-    apply();
+    this.#changeNetwork();
     return {
       [Symbol.dispose]: () => {
         this.#degradations.delete(own);
-        apply();
+        this.#changeNetwork();
       },
     };
+  }
+
+  #changeNetwork(): void {
+    const latencyMs = [1, this.conditions.latencyMsMax];
+    const { bytesPerSecond = Number.POSITIVE_INFINITY } = this.conditions;
+    const healthy = { latencyMs, bytesPerSecond, connectionLoss: 0, connectFailure: 0, split: 0 };
+    const local: MemoryConditions = Object.assign(healthy, ...this.#degradations);
+    this.network.change({ ...local, latencyMs: this.regions.addDistance(local.latencyMs) });
   }
 
   /** The randomness of one concern. Drawing from it does not affect any other concern. */

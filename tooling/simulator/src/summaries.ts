@@ -1,4 +1,4 @@
-/** What each scenario simulates. The variants `-moved` and `-placed` need no entry. */
+/** What each scenario simulates. The variants `-moved`, `-placed` and `-distant` need no entry. */
 const summaries: Readonly<Record<string, string>> = {
   all: "The workloads that can share a cluster, together",
   budgets: "The order of writes when most entries of the log are cut short",
@@ -51,8 +51,9 @@ const summaries: Readonly<Record<string, string>> = {
 
 /** The line with which `pnpm sim` lists a scenario, or `undefined` if it has none. */
 export function summaryOf(name: string): string | undefined {
-  const [, base, variant] = /^(.+)-(moved|placed)$/.exec(name) ?? [];
+  const [, base, variant] = /^(.+)-(moved|placed|distant)$/.exec(name) ?? [];
   if (variant === "moved") return `The same as ${base}, while its data is moved between spaces`;
   if (variant === "placed") return `The same as ${base}, in a space whose holders are drained`;
+  if (variant === "distant") return `The same as ${base}, with machines in three distant regions`;
   return summaries[name];
 }
