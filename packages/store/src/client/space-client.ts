@@ -226,6 +226,16 @@ export class SpaceClient {
     return this.#known?.version ?? 0;
   }
 
+  /** The data node in use, if there is one. */
+  get dataNode(): string | undefined {
+    return this.#connection.attachedLink?.peer;
+  }
+
+  /** The shortest recent round trip to the data node in use, in milliseconds. It is 0 while there is none. */
+  get minRttMs(): number {
+    return this.#connection.attachedLink?.minRttMs ?? 0;
+  }
+
   /** The version at which the key space was last started, restored or recovered; 0 before the first contact. */
   get epoch(): Watch<number> {
     return this.#epoch;

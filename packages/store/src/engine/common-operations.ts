@@ -59,14 +59,15 @@ export const pageRequestLayout: Layout<PageRequest> = layout.struct({
   limit: layout.optional(layout.uint(1)),
 });
 
-/** Returns a page with the first entries: at most `limit`, and no more than fit into a page. */
-export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number): Page {
+/** Returns a page with the first entries: at most `limit`, and no more than fit into a page of `scale` times the usual size. */
+export function pageOf(all: Iterable<readonly [Key, Entry]>, limit: number, scale = 1): Page {
   const entries: (readonly [Key, Entry])[] = [];
   let bytes = 0;
   for (const item of all) {
     entries.push(item);
     bytes += item[0].length + item[1].value.byteLength;
-    const isFull = bytes >= pageBytesMax || entries.length >= Math.min(limit, pageEntriesMax);
+    const isFull =
+      bytes >= scale * pageBytesMax || entries.length >= Math.min(limit, scale * pageEntriesMax);
     if (isFull) return { entries, isLast: false };
   }
   return { entries, isLast: true };

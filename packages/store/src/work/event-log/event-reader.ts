@@ -8,13 +8,14 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
-import { type CollectionRef, call } from "../../engine/operation.ts";
+import type { CollectionRef } from "../../engine/operation.ts";
 import type { Start } from "../jobs/queue/operations/records/feed-record.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
 import { LogTail, type TailPage } from "./log-tail.ts";
 import { blockLayout } from "./operations/log-layout.ts";
-import { type EventPage, readEvents } from "./operations/log-operations.ts";
+import type { EventPage } from "./operations/log-operations.ts";
+import { readSizedPage } from "./sized-page.ts";
 
 /** Is told, before an event is yielded, that the schema has put fallbacks into some of its fields. */
 export type FallbackListener = (offset: number, fields: readonly string[]) => void;
@@ -87,12 +88,20 @@ export class EventReader<Value> {
     onGap: ReadEventsOptions["onGap"],
   ): AsyncGenerator<LoggedEvent<Value>> {
     const { signal } = this.#ended;
+    let scale = 1;
     try {
       let start = await first;
       let followed: TailPage | undefined = await tail?.read(start, signal);
       for (let end = Number.POSITIVE_INFINITY; ; ) {
-        const { output: page, point } =
-          followed ?? (await this.#client.read(call(this.#log, readEvents, start), { signal }));
+        const {
+          output: page,
+          point,
+          nextScale,
+        } = followed ??
+        (await readSizedPage(this.#client, this.#log, { start, scale }, (read) =>
+          this.#client.read(read, { signal }),
+        ));
+        scale = nextScale;
         if (!tail) end = Math.min(end, page.next);
         if (page.offset < page.first) {
           const gap = { from: page.offset, to: Math.min(page.first, end) };

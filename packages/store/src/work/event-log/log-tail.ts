@@ -1,12 +1,11 @@
 import { condition, type MosaikError, WatchSource } from "@mosaik/primitives";
 import { abortable, onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
-import { type CollectionRef, call } from "../../engine/operation.ts";
-import type { ReadResult } from "../../engine/requests.ts";
+import type { CollectionRef } from "../../engine/operation.ts";
 import type { Start } from "../jobs/queue/operations/records/feed-record.ts";
 import { readPatiently } from "../jobs/queue/patient-read.ts";
 import { logKeys } from "./operations/log-layout.ts";
-import { type EventPage, readEvents } from "./operations/log-operations.ts";
+import { readSizedPage, type SizedPage } from "./sized-page.ts";
 
 /** What a subscription has told about the head of a log. */
 interface HeadChanges {
@@ -16,7 +15,7 @@ interface HeadChanges {
 }
 
 /** A page, which several readers may hold, so nobody may change it. */
-export interface TailPage extends ReadResult<EventPage> {
+export interface TailPage extends SizedPage {
   /** How many notifications about the head had arrived before the page was requested. */
   readonly changes: number;
 }
@@ -86,12 +85,14 @@ export class LogTail {
   }
 
   /** Reads a page with a new request, which outlasts outages of the data nodes. */
-  async read(start: Start, signal: AbortSignal): Promise<TailPage> {
+  async read(start: Start, signal: AbortSignal, scale = 1): Promise<TailPage> {
     const { changes } = this.#head.value;
-    const read = call(this.#log, readEvents, start);
     // A reader that follows the log gets every event eventually, so its reads need not wait for this node's pending
     // appends.
-    return { ...(await readPatiently(this.#client, read, { signal, isUnordered: true })), changes };
+    const page = await readSizedPage(this.#client, this.#log, { start, scale }, (read) =>
+      readPatiently(this.#client, read, { signal, isUnordered: true }),
+    );
+    return { ...page, changes };
   }
 
   /** Reads the page that follows `previous` at `offset`. At the end of the log, it first waits until the head changes. */
@@ -99,7 +100,8 @@ export class LogTail {
     if (offset >= previous.output.next) await this.#untilHeadChanges(previous.changes, signal);
     signal.throwIfAborted();
     const { version } = previous.point;
-    const request = this.#requests.get(offset) ?? this.#request(offset, version);
+    const request =
+      this.#requests.get(offset) ?? this.#request(offset, version, previous.nextScale);
     if (!request.isSent) request.version = Math.min(request.version, version);
     if (request.version <= version) {
       const page = await abortable(request.page, signal);
@@ -109,10 +111,14 @@ export class LogTail {
     return this.read({ kind: "resume", offset, version }, signal);
   }
 
-  #request(offset: number, version: number): SharedRequest {
+  #request(offset: number, version: number, scale: number): SharedRequest {
     const send = (): Promise<TailPage | undefined> => {
       request.isSent = true;
-      return this.read({ kind: "resume", offset, version: request.version }, this.#ended.signal)
+      return this.read(
+        { kind: "resume", offset, version: request.version },
+        this.#ended.signal,
+        scale,
+      )
         .catch(() => undefined)
         .finally(() => this.#requests.delete(offset));
     };

@@ -231,7 +231,10 @@ function isBetter(a: ViewProgress, b: ViewProgress, first: number): boolean {
 }
 
 function readAfter(log: CollectionRef, { nextOffset, version }: ViewProgress): Call<EventPage> {
-  return call(log, readEvents, { kind: "resume", offset: nextOffset, version });
+  return call(log, readEvents, {
+    start: { kind: "resume", offset: nextOffset, version },
+    scale: 1,
+  });
 }
 
 /** Reads the events that follow a progress. The result is `undefined` if the log was dropped or rolled back since. */

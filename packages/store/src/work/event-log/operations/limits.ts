@@ -6,6 +6,8 @@ export const logLimits = {
   batchEvents: 256,
   /** A block is full at this size, in bytes. A larger event has a block of its own. */
   blockBytes: (32 * KiB) as number,
+  /** The most usual pages that a reader may ask for as one. With the largest event, they still fit into a result. */
+  pageScale: 4,
   /** The most consumer groups of one log. Each append offers its events to all of them. */
   groups: 128,
   /** How long a log remembers how far it has recorded a producer that sends nothing more, in milliseconds. */

@@ -278,21 +278,24 @@ export interface EventPage {
   readonly blocks: Page;
 }
 
-/** Reads a page of blocks. */
-export const readEvents: ReadOperation<Start, EventPage> = defineRead({
+/** Reads a page of blocks, which has up to `scale` times the usual size. */
+export const readEvents: ReadOperation<
+  { readonly start: Start; readonly scale: number },
+  EventPage
+> = defineRead({
   name: "log.read",
   needs: "read",
-  input: startLayout,
+  input: layout.struct({ start: startLayout, scale: layout.uint(1, logLimits.pageScale) }),
   output: layout.struct({
     offset: counterLayout,
     first: counterLayout,
     next: counterLayout,
     blocks: pageLayout,
   }),
-  run: (table, start) => {
+  run: (table, { start, scale }) => {
     const head = readLogHead(table);
     const offset = offsetOf(table, head, start);
-    const blocks = pageOf(table.scan(blocksFrom(offset)), pageEntriesMax);
+    const blocks = pageOf(table.scan(blocksFrom(offset)), scale * pageEntriesMax, scale);
     return { offset, first: head.first, next: head.next, blocks };
   },
 });
