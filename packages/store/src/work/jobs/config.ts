@@ -33,7 +33,16 @@ export const startWithinMsDefault = 1_000;
  * would cost more than running the jobs.
  */
 export const turnMs = 20;
-/** The most events that a worker of a consumer group asks for beyond its slots. It asks for one turn's worth. */
+/**
+ * The most work that a distant worker of a consumer group holds, in milliseconds. The last of those events must still
+ * start in time after its journey.
+ */
+export const prefetchMsMax: number = startWithinMsDefault / 2;
+/** A distant worker asks for fewer events if its requests take this much longer than they can, in milliseconds. */
+export const prefetchDelayMs = 100;
+/** The share of such a delay that still counts after the next request. */
+export const delayDecay = 0.875;
+/** The most events that a worker of a consumer group asks for beyond its slots. */
 export const prefetchMax = 512;
 /** If no handler returns for this long, the worker gives those events back, in milliseconds. */
 export const prefetchStallMs = 250;

@@ -133,6 +133,10 @@ export class Dispatcher<Value> {
     return this.#parked.lockHolders;
   }
 
+  get pace(): Pick<Pace, "answered"> {
+    return this.#pace;
+  }
+
   get retained(): Pick<RetainedRuns<Run<Value>>, "mustAnnounce" | "announce"> {
     return this.#retained;
   }

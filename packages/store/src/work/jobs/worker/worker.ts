@@ -296,11 +296,17 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     // If the request fails, it may have been applied or not.
     this.#setStoredState(undefined);
     const answered = this.#startDeadline.beginRequest();
+    const sentMs = client.context.clock.monotonic();
     const { isRegistered, now, receipts, refused, leftovers } = await client.run(
       call(queue, reportRuns, input),
       { isInternal: true },
     );
     answered(now);
+    this.#dispatcher.pace.answered({
+      dataNode: client.at(queue).dataNode,
+      tookMs: client.context.clock.monotonic() - sentMs,
+      completed: input.reports.filter(({ kind }) => kind === "completed").length,
+    });
 
     if (input.hasLeft === this.#hasLeft(registrationId))
       this.#stuck.confirm(registrationId, input.stopping);
