@@ -166,6 +166,8 @@ export class Host {
       },
       onDiscovered: () => nothing,
       isName: () => false,
+      isLearnedAddress: () => false,
+      signal: new AbortController().signal,
       serve: (protocol, accept) => {
         this.#served.set(protocol.id, accept as (link: Link<unknown>) => void); // by the same id
         return { [Symbol.dispose]: () => void this.#served.delete(protocol.id) };
