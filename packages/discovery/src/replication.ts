@@ -55,6 +55,10 @@ export class Replication {
     this.#sync = new CatalogSync(context, options, store, {
       ingested: (ingested, from) => this.ingested(ingested, from),
       forged: (from) => this.#gossip.neighbours.ban(from, "forged"),
+      metUnknownSeed: (peer) => {
+        // Our gossip does not reach that seed, and on both sides every node may already have enough neighbours.
+        if (this.#gossip instanceof Gossip) this.#gossip.neighbours.reunite(peer);
+      },
       synced: () => {
         listener.synced();
         this.#gossip.neighbours.fill();

@@ -168,6 +168,15 @@ export class Cluster {
   }
 }
 
+/** The latencies of nodes that are dealt out to regions in turn, with a round trip of 150 ms between regions. */
+export function inRegions(
+  names: readonly string[],
+  regions: number,
+): MemoryConditions["latencyMs"] {
+  const regionOf = new Map(names.map((name, at) => [Cluster.peerOf(name), at % regions]));
+  return (from, to) => (regionOf.get(from) === regionOf.get(to) ? 0.5 : 75);
+}
+
 /** The peers that a node knows, in ascending order. */
 export function knownTo(node: ClusterNode): PeerId[] {
   return [...node.discovery.catalog.value.peers.keys()];

@@ -17,6 +17,8 @@ export interface CatalogSyncListener {
   ingested(ingested: ReceivedEntry, from: PeerId): void;
   /** A peer sent an entry whose signature is wrong. */
   forged(from: PeerId): void;
+  /** An exchange begins with a seed that none of our peers knows. */
+  metUnknownSeed(peer: PeerId): void;
   /** An exchange is complete. */
   synced(): void;
   /** A peer did not answer. */
@@ -347,7 +349,10 @@ export class CatalogSync {
       const ahead = isMeeting && answers(peer) ? this.#running.filter(answers) : this.#running;
       if (ahead.length >= syncLimits.outboundMax || this.#closed) continue;
       this.#wanted.delete(peer);
-      if (isMeeting && this.#hasSynced && this.#store.catalog.peers.has(peer)) continue;
+      if (isMeeting && this.#hasSynced) {
+        if (this.#store.catalog.peers.has(peer)) continue;
+        this.#listener.metUnknownSeed(peer);
+      }
       this.#running.push(peer);
       this.sync(peer).then(
         () => {

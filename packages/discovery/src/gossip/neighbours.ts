@@ -78,8 +78,8 @@ export class Neighbours {
   }
 
   /**
-   * Asks a peer that was unreachable to become a neighbour, so that the sides of a healed partition
-   * are linked again.
+   * Asks a peer to become a neighbour even if we have enough, to link the sides of a healed
+   * partition, or parts of a network that have started apart.
    */
   reunite(peer: PeerId): void {
     if (this.#view.request(peer, this.#now())) void this.#ask(peer, "high");

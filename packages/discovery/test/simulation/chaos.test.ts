@@ -1,17 +1,21 @@
 /** @module-tag slow */
 
 import { randomInteger, sample } from "@mosaik/primitives/internal";
+import type { MemoryConditions } from "@mosaik/transport/memory";
 import { expect, inject, test } from "vitest";
-import { Cluster, type ClusterNode, warnings } from "../cluster.ts";
+import { Cluster, type ClusterNode, inRegions, warnings } from "../cluster.ts";
 
 const names = Array.from({ length: 10 }, (_, index) => `n${index}`);
 
 /** Starts, stops, kills and cuts off nodes for a while, then lets the network come to rest. */
 async function survive(
   seed: number,
-  rounds = 24,
+  {
+    rounds = 24,
+    latencyMs = [1, 60],
+  }: { readonly rounds?: number } & Partial<Pick<MemoryConditions, "latencyMs">> = {},
 ): Promise<{ readonly healedMs: number; readonly hash: string }> {
-  const cluster = new Cluster({ seed, latencyMs: [1, 60], connectionLoss: 0.0002 });
+  const cluster = new Cluster({ seed, latencyMs, connectionLoss: 0.0002 });
   const { world, memory } = cluster;
   const random = world.random("nemesis");
   const seeds = names.slice(0, 2);
@@ -69,6 +73,39 @@ test.each(Array.from({ length: count }, (_, index) => from + index))(
 );
 
 test.each(Array.from({ length: count }, (_, index) => from + index))(
+  "whatever happened before, ten nodes in distant regions all know each other again (seed %d)",
+  async (seed) => {
+    const { healedMs } = await survive(seed, { latencyMs: inRegions(names, 3) });
+    expect(healedMs).toBeLessThan(30_000);
+  },
+);
+
+test.each(Array.from({ length: count }, (_, index) => from + index))(
+  "regions that start together, each with a seed, hear each other's changes at once (seed %d)",
+  async (seed) => {
+    // A region of eight nodes has enough neighbours for all of them.
+    const regions = 2 + (seed % 3);
+    const all = Array.from({ length: 8 * regions }, (_, index) => `n${index}`);
+    const cluster = new Cluster({ seed, latencyMs: inRegions(all, regions) });
+    const { world } = cluster;
+    const random = world.random("nemesis");
+    const maxGapMs = randomInteger(random, 0, 30);
+    for (const name of all) {
+      await cluster.start(name, { seeds: all.slice(0, regions) });
+      await world.run(randomInteger(random, 0, maxGapMs));
+    }
+    await world.run(10_000);
+    const nodes = [...cluster.nodes.values()];
+    for (const { discovery } of nodes.slice(-regions)) {
+      discovery.addTags("changed");
+      await world.run(3_000);
+      expect(agree(nodes)).toBe(true);
+    }
+    await cluster.close();
+  },
+);
+
+test.each(Array.from({ length: count }, (_, index) => from + index))(
   "whatever their clocks show, pages and servers know each other and blame no clock (seed %d)",
   async (seed) => {
     const cluster = new Cluster({ seed, latencyMs: [1, 60] });
@@ -103,5 +140,7 @@ test.each(Array.from({ length: count }, (_, index) => from + index))(
 
 // On every change, `scenarios.test.ts` checks that the same seed gives the same run.
 test("a run of chaos repeats itself", { tags: "nightly" }, async () => {
-  expect((await survive(1_000, 6)).hash).toBe((await survive(1_000, 6)).hash);
+  expect((await survive(1_000, { rounds: 6 })).hash).toBe(
+    (await survive(1_000, { rounds: 6 })).hash,
+  );
 });
