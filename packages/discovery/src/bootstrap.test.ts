@@ -1,3 +1,4 @@
+import type { PeerId } from "@mosaik/primitives";
 import { every } from "@mosaik/primitives/internal";
 import { ed25519 } from "@mosaik/primitives/system";
 import { World } from "@mosaik/testing";
@@ -213,4 +214,42 @@ it("a seed at which nothing listens is dialled in every round of redials", async
   expect(Math.max(...(await redialGapsMs("down")))).toBeLessThanOrEqual(
     bootstrapLimits.redialBackoff.longestMs + 250,
   );
+});
+
+it("tells the transport who answers for each seed, also for a name whose peer is known by then", async () => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const start = (address: string, seeds: readonly string[], more: Partial<Transport> = {}) =>
+    world.settle(
+      composeNode({
+        network: "shop",
+        seeds,
+        transport: async (context) =>
+          Object.assign(await memory.transport({ address })(context), more),
+        services: { discovery: discovery() },
+        tuning: { system: { clock, random: world.random(address), ed25519 } },
+      }),
+    );
+  const near = await start("/memory/1", []);
+  const far = await start("/memory/2", ["/memory/1"]);
+  const name = "/memory/1000";
+  const answers: [string, PeerId][] = [];
+  await start("/memory/3", ["/memory/1", name], {
+    names: {
+      isName: (seed) => seed === name,
+      resolve: () => world.sleep(1_000).then(() => ["/memory/2"]),
+    },
+    watchReachability: async () => ({
+      seedAnswered: (seed, peer) => void answers.push([seed, peer]),
+      claimTrial: () => false,
+      punch: async () => undefined,
+      close: () => {},
+    }),
+  });
+  await world.run(5_000);
+  expect(answers).toEqual([
+    ["/memory/1", near.peer],
+    [name, far.peer],
+  ]);
 });

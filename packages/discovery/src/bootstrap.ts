@@ -31,6 +31,8 @@ interface Contact {
   readonly isAdded: boolean;
   /** True for a name that has been resolved at least once. */
   isResolved: boolean;
+  /** True for a name once another node has answered at one of its addresses. */
+  wasReached: boolean;
   /** The peer that last answered at these addresses. */
   peer: PeerId | undefined;
   /** True if that peer announces these addresses itself, so that they are not those of a load balancer. */
@@ -298,6 +300,7 @@ export class Bootstrap {
       name: undefined,
       isAdded: false,
       isResolved: false,
+      wasReached: false,
       peer: undefined,
       isDirect: false,
       failures: undefined,
@@ -363,8 +366,9 @@ export class Bootstrap {
     if (peer !== undefined) return this.#isFound(peer, origin);
     if (this.#isOwn(addresses)) return true;
     // We only know for sure which peer is behind a configured seed once it has answered.
-    const isGiven = origin === "seed" && name === undefined;
-    return !isGiven && this.#listener.areKnown(addresses);
+    // A name must be reached once too, because it may lead to the only node that can relay for this node.
+    const mustAnswer = origin === "seed" && !this.#contacts.get(name ?? "")?.wasReached;
+    return !mustAnswer && this.#listener.areKnown(addresses);
   }
 
   #isFound(peer: PeerId, origin: ContactOrigin): boolean {
@@ -441,7 +445,10 @@ export class Bootstrap {
       contact.selfDials += 1;
       this.#lookAtSeeds();
     }
-    if (peer !== undefined && peer !== this.#context.peer) this.#listener.reached(peer);
+    if (peer !== undefined && peer !== this.#context.peer) {
+      if (name !== undefined) name.wasReached = true;
+      this.#listener.reached(peer);
+    }
     this.review();
   }
 
@@ -455,7 +462,8 @@ export class Bootstrap {
     const ticketChanges = this.#ticketChanges;
     const attempt = async (address: string, racing: AbortSignal): Promise<PeerId> => {
       try {
-        return await this.#context.connect(address, { signal: racing });
+        const seed = isSeed(contact) ? (contact.name ?? address) : undefined;
+        return await this.#context.connect(address, { signal: racing, seed });
       } catch (error) {
         racing.throwIfAborted();
         log.debug("cannot connect to a seed or a discovered address", { address, error });

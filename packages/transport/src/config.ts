@@ -179,7 +179,7 @@ export const announcedAddressesMax = 16;
 export const reachabilityLimits = {
   /**
    * How many peers are asked. A single peer may be in the same local network, and would then prove
-   * nothing about other peers.
+   * nothing about other peers. A seed is asked even after that many.
    */
   asksMax: 4,
   /** How long a peer tries to dial the node that asks, in milliseconds. No admission follows that dial. */

@@ -653,6 +653,7 @@ async function startNode<const M extends ServiceFactories>(
     if (reachability !== undefined) {
       connections.claimTrial = (connection) => reachability.claimTrial(connection);
       connections.punch = (peer) => reachability.punch(peer);
+      connections.seedAnswered = (seed, peer) => reachability.seedAnswered(seed, peer);
       cleanup.add(() => reachability.close());
     }
     for (const name of order) {

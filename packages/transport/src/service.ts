@@ -180,6 +180,12 @@ export interface ServiceContext {
     address: string,
     options?: {
       readonly signal?: AbortSignal;
+      /**
+       * The seed, as it was given, that the address belongs to. Its peer is asked whether it can dial this node.
+       *
+       * @internal
+       */
+      readonly seed?: string | undefined;
       /** If true, a failure is expected, and is left out of the diagnostics and metrics. Default: false. */
       readonly quiet?: boolean;
     },

@@ -90,6 +90,8 @@ export interface ReachabilityWatch {
    * at the end that is not the initiator.
    */
   punch(peer: PeerId): Promise<Connection | undefined>;
+  /** Takes note that a connected peer has answered for a seed, which is an address or a DNS name. */
+  seedAnswered(seed: string, peer: PeerId): void;
   close(): void;
 }
 

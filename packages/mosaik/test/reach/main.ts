@@ -1,5 +1,6 @@
 // Prints what works between two nodes without options: `pnpm reach`.
 import { missingNamespaces } from "./networks.ts";
+import { callIntoPrivateNetwork } from "./private-network.ts";
 import { stopOnlySeed } from "./published-ports.ts";
 import { restartSeeds } from "./restart-seeds.ts";
 import { crowdSize, type Exchange, situations, tryCrowd, tryReach } from "./try-reach.ts";
@@ -24,6 +25,12 @@ else {
   }
   if (chosen.length === 0 || chosen.includes("ports")) {
     line(["the only seed has stopped", `all works after ${await stopOnlySeed()} ms`]);
+  }
+  if (chosen.length === 0 || chosen.includes("private")) {
+    line([
+      "fifth node behind one NAT",
+      `answers after ${await callIntoPrivateNetwork(120_000)} ms`,
+    ]);
   }
   if (chosen.length === 0 || chosen.includes("crowd")) {
     const received = await tryCrowd(600_000);

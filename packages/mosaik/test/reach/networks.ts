@@ -56,6 +56,20 @@ export class Internet {
     return this.#behindRouter(`10.1.${this.#hosts + 1}`, natRules[nat]);
   }
 
+  /** Adds two hosts that can dial each other, behind one router with a symmetric NAT. */
+  privateNetwork(): readonly [Host, Host] {
+    const subnet = `10.1.${this.#hosts + 1}`;
+    const router = this.#router(subnet, natRules.symmetric);
+    return [this.#hostBehind(router, subnet, 2), this.#hostBehind(router, subnet, 3)];
+  }
+
+  /** Drops the packets from a host to another host, until the returned function is called. */
+  block(from: Host, to: Host): () => void {
+    const route = `blackhole ${this.addressOf(to)}`;
+    this.#ip(from, `route add ${route}`);
+    return () => this.#ip(from, `route del ${route}`);
+  }
+
   /**
    * Adds a container on a machine of its own, as with `docker run -p PORT:PORT`. All containers have the same private
    * address. Their outbound connections get random ports, so hole punching cannot stand in for the published port.
@@ -85,15 +99,25 @@ export class Internet {
 
   /** `subnet` has the first three bytes of the private addresses. */
   #behindRouter(subnet: string, rules: string): Host {
+    return this.#hostBehind(this.#router(subnet, rules), subnet, 2);
+  }
+
+  #router(subnet: string, rules: string): Host {
     const router = this.#attach("wan");
-    const host = this.#namespace();
-    this.#addresses.set(host, this.addressOf(router));
-    this.#ip(router, `link add lan type veth peer name wan netns ${host}`);
+    this.#ip(router, "link add name lan type bridge");
     this.#configure(router, "lan", [`${subnet}.1/24`]);
-    this.#configure(host, "wan", [`${subnet}.2/24`]);
-    this.#ip(host, `route add default via ${subnet}.1`);
     execFileSync("ip", ["netns", "exec", router, "sysctl", "-qw", "net.ipv4.ip_forward=1"]);
     this.#addRules(router, rules);
+    return router;
+  }
+
+  #hostBehind(router: Host, subnet: string, number: number): Host {
+    const host = this.#namespace();
+    this.#addresses.set(host, this.addressOf(router));
+    this.#ip(router, `link add port${number} type veth peer name wan netns ${host}`);
+    this.#ip(router, `link set port${number} master lan up`);
+    this.#configure(host, "wan", [`${subnet}.${number}/24`]);
+    this.#ip(host, `route add default via ${subnet}.1`);
     return host;
   }
 

@@ -120,6 +120,8 @@ export class ConnectionManager {
    * it.
    */
   punch: ReachabilityWatch["punch"] = () => Promise.resolve(undefined);
+  /** Called when the dial of a seed has succeeded. */
+  seedAnswered: ReachabilityWatch["seedAnswered"] = () => {};
 
   constructor(
     transport: Transport,
@@ -255,9 +257,15 @@ export class ConnectionManager {
       },
       probe: (peer, address) => detached(() => this.#probe(peer, address)),
       connect: async (address, options) => {
-        checkOptions("connect()", options, { ...waitOptions, quiet: "boolean" });
+        checkOptions("connect()", options, { ...waitOptions, quiet: "boolean", seed: true });
         try {
-          return await this.#connect(address, this.#orClosing(options?.signal), options?.quiet);
+          const peer = await this.#connect(
+            address,
+            this.#orClosing(options?.signal),
+            options?.quiet,
+          );
+          if (options?.seed !== undefined) this.seedAnswered(options.seed, peer);
+          return peer;
         } catch (error) {
           if (reachedSelf(error)) return environment.local;
           throw error;

@@ -40,9 +40,9 @@ export interface ReachabilityInit extends ReachabilityPorts, AddressTestsInit {
 }
 
 /**
- * Finds out whether other nodes can dial this node, by asking the first peers on other machines
- * that it has connected to. If any of them cannot reach the node, because it is behind a NAT or a
- * firewall, the node becomes reachable through relays.
+ * Finds out whether other nodes can dial this node, by asking its seeds and the first peers on
+ * other machines that it has connected to. If any of them cannot reach the node, because it is
+ * behind a NAT or a firewall, the node becomes reachable through relays.
  */
 export class Reachability implements ReachabilityWatch {
   readonly #init: ReachabilityInit;
@@ -50,6 +50,10 @@ export class Reachability implements ReachabilityWatch {
   readonly #seenAt = new Map<PeerId, string>();
   /** For each peer, the start time of the connection on which it was asked. */
   readonly #askedOn = new Map<PeerId, number>();
+  /** One connected peer for each seed. A DNS name may stand for many, and asking them all would slow down a start. */
+  readonly #seeds = new Map<string, PeerId>();
+  /** The peers that have left a question unanswered since the last periodic check. */
+  readonly #unanswered = new Set<PeerId>();
   readonly #dialling = new Set<PeerId>();
   readonly #tests: AddressTests;
   readonly #holePunching: HolePunching;
@@ -92,6 +96,13 @@ export class Reachability implements ReachabilityWatch {
     return this.#holePunching.connect(peer);
   }
 
+  seedAnswered(seed: string, peer: PeerId): void {
+    const open = this.#init.connections.connections.value;
+    if (this.#seeds.has(seed) || !this.#canAsk(open.get(peer))) return;
+    this.#seeds.set(seed, peer);
+    this.#look(open);
+  }
+
   close(): void {
     this.#problems[Symbol.dispose]();
     this.#reserving?.cancel();
@@ -120,7 +131,15 @@ export class Reachability implements ReachabilityWatch {
     return this.#answers.size >= limits.asksMax && !hasLostRelays;
   }
 
-  /** Asks peers, as long as too few have answered. */
+  /** True for a direct connection that this node has dialled to another machine. */
+  #canAsk(connection: ConnectionInfo | undefined): connection is ConnectionInfo {
+    if (connection === undefined) return false;
+    const { direction, address, isFromHere } = connection;
+    const isDialled = direction === "outbound" && !this.#holePunching.hasOpened(address);
+    return isDialled && !isFromHere && pathOf(address) === "direct";
+  }
+
+  /** Asks the seeds, and other peers as long as too few have answered. */
   #look(open: ReadonlyMap<PeerId, ConnectionInfo>): void {
     const own = this.#ownAddresses();
     if (own.join() !== this.#own) this.#answers.clear();
@@ -130,22 +149,31 @@ export class Reachability implements ReachabilityWatch {
       if (open.get(peer)?.since.getTime() === since) continue; // a new connection has another port
       for (const facts of [this.#askedOn, this.#answers, this.#seenAt]) facts.delete(peer);
     }
+    for (const [seed, peer] of this.#seeds) if (!open.has(peer)) this.#seeds.delete(seed);
     this.#report();
     if (own.length === 0) return;
     if (!this.#init.relays.isAutomatic) return this.#tests.explore();
-    for (const [peer, { direction, address: at, isFromHere, since }] of open) {
+    for (const peer of this.#seeds.values()) {
+      // The first peers to answer are the nearest, and may all be behind the same NAT, so every seed is asked.
+      // If it was too busy to answer, it is left alone until the next periodic check.
+      if (!this.#unanswered.has(peer)) this.#askOnce(peer, open.get(peer));
+    }
+    for (const [peer, connection] of open) {
       if (this.#hasAskedEnough()) return;
-      const isDialled = direction === "outbound" && !this.#holePunching.hasOpened(at);
-      const isOutside = isDialled && !isFromHere && pathOf(at) === "direct";
-      if (!isOutside || this.#answers.has(peer)) continue;
-      this.#askedOn.set(peer, since.getTime());
-      void this.#ask(peer);
+      this.#askOnce(peer, connection);
     }
     if (this.#answers.size === 0) this.#tests.explore(); // it has dialled nobody, like a first seed
   }
 
+  #askOnce(peer: PeerId, connection: ConnectionInfo | undefined): void {
+    if (this.#answers.has(peer) || !this.#canAsk(connection)) return;
+    this.#askedOn.set(peer, connection.since.getTime());
+    void this.#ask(peer);
+  }
+
   /** A dial also fails if this node is too busy to answer it, as it often is while its program starts. */
   #askAgain(): void {
+    this.#unanswered.clear();
     for (const [peer, answer] of this.#answers) if (answer === "failed") void this.#ask(peer);
     void this.#tests.retest().then((hasWithdrawn) => {
       if (this.#ends.length === 0) return; // closed meanwhile
@@ -193,6 +221,7 @@ export class Reachability implements ReachabilityWatch {
       this.#awaitReservation();
     } catch (error) {
       this.#answers.delete(peer); // no answer: the next connection is asked
+      this.#unanswered.add(peer);
       log.debug("a peer did not say whether it can dial this node", { peer, error });
     } finally {
       this.#report();

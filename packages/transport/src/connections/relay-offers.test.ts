@@ -17,6 +17,9 @@ async function hiddenNode(offers: readonly boolean[]) {
   const clock = world.clock();
   const memory = createMemoryNetwork({ clock, random: world.random("network") });
   const used: PeerId[] = [];
+  const asked: PeerId[] = [];
+  const busy = new Set<PeerId>();
+  const peers: PeerId[] = [];
   const start = async (name: string, isRelay: boolean) => {
     const create = (context: ServiceContext) => ({ context, close: async () => {} });
     const node = await world.settle(
@@ -30,10 +33,19 @@ async function hiddenNode(offers: readonly boolean[]) {
     const { context } = node.holder;
     const addresses = new WatchSource<readonly string[]>([direct]);
     const connections = new WatchSource(new Map<PeerId, ConnectionInfo>());
-    new Reachability({
+    const watch = new Reachability({
       clock,
       log: silentLogger,
-      connections: { ...context, connections },
+      connections: {
+        ...context,
+        connections,
+        open: (protocol, peer, options) => {
+          asked.push(peer);
+          return busy.has(peer)
+            ? Promise.reject(new Error("overloaded"))
+            : context.open(protocol, peer, options);
+        },
+      },
       diagnostics: context.diagnostics,
       transport: { addresses },
       relays: {
@@ -45,13 +57,14 @@ async function hiddenNode(offers: readonly boolean[]) {
       dialSimultaneously: async () => undefined,
       dial: () => Promise.reject(new Error("no answer in time")),
     });
-    return { node, addresses, connections };
+    return { node, addresses, connections, watch };
   };
-  const { node, addresses, connections } = await start("hidden", false);
+  const { node, addresses, connections, watch } = await start("hidden", false);
   // These fields decide whether a peer is asked.
   const outside = { direction: "outbound", address: direct, since: new Date(1) } as ConnectionInfo;
   for (const [index, isRelay] of offers.entries()) {
     const { node: other } = await start(`peer ${index}`, isRelay);
+    peers.push(other.peer);
     node.holder.context.setAddresses(other.peer, other.addresses);
     connections.set(new Map(connections.value).set(other.peer, outside));
   }
@@ -59,7 +72,7 @@ async function hiddenNode(offers: readonly boolean[]) {
     await world.run(ms);
     return node.status.value.problems.map(({ name }) => name);
   };
-  return { world, addresses, used, problemsAfter };
+  return { world, addresses, used, problemsAfter, watch, peers, asked, busy };
 }
 
 it("a node is reported as unreachable unless an offer leads to a reservation", async () => {
@@ -80,4 +93,37 @@ it("a node that loses its last relay asks more than its first peers", async () =
   addresses.set([direct]);
   await world.run(1_000);
   expect(used).toHaveLength(1);
+});
+
+/** The first peers of a node, none of which relays. */
+const neighbours: readonly boolean[] = Array(limits.asksMax).fill(false);
+
+it("a seed that answers after the first peers becomes a relay", async () => {
+  const { world, watch, peers, used } = await hiddenNode([...neighbours, true]);
+  const seed = peers.at(-1) as PeerId;
+  watch.seedAnswered("far.example:4180", seed);
+  await world.run(1_000);
+  expect(used).toEqual([seed]);
+});
+
+it("seeds among the first peers, and further addresses of a DNS name, cost no more questions", async () => {
+  const { world, watch, peers, asked } = await hiddenNode(Array(12).fill(false));
+  for (const peer of peers.slice(0, 3)) watch.seedAnswered(`address of ${peer}`, peer);
+  for (const peer of peers) watch.seedAnswered("all.example:4180", peer);
+  await world.run(1_000);
+  expect(asked).toEqual(peers.slice(0, limits.asksMax));
+});
+
+it("a busy seed is asked again at the next periodic check, and no sooner", async () => {
+  const { world, watch, peers, used, busy, addresses } = await hiddenNode([...neighbours, true]);
+  const seed = peers.at(-1) as PeerId;
+  busy.add(seed);
+  watch.seedAnswered("far.example:4180", seed);
+  await world.run(1_000);
+  busy.clear();
+  addresses.set([direct]);
+  await world.run(1_000);
+  expect(used).toEqual([]);
+  await world.run(limits.askAgainMs);
+  expect(used).toEqual([seed]);
 });
