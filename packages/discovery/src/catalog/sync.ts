@@ -17,7 +17,7 @@ export interface CatalogSyncListener {
   ingested(ingested: ReceivedEntry, from: PeerId): void;
   /** A peer sent an entry whose signature is wrong. */
   forged(from: PeerId): void;
-  /** An exchange begins with a seed that none of our peers knows. */
+  /** An exchange is complete with a seed that none of our peers knew. */
   metUnknownSeed(peer: PeerId): void;
   /** An exchange is complete. */
   synced(): void;
@@ -349,14 +349,14 @@ export class CatalogSync {
       const ahead = isMeeting && answers(peer) ? this.#running.filter(answers) : this.#running;
       if (ahead.length >= syncLimits.outboundMax || this.#closed) continue;
       this.#wanted.delete(peer);
-      if (isMeeting && this.#hasSynced) {
-        if (this.#store.catalog.peers.has(peer)) continue;
-        this.#listener.metUnknownSeed(peer);
-      }
+      const isFurtherSeed = isMeeting && this.#hasSynced;
+      if (isFurtherSeed && this.#store.catalog.peers.has(peer)) continue;
       this.#running.push(peer);
       this.sync(peer).then(
         () => {
           this.#context.meter.counter(discoveryMetrics.syncs, "ok").add();
+          // A busy seed refuses the exchange, so a large start does not keep evicting that seed's neighbours.
+          if (isFurtherSeed && !this.#closed) this.#listener.metUnknownSeed(peer);
           this.#tookTurn(peer);
         },
         (error: unknown) => {
