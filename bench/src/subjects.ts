@@ -1,6 +1,7 @@
 import { benchCases as cliffCases } from "./cliffs/bench.ts";
 import { benchCases as dataCases } from "./data/bench.ts";
 import { benchCases as discoveryCases } from "./discovery/bench.ts";
+import { benchCases as distanceCases } from "./distance/bench.ts";
 import { benchCases as failoverCases } from "./failover/bench.ts";
 import { benchCases as functionCases } from "./functions/bench.ts";
 import { benchCases as linkCases } from "./links/bench.ts";
@@ -155,6 +156,19 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "websocket-N-mbit": "WebSocket at N Mbit/s",
     },
     sides: { baseline: "Baseline" },
+    packages: [],
+  },
+  distance: {
+    summary: "Workers and readers at round trips of 2, 20 and 150 ms",
+    ...eachOf(distanceCases),
+    quick: distanceCases.map(({ name }) => name),
+    titles: {
+      "stream-worker": "A worker of a stream",
+      "log-worker": "A worker of an event log",
+      "log-worker-one-key": "A worker of an event log with one busy key",
+      "replay-of-N-kb": "A replay of events of N kB",
+    },
+    sides: {},
     packages: [],
   },
   machines: {

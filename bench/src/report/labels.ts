@@ -200,6 +200,11 @@ export const labels: Readonly<Record<string, string>> = {
   idlePartialBytes: "Idle traffic with a partial catalog (bytes per second)",
   partialEntries: "Median entries of a partial catalog",
 
+  // distance
+  perSecondAt2Ms: "Items per second at a round trip of 2 ms",
+  perSecondAt20Ms: "Items per second at a round trip of 20 ms",
+  perSecondAt150Ms: "Items per second at a round trip of 150 ms",
+
   // weight
   packages: "Installed packages",
   installedMegabytes: "Installed size (MB)",
