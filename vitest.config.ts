@@ -6,7 +6,7 @@ import shared from "./tooling/config/vitest.shared.ts";
 import { LongestFirst } from "./tooling/scripts/longest-first.ts";
 
 // The name of a test file says when it runs. tooling/scripts/README.md explains the tiers.
-const named = (suffix: string): string => `{apps,examples,packages,tooling}/**/*${suffix}`;
+const named = (suffix: string): string => `{apps,bench,examples,packages,tooling}/**/*${suffix}`;
 const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");
 const nightly = named(".nightly.test.ts");
