@@ -1,6 +1,7 @@
 import { createTestCluster, type TestCluster } from "mosaik/testing";
 import { expect, onTestFinished, test } from "vitest";
 import {
+  Cursor,
   followFeed,
   followLog,
   PaymentLog,
@@ -161,4 +162,18 @@ test("the second of two redundant sources completes what the first has begun", a
   cluster.crash(source);
   await second.flush();
   expect([...new Set(booked)]).toEqual(ids);
+});
+
+test("a running source follows a cursor that an operator sets back", async () => {
+  const cluster = await createTestCluster();
+  onTestFinished(() => cluster.close());
+  const booked = await addSlowLedger(cluster);
+  await cluster.addNode({ setup: startConverter });
+  const source = await cluster.addNode();
+  await followFeed(source, async (position) => [paymentOf(position)], 10);
+  await cluster.advanceUntil(() => booked.includes(11));
+  await cluster.advance(500);
+  await (await source.open(Cursor)).set(0);
+  await cluster.advanceUntil(() => booked.length === 5);
+  expect(booked).toEqual([10, 11, 12, 0, 1]);
 });

@@ -38,16 +38,17 @@ type Feed = (position: number, signal: AbortSignal) => Promise<Payment[]>;
 
 export const Cursor = defineCell("payments.cursor", { schema: z.number() });
 
-export async function followFeed(node: Node, feed: Feed): Promise<void> {
+export async function followFeed(node: Node, feed: Feed, first = 0): Promise<void> {
   const payments = startSource(node);
   const cursor = await node.open(Cursor);
   void node.elect("source", async ({ signal }) => {
-    let position = (await cursor.get()) ?? 0;
     while (!signal.aborted) {
+      const stored = await cursor.get();
+      const position = stored ?? first;
       const range = await feed(position, signal);
       await payments.sendMany(range, { until: "handled", signal });
-      position += range.length;
-      await cursor.set(position);
+      // If an operator has moved the cursor meanwhile, that position stands.
+      await cursor.compareAndSet(stored, position + range.length);
     }
   });
 }
@@ -56,7 +57,7 @@ export const PaymentLog = defineEventLog("payments", { schema: Payment });
 
 export async function followLog(node: Node): Promise<void> {
   const log = await node.open(PaymentLog);
-  await followFeed(node, async (offset, signal) => {
+  const feed: Feed = async (offset, signal) => {
     const { nextOffset } = await log.status({ signal });
     const count = Math.min(nextOffset - offset, 1_000);
     const range: Payment[] = [];
@@ -65,5 +66,6 @@ export async function followLog(node: Node): Promise<void> {
       if (range.length >= count) break;
     }
     return range;
-  });
+  };
+  await followFeed(node, feed, (await log.status()).firstOffset);
 }
