@@ -172,6 +172,9 @@ const Settle = v.object({
   hasStopped: v.optional(v.boolean()),
 });
 
+/** From a producer to a member whose circuit is open: it should give back the untried items of its failed batches. */
+const Recall = v.object({ kind: v.literal("recall") });
+
 /** From a producer to one member: the group will not get some items. */
 const Missed = v.object({
   kind: v.literal("missed"),
@@ -248,6 +251,7 @@ const StreamMessage = v.variant("kind", [
   Online,
   Assign,
   Settle,
+  Recall,
   Missed,
   Noted,
   Gap,

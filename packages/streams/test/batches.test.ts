@@ -216,6 +216,20 @@ describe("the items of a failed batch", () => {
       expect([first.stored, second.stored]).toEqual([[[0]], [[1, 3], [2]]]);
     }));
 
+  it("go to a healthy worker once 16 of them have opened the circuit of theirs", () =>
+    inCluster(async (cluster) => {
+      const { producer } = await sourceOf(cluster, Unkeyed);
+      await producer.sendMany(numbers(100));
+      const broken = await sinkOf(cluster, Unkeyed, async () => {
+        await cluster.sleep(1_000);
+        throw new Error("timeout");
+      });
+      const healthy = await sinkOf(cluster, Unkeyed);
+      await cluster.within(30_000, producer.flush());
+      expect(broken.batches[0]).toEqual(numbers(100));
+      expect(sorted(healthy.stored.flat())).toEqual(numbers(100));
+    }));
+
   it("are not tried once their subscription has ended", () =>
     inCluster(async (cluster) => {
       const { producer, node } = await sourceOf(cluster, Unkeyed);

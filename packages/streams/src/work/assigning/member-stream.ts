@@ -270,8 +270,12 @@ export class MemberStream implements LinkListener<StreamMessage> {
       message.kind === "noted"
         ? this.#note(message.count)
         : message.kind === "settle" && this.#settle(message);
-    if (isValid) this.#owner.onProgress();
-    else this.#member.link.close("protocol-violation");
+    const { link, batchSize } = this.#member;
+    if (!isValid) return link.close("protocol-violation");
+    // A broken member would otherwise fail on each item of its batches in turn, while a healthy member is idle.
+    if (batchSize > 1 && this.#parcels > 1 && this.#owner.avoids(this))
+      link.send({ kind: "recall" });
+    this.#owner.onProgress();
   }
 
   drained(): void {

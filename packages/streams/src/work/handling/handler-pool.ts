@@ -157,6 +157,13 @@ export class HandlerPool<Item> implements MemberListener {
     this.#nextStart.schedule();
   }
 
+  onRecall(source: RawSource): void {
+    const settlements = this.#sources.get(source);
+    if (settlements === undefined) return;
+    const take = () => this.#begun.take(settlements, "suspect");
+    for (let parcel = take(); parcel !== undefined; parcel = take()) parcel.giveBack("not-begun");
+  }
+
   onGap({ peer: producer }: RawSource, count: number | undefined): void {
     const { onGap } = this.#options;
     if (onGap !== undefined) {

@@ -2,6 +2,9 @@ import type { Process, Simulation } from "@mosaik/simulator";
 import type { BatchRun } from "@mosaik/streams";
 import { type Copy, nameOf } from "./model.ts";
 
+/** No circuit opens before this many failures. */
+const circuitFailures = 16;
+
 /** Judges how one worker composes its batches. A worker without batches has a `size` of 1. */
 export class BatchModel {
   readonly #sim: Simulation;
@@ -10,6 +13,9 @@ export class BatchModel {
   readonly #running = new Map<BatchRun, readonly Copy[]>();
   /** The copies that are still to be tried alone, and when their batch failed, by their ids. */
   readonly #suspects = new Map<number, { readonly lane: string; readonly sinceMs: number }>();
+
+  /** How many items of each run of a producer have failed alone at their first attempt. */
+  readonly #firstFailures = new Map<string, number>();
 
   constructor(sim: Simulation, process: Process, limits: BatchLimits) {
     this.#sim = sim;
@@ -35,7 +41,8 @@ export class BatchModel {
       // A new subscription knows nothing of the batches of the previous one.
       const isSuspect =
         suspect !== undefined && this.#process.clock.monotonic() - suspect.sinceMs < uptimeMs;
-      if (isSuspect && copies.length > 1)
+      const mayBeRecalled = (this.#firstFailures.get(run.incarnation) ?? 0) >= circuitFailures;
+      if (isSuspect && !mayBeRecalled && copies.length > 1)
         this.#violation(`has not tried ${nameOf(copy)} alone after its batch failed`);
     }
     this.#running.set(run, copies);
@@ -44,6 +51,8 @@ export class BatchModel {
   failed(copies: readonly Copy[], run: BatchRun): void {
     if (run.signal.aborted) return;
     if (copies.length > 1) this.#sim.count("failedBatches");
+    else if (run.attempt === 1)
+      this.#firstFailures.set(run.incarnation, (this.#firstFailures.get(run.incarnation) ?? 0) + 1);
     for (const copy of copies) {
       const lane = this.#laneOf(copy, run);
       if (copies.length > 1)
