@@ -307,6 +307,12 @@ export const failuresBeforeProblem = 5;
 export const prefetchWaitMs = 1_000;
 
 /**
+ * By how many milliseconds a member's round trip may exceed the shortest one, and still count as equally
+ * near. It is more than the jitter within a region, and less than the distance between most regions.
+ */
+export const nearMemberMs = 20;
+
+/**
  * How long a member may work on one item before it is reported as stuck, in milliseconds. The
  * member keeps the item.
  */

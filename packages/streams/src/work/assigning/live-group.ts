@@ -6,6 +6,7 @@ import {
   failuresBeforeProblem,
   groupReviewMs,
   lostKeysHoldMs,
+  nearMemberMs,
   noWorkerMs,
   redeliveryPauseMs,
   stuckMemberMs,
@@ -192,7 +193,9 @@ export class LiveGroup implements MemberOwner {
     if (this.#missed > 0) this.#reportGaps();
     const candidates = new Set(this.isStopped ? [] : this.members);
     const shareMax = Math.ceil(this.queue.waiting.items / Math.max(1, candidates.size));
-    for (let member = leastBusy(candidates); member !== undefined; member = leastBusy(candidates)) {
+    while (true) {
+      const member = nextMember(candidates, this.queue);
+      if (member === undefined) break;
       // If even the least busy member still has items, no member is idle, and larger assignments
       // save writes.
       if (member.fill(Math.max(1, shareMax, member.unacknowledged))) {
@@ -329,15 +332,26 @@ export class LiveGroup implements MemberOwner {
 }
 
 /**
- * Returns the member that has room and the fewest items. On a tie, the member that has waited
- * longest wins.
+ * Returns the member that has room and the fewest items. On a tie, the nearest members take turns.
+ * Distance does not count for an item that has failed, or it might never get past a broken neighbour.
  */
-function leastBusy(members: ReadonlySet<MemberStream>): MemberStream | undefined {
+function nextMember(
+  members: ReadonlySet<MemberStream>,
+  queue: WorkQueue,
+): MemberStream | undefined {
+  let fewest = Number.POSITIVE_INFINITY;
+  let nearestMs = Number.POSITIVE_INFINITY;
+  for (const member of members) {
+    if (member.unacknowledged > fewest || !member.hasRoom) continue;
+    const { unacknowledged, minRttMs } = member;
+    nearestMs = unacknowledged < fewest ? minRttMs : Math.min(nearestMs, minRttMs);
+    fewest = unacknowledged;
+  }
   let best: MemberStream | undefined;
   for (const member of members) {
-    if (!member.hasRoom) continue;
-    const more = member.unacknowledged - (best?.unacknowledged ?? Number.POSITIVE_INFINITY);
-    if (more < 0 || (more === 0 && member.servedAt < (best?.servedAt ?? 0))) best = member;
+    if (member.unacknowledged > fewest || !member.hasRoom) continue;
+    if (member.minRttMs > nearestMs + nearMemberMs && queue.peek(member)?.failures === 0) continue;
+    if (best === undefined || member.servedAt < best.servedAt) best = member;
   }
   return best;
 }

@@ -1,16 +1,8 @@
-/**
- * If items wait at a member for less than this many milliseconds, the member clearly needs them.
- */
+/** For how many milliseconds of work a member holds items, beyond those that cover its round trips. */
 const aheadMs = 50;
 
 /** Largest number of batches that may wait at a member; its window is a limit too. */
 const waitingMax = 1 << 20;
-
-/**
- * The factor by which a member's speed must change to count as an effect of the limit and not as
- * noise.
- */
-const effect = 1.25;
 
 /** A round, which lasts until the member has settled the items that had been sent at its start. */
 interface PacingRound {
@@ -21,14 +13,10 @@ interface PacingRound {
 }
 
 /**
- * The prefetch limit of a group member: how many items it holds beyond its concurrency. The aim is
- * the smallest limit at which the member runs at full speed, so that a fast member is never idle
- * and a slow member does not hoard items that others could process.
- *
- * The limit grows while items wait for less than {@link aheadMs}. Longer waits can have two causes.
- * If the application is slow, a higher limit does not make the member faster, so the increase is
- * undone. If the network or the machine is busy, a higher limit does help, so the limit keeps
- * growing.
+ * The prefetch limit of a group member: how many items it holds beyond its concurrency. That is what
+ * it finishes in two round trips and {@link aheadMs}. One round trip would only sustain its current pace,
+ * and the second lets the limit grow while the member waits for items. A slow member finishes little in
+ * that time, so it does not hoard items that others could process.
  */
 export class MemberPace {
   readonly #batchSize: number;
@@ -38,8 +26,6 @@ export class MemberPace {
   /** Totals of items taken and sent. */
   #taken = 0;
   #wasReached = false;
-  /** An earlier round with another limit. */
-  #before = { limit: 0, perMs: 0 };
 
   constructor(batchSize: number) {
     this.#batchSize = batchSize;
@@ -56,26 +42,22 @@ export class MemberPace {
     if (sent - this.#taken >= this.limit) this.#wasReached = true;
   }
 
-  /** Records that the member finished items or gave them back. `taken` is the total so far. */
-  onTaken(taken: number, now: number): void {
+  /**
+   * Records that the member finished items or gave them back. `taken` is the total so far. `minRttMs` must
+   * not grow with the member's own load, or its backlog would justify itself.
+   */
+  onTaken(taken: number, now: number, minRttMs: number): void {
     this.#taken = taken;
     if (this.#round === undefined || taken < this.#round.end) return;
-    const tookMs = now - this.#round.since;
-    const perMs = (taken - this.#round.start) / Math.max(1, tookMs);
-    if (this.#wasReached) this.#setLimit(tookMs <= aheadMs || this.#helps(perMs), perMs);
+    const perMs = (taken - this.#round.start) / Math.max(1, now - this.#round.since);
+    if (this.#wasReached) this.#approach(perMs * (2 * minRttMs + aheadMs));
     this.#round = undefined;
     this.#wasReached = false;
   }
 
-  /** True if the higher of the last two limits made the member faster. */
-  #helps(perMs: number): boolean {
-    const { limit, perMs: before } = this.#before;
-    return this.#limit > limit ? perMs > before * effect : perMs * effect < before;
-  }
-
-  #setLimit(isHigher: boolean, perMs: number): void {
-    const limit = isHigher ? this.#limit * 2 : this.#limit >> 1;
-    this.#before = { limit: this.#limit, perMs };
-    this.#limit = Math.min(waitingMax, Math.max(1, limit));
+  /** At most doubles or halves the limit, because a round may have had unusually quick items, or a pause. */
+  #approach(items: number): void {
+    const batches = Math.ceil(Math.max(items / this.#batchSize, this.#limit / 2));
+    this.#limit = Math.min(waitingMax, 2 * this.#limit, batches);
   }
 }

@@ -89,6 +89,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** The number of items in the gaps that were sent and not acknowledged. */
   #unnoted = 0;
   #pace: MemberPace;
+  /** The round trip without the delay of the member's own work, or 0 until it is measured. */
+  #unloadedRttMs = 0;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
   /** True while the member wants no items. */
@@ -126,6 +128,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   get rttMs(): number {
     return this.#member.link.rttMs;
+  }
+
+  /** The shortest of the last few round trips, which shows the member's distance rather than its load. */
+  get minRttMs(): number {
+    return this.#member.link.minRttMs;
   }
 
   /** The time since its link made progress. Repetitions do not count, or an item that always fails would keep the producer open. */
@@ -332,8 +339,18 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (isBusy) this.#pace = new MemberPace(this.#member.batchSize); // it had more than it could begin
     this.#isBusy = isBusy;
     this.#hasStopped ||= hasStopped;
-    this.#pace.onTaken(this.#sent - this.#assigned.size, now);
+    this.#updateUnloadedRtt();
+    this.#pace.onTaken(this.#sent - this.#assigned.size, now, this.#unloadedRttMs);
     return true;
+  }
+
+  /**
+   * A synchronous handler delays every ping by the items that it holds, which would earn it even more items.
+   * So the round trip may only fall while the group has a backlog.
+   */
+  #updateUnloadedRtt(): void {
+    const mayRise = this.#unloadedRttMs === 0 || this.#owner.queue.waiting.items === 0;
+    if (mayRise || this.minRttMs < this.#unloadedRttMs) this.#unloadedRttMs = this.minRttMs;
   }
 
   #finish(id: number, now: number): boolean {
