@@ -34,6 +34,7 @@ test("only machines of different regions are far apart, even while a fault sets 
 test.each([
   { scenario: "events-distant", variant: "no faults", seed: 3 },
   { scenario: "events-distant", variant: "data nodes in three regions", seed: 4 },
+  { scenario: "pipelines-distant", variant: "stages in three regions", seed: 1 },
 ])("$scenario passes with $variant", async ({ scenario, seed }) => {
   const workloads = scenarios.get(scenario) ?? expect.unreachable("the scenario exists");
   expect(await simulate(workloads, seed)).toMatchObject({ violations: [], errors: [] });

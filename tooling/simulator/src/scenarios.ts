@@ -119,6 +119,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["interruptions-moved", [movers(), interruptions]],
   ["events-distant", [distant(events)]],
+  ["pipelines-distant", [distant(pipelines)]],
   ["all-moved", [movers(), ...sociable]],
   // Alone, a workload runs more seeds in the same time, and each move is one of its own sets.
   ...[data, queue, workflows, events, definitions, webClients, webStores, outbox, groupOutput].map(
