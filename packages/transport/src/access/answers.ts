@@ -267,7 +267,7 @@ export class Answers {
     decision.then(
       (value) => {
         if (evaluation.pending !== undefined) settle(() => succeed(value));
-        else if ((endOf(value) ?? 0) <= evaluation.at.wallMs) succeed(value);
+        else if ((endOf(value) ?? 0) <= this.#init.clock.now()) succeed(value);
       },
       (error) => {
         if (evaluation.pending !== undefined) settle(() => fail(error));
