@@ -46,6 +46,22 @@ describe("prefetching", () => {
     }),
   );
 
+  it.each([
+    [40, 40],
+    [1, 80],
+  ] as const)(
+    "keeps up if the latency rises to between %i and %i ms during a backlog",
+    { tags: "slow" },
+    (least, most) =>
+      inCluster(async (cluster) => {
+        const { producer } = await groupAt(cluster, [2]);
+        await producer.sendMany(numbers(6_000));
+        await cluster.sleep(5);
+        cluster.memory.change({ latencyMs: [least, most] });
+        await cluster.within(3_000, producer.flush());
+      }),
+  );
+
   it("does not let a synchronous handler of 20 ms hoard items", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       /** For each turn of the worker's event loop, the number of items that it had. */

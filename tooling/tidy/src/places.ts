@@ -67,6 +67,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/work/assigning/member-circuits.ts": ["@mosaik/primitives"],
   "packages/streams/src/work/assigning/member-pace.ts": [],
+  "packages/streams/src/work/assigning/member-round-trip.ts": [],
   "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/send-budget.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport"],

@@ -1,5 +1,5 @@
 /** For how many milliseconds of work a member holds items, beyond those that cover its round trips. */
-const aheadMs = 50;
+export const aheadMs = 50;
 
 /** Largest number of batches that may wait at a member; its window is a limit too. */
 const waitingMax = 1 << 20;
@@ -26,6 +26,8 @@ export class MemberPace {
   /** Totals of items taken and sent. */
   #taken = 0;
   #wasReached = false;
+  /** The longest round trip in this round. */
+  #rttMs = 0;
 
   constructor(batchSize: number) {
     this.#batchSize = batchSize;
@@ -43,15 +45,17 @@ export class MemberPace {
   }
 
   /**
-   * Records that the member finished items or gave them back. `taken` is the total so far. `minRttMs` must
+   * Records that the member finished items or gave them back. `taken` is the total so far. `rttMs` must
    * not grow with the member's own load, or its backlog would justify itself.
    */
-  onTaken(taken: number, now: number, minRttMs: number): void {
+  onTaken(taken: number, now: number, rttMs: number): void {
     this.#taken = taken;
+    this.#rttMs = Math.max(this.#rttMs, rttMs);
     if (this.#round === undefined || taken < this.#round.end) return;
     const perMs = (taken - this.#round.start) / Math.max(1, now - this.#round.since);
-    if (this.#wasReached) this.#approach(perMs * (2 * minRttMs + aheadMs));
+    if (this.#wasReached) this.#approach(perMs * (2 * this.#rttMs + aheadMs));
     this.#round = undefined;
+    this.#rttMs = 0;
     this.#wasReached = false;
   }
 

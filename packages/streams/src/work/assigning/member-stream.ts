@@ -8,6 +8,7 @@ import { createPace, type Pace, type PaceLimits } from "../../producer/egress.ts
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../../wire.ts";
 import type { MemberCircuits } from "./member-circuits.ts";
 import { MemberPace } from "./member-pace.ts";
+import { MemberRoundTrip } from "./member-round-trip.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
 /** Adjacent frames are sent without copying if their average size is at least this many bytes. */
@@ -89,8 +90,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** The number of items in the gaps that were sent and not acknowledged. */
   #unnoted = 0;
   #pace: MemberPace;
-  /** The round trip without the delay of the member's own work, or 0 until it is measured. */
-  #unloadedRttMs = 0;
+  readonly #roundTrip = new MemberRoundTrip();
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
   /** True while the member wants no items. */
@@ -319,7 +319,13 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
-  #settle({ done = [], returned = [], isBusy = false, hasStopped = false }: Settle): boolean {
+  #settle({
+    done = [],
+    returned = [],
+    isBusy = false,
+    hasStopped = false,
+    idleMs = 0,
+  }: Settle): boolean {
     const now = this.#clock.monotonic();
     for (let at = 0; at < done.length; at += 2) {
       const first = done[at] ?? 0;
@@ -339,18 +345,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (isBusy) this.#pace = new MemberPace(this.#member.batchSize); // it had more than it could begin
     this.#isBusy = isBusy;
     this.#hasStopped ||= hasStopped;
-    this.#updateUnloadedRtt();
-    this.#pace.onTaken(this.#sent - this.#assigned.size, now, this.#unloadedRttMs);
+    const hasBacklog = this.#owner.queue.waiting.items > 0;
+    const rttMs = this.#roundTrip.update({ pingMs: this.minRttMs, idleMs, hasBacklog });
+    this.#pace.onTaken(this.#sent - this.#assigned.size, now, rttMs);
     return true;
-  }
-
-  /**
-   * A synchronous handler delays every ping by the items that it holds, which would earn it even more items.
-   * So the round trip may only fall while the group has a backlog.
-   */
-  #updateUnloadedRtt(): void {
-    const mayRise = this.#unloadedRttMs === 0 || this.#owner.queue.waiting.items === 0;
-    if (mayRise || this.minRttMs < this.#unloadedRttMs) this.#unloadedRttMs = this.minRttMs;
   }
 
   #finish(id: number, now: number): boolean {

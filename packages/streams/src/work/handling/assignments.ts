@@ -61,6 +61,7 @@ export class Settlements {
   #done: number[] = [];
   #returned: ReturnedParcel[] = [];
   #cost = 0;
+  #idleMs = 0;
   #isBusy = false;
   #hasStopped = false;
 
@@ -83,6 +84,11 @@ export class Settlements {
   giveBack(parcel: ReturnedParcel, cost: number): void {
     this.#returned.push(parcel);
     this.#added(cost);
+  }
+
+  /** Records that the member had been idle for this long when items arrived. It goes with the next report. */
+  noteIdle(ms: number): void {
+    this.#idleMs = Math.max(this.#idleMs, Math.floor(ms));
   }
 
   /** Says whether the producer should send no more items for now. */
@@ -118,9 +124,11 @@ export class Settlements {
       kind: "settle",
       ...(done.length > 0 && { done }),
       ...(returned.length > 0 && { returned }),
+      ...(this.#idleMs > 0 && { idleMs: this.#idleMs }),
       ...(this.#isBusy && { isBusy: true }),
       ...(this.#hasStopped && { hasStopped: true }),
     };
+    this.#idleMs = 0;
     this.source.settle(message, cost);
   }
 }

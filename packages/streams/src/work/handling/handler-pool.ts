@@ -74,6 +74,8 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #nextStart = new OncePerTurn(microtasks, () => this.#start());
   #prefetchTimer: Timer | undefined;
   #isBusy = false;
+  /** Since when the member has had no items at all, in milliseconds of the monotonic clock. */
+  #idleSinceMs: number | undefined;
   /** When each warning was last logged, in milliseconds of the monotonic clock. */
   readonly #warnedAtMs = new Map<string, number>();
   /** Set while the member is leaving: called when no handler runs any more. */
@@ -148,6 +150,7 @@ export class HandlerPool<Item> implements MemberListener {
     if (settlements === undefined) return;
     const { items, lengths, failures: counts } = assignment;
     const arrivedAtMs = this.#context.clock.monotonic();
+    settlements.noteIdle(arrivedAtMs - (this.#idleSinceMs ?? arrivedAtMs));
     for (let [index, at] = [0, 0]; at < items.length; index++) {
       const end = at + (lengths?.[index] ?? 1);
       const failures = counts?.[index] ?? 0;
@@ -212,10 +215,12 @@ export class HandlerPool<Item> implements MemberListener {
       if (this.#begun.oldest === undefined) this.#setBusy(false);
       const first = this.#begun.oldest ?? this.#waiting.oldest;
       if (first === undefined) break;
+      this.#idleSinceMs = undefined;
       const batch = this.#takeBatch(first);
       // Its items may all be unreadable, and reporting that may have ended the subscription.
       if (batch.size > 0 && !batch.settlements.isOver) this.#attempt(batch);
     }
+    if (this.#running.size === 0) this.#idleSinceMs ??= this.#context.clock.monotonic();
     if (this.#onIdle === undefined) return this.#watchWaiting();
     this.#giveBackAll();
     if (this.#running.size === 0) this.#onIdle();
