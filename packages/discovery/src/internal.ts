@@ -5,6 +5,7 @@
  * @module
  */
 
+export { compareVersions } from "./catalog/entry.ts";
 export { idleNameMs } from "./config.ts";
 export {
   type CatalogEntry,

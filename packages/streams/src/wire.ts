@@ -97,6 +97,8 @@ const Accepted = v.object({
   incarnation: bytes(8, 8),
   /** The number of the subscription in this run, by which diagnostics match the reports of its two ends. */
   subscription: v.optional(count(0)),
+  /** The current version of the producer's catalog entry. Older entries say nothing about the end of this run. */
+  entry: v.optional(v.object({ epoch: count(0), sequence: count(0) })),
   /** Sequence of the first item that the subscription gets. */
   sequence: count(0),
   /**

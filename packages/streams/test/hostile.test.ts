@@ -48,6 +48,15 @@ describe("a producer", () => {
     return { good, node, producer, open };
   }
 
+  it("names the version of its catalog entry when it accepts", () =>
+    inCluster(async (cluster) => {
+      const { good, node, open } = await rig(cluster);
+      const noted = await open();
+      noted.link.send(subscribe(node));
+      await cluster.until(() => noted.messages.length > 0);
+      expect(noted.messages[0]).toMatchObject({ entry: good.discovery.catalog.value.me.version });
+    }));
+
   it("refuses a stream that it does not produce", () =>
     inCluster(async (cluster) => {
       const { node, open } = await rig(cluster);
@@ -219,8 +228,8 @@ describe("a consumer", () => {
       }),
     );
     const consumer = good.streams.consume(Text, { start });
-    node.discovery.offer("stream.producer", Text.id);
-    return { consumer, reasons, bad: node.peer, node, good };
+    const offer = node.discovery.offer("stream.producer", Text.id);
+    return { consumer, reasons, bad: node.peer, node, good, offer };
   }
   const accepted = (sequence = 0): StreamMessage & { kind: "accepted" } => ({
     kind: "accepted",
@@ -269,6 +278,31 @@ describe("a consumer", () => {
       expect(consumer.totals.items).toBe(17);
       expect(consumer.tryReceive()).toBeUndefined();
     }));
+
+  it.each([
+    { run: "this run", ahead: 0, gaps: 1 },
+    { run: "an earlier run", ahead: 1, gaps: 0 },
+  ])(
+    "reports $gaps gaps if it is cut off while the catalog shows the end of $run",
+    ({ ahead, gaps }) =>
+      inCluster(async (cluster) => {
+        const asked = Promise.withResolvers<Link<StreamMessage>>();
+        const { consumer, node, good, offer } = await rig(cluster, asked.resolve);
+        const link = await asked.promise;
+        offer[Symbol.dispose]();
+        const { epoch, sequence } = node.discovery.catalog.value.me.version;
+        link.send({ ...accepted(), entry: { epoch, sequence: sequence + ahead } });
+        const { catalog } = good.discovery;
+        await cluster.until(() => catalog.value.offering("stream.producer", Text.id).length === 0);
+        await cluster.until(() => consumer.producers.length === 1);
+        cluster.memory.reset(node.peer);
+        await cluster.until(() => consumer.producers.length === 0);
+        await consumer.close();
+        const seen: string[] = [];
+        for await (const { kind } of consumer.deliveries()) seen.push(kind);
+        expect(seen).toEqual(Array(gaps).fill("gap"));
+      }),
+  );
 
   it("closes a link if the producer exceeds its credit", () =>
     inCluster(async (cluster) => {

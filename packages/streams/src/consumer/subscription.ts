@@ -1,4 +1,5 @@
 import type { PeerEntry, PeerInfo, PeerPredicate } from "@mosaik/discovery";
+import type { EntryVersion } from "@mosaik/discovery/internal";
 import type { PeerId, Timer } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { retryTimings } from "../config.ts";
@@ -51,7 +52,7 @@ export interface SubscribingConsumer extends ConsumerContext {
 /** A consumer's subscription to one producer, including the attempts to establish it again. */
 export class Subscription implements IncomingStreamEvents {
   wasPassedOver = false;
-  isProducerClosing = false;
+  withdrawnIn: EntryVersion | undefined;
   /**
    * True from when the producer fails or says that it is offline, until it is subscribed and online.
    * Only a consumer that is passive or has `best` keeps track of this.
@@ -141,7 +142,7 @@ export class Subscription implements IncomingStreamEvents {
     const wasWanted = this.#isWanted;
     this.#entry = entry;
     this.#isOffered = true;
-    this.isProducerClosing = false;
+    this.withdrawnIn = undefined;
     const { info } = this;
     const { matchesPeers } = this.#consumer;
     if (this.#stream?.rttMs !== undefined) {
@@ -167,7 +168,7 @@ export class Subscription implements IncomingStreamEvents {
   withdraw(): void {
     // A node that is merely unreachable leaves the catalog as a whole.
     const { peers } = this.#consumer.environment.discovery.catalog.value;
-    this.isProducerClosing ||= peers.has(this.#peer);
+    this.withdrawnIn = peers.get(this.#peer)?.version ?? this.withdrawnIn;
     this.#isOffered = false;
     this.#waitAgain();
     this.#retry.withdraw();
