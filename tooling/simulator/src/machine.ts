@@ -343,7 +343,8 @@ export class Machine {
       else this.#sim.trace(line);
       this.process?.logged(message, facts);
     };
-    const logger: Logger = { ...silentLogger, warn: note, error: note, child: () => logger };
+    const debug = (message: string, facts?: LogFacts) => this.process?.noted(message, facts);
+    const logger: Logger = { ...silentLogger, debug, warn: note, error: note, child: () => logger };
     return logger;
   }
 }

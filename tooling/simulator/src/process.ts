@@ -16,6 +16,8 @@ export interface Program {
   close?(): unknown;
   /** The node has logged a warning or an error. */
   logged?(message: string, facts: LogFacts | undefined): void;
+  /** The node has logged at the debug level, as it does for each diagnostic event. */
+  noted?(message: string, facts: LogFacts | undefined): void;
   /** The process is gone. Its promises may still settle, so the program must ignore whatever it sees from now on. */
   ended?(isCrash: boolean): void;
 }
@@ -74,6 +76,10 @@ export class Process {
 
   logged(message: string, facts: LogFacts | undefined): void {
     for (const program of this.#programs) program.logged?.(message, facts);
+  }
+
+  noted(message: string, facts: LogFacts | undefined): void {
+    for (const program of this.#programs) program.noted?.(message, facts);
   }
 
   /** Stops it as SIGSTOP does, until the result is disposed of. Pauses may overlap. */

@@ -106,13 +106,13 @@ class LifetimesRun implements WorkloadRun {
     const known = () => hub.node.discovery.catalog.value.offering("stream.consumer", Answer.id);
     await sim.expect("the hub knows the consumers", () => known().length === readers.length);
 
-    const disconnected = new Set<string>();
-    let before = hub.node.connections.value;
-    const watching = hub.node.connections.subscribe((now) => {
-      for (const [peer, { since }] of before)
-        if (now.get(peer)?.since.getTime() !== since.getTime()) disconnected.add(peer);
-      before = now;
-    });
+    // A peer may have two connections, and `node.connections` shows only one of them.
+    const disconnected = new Set<unknown>();
+    hub.run(() => ({
+      noted: (event, facts) => {
+        if (event === "connection.closed") disconnected.add(facts?.["peer"]);
+      },
+    }));
     const producer = hub.node.streams.produce(Answer, { recent: { items: 10 } });
     const sent = Array.from({ length: dice.between(1, 10) }, (_, at) => at);
     for (const item of sent) await producer.send(item);
@@ -120,7 +120,6 @@ class LifetimesRun implements WorkloadRun {
     const flushed = dice.chance(0.3) ? producer.flush() : Promise.resolve();
     await Promise.race([flushed.then(() => producer.close()), hub.ended]);
     await sim.sleep(100); // a reset can end a subscription shortly before it ends the connection
-    watching[Symbol.dispose]();
     // A crashed hub cannot warn, and a hub does not warn of the consumers that it has lost.
     const owed = hub.isAlive ? known().filter(({ peer }) => !disconnected.has(peer)) : [];
     if (hub.isAlive && readers.length === 0 && warnings.length === 0)
