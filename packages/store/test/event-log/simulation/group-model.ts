@@ -242,14 +242,39 @@ function* checkOutcomes({ journal }: Stage, name: GroupName, ending: Ending): Ge
   if (late) yield `${late.offset} has run after the move to ${position} had discarded it`;
 }
 
+/** The periods in which no event can run, because handlers hang in all slots. A worker counts from its first run on. */
+function standstillsOf({ runs, workers }: GroupFacts): Period[] {
+  const spans = [...workers].flatMap(([process, { concurrency, leftAt = Infinity }]) => {
+    const own = runs.filter((run) => run.process === process);
+    const hangs = own
+      .filter(({ event, attempt }) => event.behaviour === "hangs" && attempt === 1)
+      .map(({ startedAt, goneAt = leftAt }) => ({
+        from: startedAt,
+        to: Math.min(goneAt, leftAt),
+        slots: -1,
+      }));
+    return [{ from: own[0]?.startedAt ?? leftAt, to: leftAt, slots: concurrency }, ...hangs];
+  });
+  const slotsAt = (at: number): number =>
+    spans.reduce((sum, { from, to, slots }) => (from <= at && at < to ? sum + slots : sum), 0);
+  const times = [...new Set(spans.flatMap(({ from, to }) => [from, to]))].sort((a, b) => a - b);
+  return times
+    .map((from, index) => ({ from, to: times[index + 1] ?? from }))
+    .filter(({ from }) => slotsAt(from) === 0);
+}
+
 /** Nothing holds back an event without a key that all releases can read, so later events do not overtake it for long. */
-function* checkPrefetching({ runs }: GroupFacts, { faults }: Ending): Generator<string> {
-  const free = runs.filter(({ event }) => event.key === undefined && isOldFormat(event));
+function* checkPrefetching(group: GroupFacts, { faults }: Ending): Generator<string> {
+  const standstills = standstillsOf(group);
+  const free = group.runs.filter(({ event }) => event.key === undefined && isOldFormat(event));
   const firstRuns = free.filter((run) => free.find(({ event }) => event === run.event) === run);
   for (const { event, offset, startedAt } of firstRuns) {
     if (!isCalm(faults, event.beganAt, startedAt)) continue;
     const ahead = firstRuns.filter((run) => run.offset > offset && run.startedAt < startedAt);
-    const forMs = (ahead.at(-1)?.startedAt ?? 0) - (ahead[0]?.startedAt ?? 0);
+    const [from, to] = [ahead[0]?.startedAt ?? 0, ahead.at(-1)?.startedAt ?? 0];
+    let forMs = to - from;
+    for (const still of standstills)
+      forMs -= Math.max(0, Math.min(to, still.to) - Math.max(from, still.from));
     if (forMs > heldUpMsMax) yield `${offset} was held up while later events ran for ${forMs} ms`;
   }
 }

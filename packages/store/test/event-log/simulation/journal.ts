@@ -89,6 +89,8 @@ export interface RunFacts {
 
 /** What has happened in a consumer group. */
 export class GroupFacts {
+  /** The worker of each process, and when it began to close or its process ended. */
+  readonly workers = new Map<Process, { readonly concurrency: number; leftAt?: number }>();
   /** In the order of their starts. */
   readonly runs: RunFacts[] = [];
   /** The gaps that `onGap` was called with or that were dead letters. */

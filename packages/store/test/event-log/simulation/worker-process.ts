@@ -22,15 +22,24 @@ export class WorkerProcess implements Program {
   }
 
   close(): Promise<unknown> {
+    this.#leave();
     const timeoutMs = settings.closeMs;
     return Promise.all(this.#workers.map((worker) => worker.close({ timeoutMs })));
   }
 
   ended(): void {
+    this.#leave();
     for (const run of this.#runs) {
       run.endedAt ??= this.#stage.sim.now;
       run.goneAt ??= this.#stage.sim.now;
       run.isCutOff ??= !run.isAcknowledged;
+    }
+  }
+
+  #leave(): void {
+    for (const group of groupNames) {
+      const worker = this.#stage.journal.groups[group].workers.get(this.#process);
+      if (worker !== undefined) worker.leftAt ??= this.#stage.sim.now;
     }
   }
 
@@ -40,8 +49,10 @@ export class WorkerProcess implements Program {
     const log = await insist(sim, () => node.open(defineLog(plan, release)));
     if (plan.behaviours.includes("acknowledges-and-kills")) this.#delayReports();
     for (const group of groupNames) {
+      const concurrency = dice.pick([1, 1, 2, 6]);
+      journal.groups[group].workers.set(this.#process, { concurrency });
       const worker = log.work(group, (value, run) => this.#handle(group, value, run), {
-        concurrency: dice.pick([1, 1, 2, 6]),
+        concurrency,
         keyBatchSize: group === "audit" ? 1 : undefined,
         start: { offset: 0 },
         leaseMs: settings.leaseMs,
