@@ -230,6 +230,16 @@ describe("the renewal of an answer", () => {
     },
   );
 
+  it("ends the access at an earlier `until` that comes after the timeout", async () => {
+    const { world, clock, state, allows } = await allowed(hang);
+    const until = new Date(clock.now() + 27_000);
+    state.rule = () => new Promise((resolve) => void clock.after(11_000, () => resolve({ until })));
+    await world.run(26_999);
+    expect(allows(peer())).toBe(true);
+    await world.run(1);
+    expect(allows(peer())).toBe(false);
+  });
+
   it("is overtaken by a first question if it hangs until the answer ends", async () => {
     const brief: Rule<Entry> = async (_, now) => ({ until: new Date(now + 3_000) });
     const { world, state, allows } = await allowed(hang, brief);

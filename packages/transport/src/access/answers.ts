@@ -263,15 +263,19 @@ export class Answers {
       const message = `the rule did not answer within ${decidingMsMax / 1_000} seconds`;
       settle(() => fail(new MosaikError("UNAVAILABLE", message)));
     });
-    // A no counts even after the timeout, or a slow database could never remove a peer.
+    // After the timeout, an answer can still shorten the access, or a slow database could never remove a peer.
+    const shorten = (until: number): void => {
+      if (standing.answerAt === answerAt && until < standing.answer.until)
+        standing.answer = { ...standing.answer, until };
+    };
     decision.then(
       (value) => {
         if (evaluation.pending !== undefined) settle(() => succeed(value));
-        else if ((endOf(value) ?? 0) <= this.#init.clock.now()) succeed(value);
+        else shorten(endOf(value) ?? 0);
       },
       (error) => {
         if (evaluation.pending !== undefined) settle(() => fail(error));
-        else if (isVerdict(error)) succeed(false);
+        else if (isVerdict(error)) shorten(0);
       },
     );
   }
