@@ -165,7 +165,7 @@ const ReturnedParcel = v.object({
  */
 const Settle = v.object({
   kind: v.literal("settle"),
-  /** The longest time for which the member has had nothing to do before items arrived, since its last report. */
+  /** The longest time for which a free handler has waited for items to arrive, since the last report. */
   idleMs: v.optional(count(1)),
   /** The acknowledged items, as pairs of a first id and a number of items. */
   done: v.optional(counts(2 * settledMax)),

@@ -62,6 +62,19 @@ describe("prefetching", () => {
       }),
   );
 
+  it("notices a longer round trip although one of its handlers is occupied", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      let begun = 0;
+      const handler = () => (begun++ === 0 ? cluster.sleep(20_000) : undefined);
+      const { producer } = await groupAt(cluster, [2], handler, 8);
+      await producer.sendMany(numbers(6_000));
+      await cluster.sleep(5);
+      cluster.memory.change({ latencyMs: [75, 75] });
+      await cluster.sleep(5_000);
+      expect(begun).toBe(6_000);
+    }),
+  );
+
   it("does not let a synchronous handler of 20 ms hoard items", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       /** For each turn of the worker's event loop, the number of items that it had. */

@@ -86,7 +86,7 @@ export class Settlements {
     this.#added(cost);
   }
 
-  /** Records that the member had been idle for this long when items arrived. It goes with the next report. */
+  /** Records that a handler had been idle for this long when items arrived. It goes with the next report. */
   noteIdle(ms: number): void {
     this.#idleMs = Math.max(this.#idleMs, Math.floor(ms));
   }

@@ -74,7 +74,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #nextStart = new OncePerTurn(microtasks, () => this.#start());
   #prefetchTimer: Timer | undefined;
   #isBusy = false;
-  /** Since when the member has had no items at all, in milliseconds of the monotonic clock. */
+  /** Since when a free handler has had no item to begin, in milliseconds of the monotonic clock. */
   #idleSinceMs: number | undefined;
   /** When each warning was last logged, in milliseconds of the monotonic clock. */
   readonly #warnedAtMs = new Map<string, number>();
@@ -220,7 +220,8 @@ export class HandlerPool<Item> implements MemberListener {
       // Its items may all be unreadable, and reporting that may have ended the subscription.
       if (batch.size > 0 && !batch.settlements.isOver) this.#attempt(batch);
     }
-    if (this.#running.size === 0) this.#idleSinceMs ??= this.#context.clock.monotonic();
+    if (this.#running.size < this.#settings.concurrency)
+      this.#idleSinceMs ??= this.#context.clock.monotonic();
     if (this.#onIdle === undefined) return this.#watchWaiting();
     this.#giveBackAll();
     if (this.#running.size === 0) this.#onIdle();
