@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 function run(code: string) {
   const source = `
     import { setImmediate, setTimeout } from "node:timers/promises";
-    import { interrupt } from "../async/rejections.ts";
-    import "./node.ts";
+    import { interrupt } from "@mosaik/primitives/internal";
+    import "@mosaik/primitives/system";
     const controller = new AbortController();
     const { signal } = controller;
     interrupt(controller, new Error("aborted"));
