@@ -57,8 +57,10 @@ export const nodeTests: string[] = [
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/values/checking-schema.test.ts", // node:vm
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
+  "packages/primitives/src/async/on-abort.test.ts", // counts the listeners of a signal
   "packages/primitives/src/time/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/async/watch.test.ts", // uncaught errors of the process
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it
   "packages/functions/test/native-streams.test.ts", // node:stream
+  "packages/streams/test/send-many.test.ts", // counts the listeners of a signal
 ];
