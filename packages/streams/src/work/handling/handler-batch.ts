@@ -12,8 +12,8 @@ import type { Parcel } from "./parcel.ts";
 export class HandlerBatch<Item> {
   readonly settlements: Settlements;
   /** How many items it has of each parcel. */
-  readonly parts: { readonly parcel: Parcel; readonly count: number }[] = [];
-  readonly items: Item[] = [];
+  parts: { readonly parcel: Parcel; readonly count: number }[] = [];
+  items: Item[] = [];
   readonly #definition: StreamDefinition<Item, never>;
   readonly #sizeMax: number;
   #size = 0;
@@ -42,7 +42,7 @@ export class HandlerBatch<Item> {
   get firstSequence(): number {
     const first = this.parts[0];
     invariant(first !== undefined, "a handler gets at least one item");
-    return first.parcel.itemAt(0).sequence;
+    return first.parcel.sequenceAt(0);
   }
 
   /** The highest attempt of any of its items. */
@@ -61,12 +61,13 @@ export class HandlerBatch<Item> {
     const countMax = Math.min(alike, this.#sizeMax - this.#size);
     let count = 0;
     try {
-      for (; count < countMax; count++) this.items.push(this.#decode(parcel.itemAt(count).bytes));
+      for (; count < countMax; count++)
+        this.items = append(this.items, this.#decode(parcel.bytesAt(count)));
     } catch (error) {
       // A later item is read again when those before it are done, and only then can it be given back.
       if (count === 0) throw error;
     }
-    this.parts.push({ parcel, count });
+    this.parts = append(this.parts, { parcel, count });
     this.#size += count;
     this.#attempt = Math.max(this.#attempt, parcel.failures + 1);
   }
@@ -75,7 +76,7 @@ export class HandlerBatch<Item> {
   sequences(): number[] {
     const sequences: number[] = [];
     for (const { parcel, count } of this.parts) {
-      for (let index = 0; index < count; index++) sequences.push(parcel.itemAt(index).sequence);
+      for (let index = 0; index < count; index++) sequences.push(parcel.sequenceAt(index));
     }
     return sequences;
   }
@@ -86,7 +87,7 @@ export class HandlerBatch<Item> {
     if (!this.settlements.source.traces) return contexts;
     for (const { parcel, count } of this.parts) {
       for (let index = 0; index < count; index++) {
-        const context = traceOfTraced(parcel.itemAt(index).bytes);
+        const context = traceOfTraced(parcel.bytesAt(index));
         if (context !== undefined) contexts.push(context);
       }
     }
@@ -99,4 +100,11 @@ export class HandlerBatch<Item> {
     // A decoded item may share memory with its bytes, which are read again if a batch of several fails.
     return decodeItem(this.#definition, this.#sizeMax > 1 ? bytes.slice() : bytes, version);
   }
+}
+
+/** Pushing to an empty array reserves room for 17 elements, and the batches of `work()` have only one. */
+function append<Element>(array: Element[], element: Element): Element[] {
+  if (array.length === 0) return [element];
+  array.push(element);
+  return array;
 }

@@ -239,7 +239,7 @@ export class HandlerPool<Item> implements MemberListener {
       } catch (error) {
         const text =
           "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
-        const { sequence } = parcel.itemAt(0);
+        const sequence = parcel.sequenceAt(0);
         this.#warn(text, { producer: settlements.source.peer, sequence, error });
         parcel.giveBack("unreadable");
       }
@@ -251,29 +251,27 @@ export class HandlerPool<Item> implements MemberListener {
   #attempt(batch: HandlerBatch<Item>): void {
     const { run, call } = this.#prepareCall(batch);
     this.#running.set(run, batch);
-    const outcome = this.#outcomeOf(call, run, batch);
-    if (typeof outcome === "string") return this.#settle(run, batch, outcome);
-    void outcome.then((settled) => {
-      this.#settle(run, batch, settled);
-      this.#start();
-    });
-  }
-
-  /** Makes the call of a handler. Never throws or rejects. */
-  #outcomeOf(
-    call: () => unknown,
-    run: HandlerRun,
-    batch: HandlerBatch<Item>,
-  ): HandlerOutcome | Promise<HandlerOutcome> {
     const span = this.#startSpan(batch);
     const handle = () => callAs(run, call);
+    let outcome: HandlerOutcome = "done";
     try {
       const result = detached(span === undefined ? handle : () => inSpan(span, handle));
-      if (!isPromise(result)) return "done";
-      return Promise.resolve(result).then(done, (error: unknown) => this.#fail(error, run, batch));
+      if (isPromise(result)) {
+        return void Promise.resolve(result).then(
+          () => this.#resume(run, batch, "done"),
+          (error: unknown) => this.#resume(run, batch, this.#fail(error, run, batch)),
+        );
+      }
     } catch (error) {
-      return this.#fail(error, run, batch);
+      outcome = this.#fail(error, run, batch);
     }
+    this.#settle(run, batch, outcome);
+  }
+
+  /** Settles a batch whose promise has ended, and gives its handler the next batch. */
+  #resume(run: HandlerRun, batch: HandlerBatch<Item>, outcome: HandlerOutcome): void {
+    this.#settle(run, batch, outcome);
+    this.#start();
   }
 
   /** Starts the span of an attempt. It continues the first trace among the items, and links to the others. */
@@ -372,5 +370,3 @@ export class HandlerPool<Item> implements MemberListener {
     this.#log.warn(text, { group: this.#settings.group, ...facts });
   }
 }
-
-const done = (): HandlerOutcome => "done";

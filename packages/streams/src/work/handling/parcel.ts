@@ -61,12 +61,18 @@ export class Parcel implements Linked<Parcel> {
     return this.#failures > 0 ? "failed" : "fresh";
   }
 
-  /** Returns one of the items that are left, as it has arrived. */
-  itemAt(index: number): { readonly sequence: number; readonly bytes: Uint8Array } {
+  /** Returns the sequence of one of the items that are left. */
+  sequenceAt(index: number): number {
     const sequence = this.#assignment.sequences[this.#at + index];
+    invariant(sequence !== undefined, "a parcel lies within its assignment");
+    return sequence;
+  }
+
+  /** Returns one of the items that are left, as it has arrived. */
+  bytesAt(index: number): Uint8Array {
     const bytes = this.#assignment.items[this.#at + index];
-    invariant(sequence !== undefined && bytes !== undefined, "a parcel lies within its assignment");
-    return { sequence, bytes };
+    invariant(bytes !== undefined, "a parcel lies within its assignment");
+    return bytes;
   }
 
   /** Acknowledges the next `count` items. */
@@ -90,8 +96,7 @@ export class Parcel implements Linked<Parcel> {
   /** Removes the next `count` items, and returns their flow-control cost. */
   #remove(count: number): number {
     let cost = 0;
-    for (let index = 0; index < count; index++)
-      cost += itemCost(this.itemAt(index).bytes.byteLength);
+    for (let index = 0; index < count; index++) cost += itemCost(this.bytesAt(index).byteLength);
     this.#at += count;
     return cost;
   }
