@@ -139,9 +139,7 @@ describe("no command is refused", () => {
         await cluster.sleep(500);
         await Promise.all([burst(book, 2_000), cluster.block(other, awayMs)]);
       },
-      // After the long pause, the two members need about a second to bond again over distant links. In about one of
-      // six seeds, both ask for votes before that, and the next election timeout comes too late for the commands.
-      { seed: 3, latencyMs: [latencyMs, latencyMs] },
+      { latencyMs: [latencyMs, latencyMs] },
     ),
   );
 });

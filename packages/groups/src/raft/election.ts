@@ -67,21 +67,35 @@ function startElection(
     denied: new Set(),
   };
   core.setRole(candidate);
-  const { instance, log } = core;
   const asked = new Set(core.voteQuorums.flat());
   asked.delete(core.id);
-  for (const voter of asked) {
-    core.sendAfter(generation, voter, {
-      kind: "vote-request",
-      instance,
-      term: ballot.ballotTerm,
-      pre: ballot.pre,
-      forced: ballot.forced,
-      lastIndex: log.lastIndex,
-      lastTerm: log.lastTerm,
-    });
-  }
+  for (const voter of asked) requestVote(core, candidate, voter);
   countOwnVote(core);
+}
+
+/**
+ * Repeats our pre-vote for a voter that has just bonded. The first request was dropped, and the next election timeout
+ * may be seconds away. A pre-vote promises nothing, so it is safe to repeat (R11).
+ */
+export function repeatPreVote(core: Core, member: MemberId): void {
+  const { role } = core;
+  if (role.state !== "candidate" || !role.pre) return;
+  if (role.granted.has(member) || role.denied.has(member)) return;
+  if (core.voteQuorums.flat().includes(member)) requestVote(core, role, member);
+}
+
+function requestVote(core: Core, ballot: Candidate, voter: MemberId): void {
+  const { instance, log } = core;
+  const { generation } = ballot;
+  core.sendAfter(generation, voter, {
+    kind: "vote-request",
+    instance,
+    term: ballot.ballotTerm,
+    pre: ballot.pre,
+    forced: ballot.forced,
+    lastIndex: log.lastIndex,
+    lastTerm: log.lastTerm,
+  });
 }
 
 /**

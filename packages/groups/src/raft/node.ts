@@ -21,6 +21,7 @@ import {
   onLaterTerm,
   onVoteReply,
   onVoteRequest,
+  repeatPreVote,
 } from "./election.ts";
 import { fingerprint } from "./fingerprint.ts";
 import {
@@ -342,6 +343,7 @@ export class RaftNode {
       core.leaving.delete(member); // it is back
       if (kind === "observer") core.feed.bonded(core, member);
       this.#retrySnapshot(member);
+      repeatPreVote(core, member);
       const progress = core.role.state === "leader" ? core.role.progress.get(member) : undefined;
       if (progress) progress.bondedMs = core.now;
       if (progress) progress.sentCommit = 0; // if it restarted, it does not know the commit index
