@@ -1,7 +1,9 @@
-import { digest, MosaikError, networkId, type PeerId } from "@mosaik/primitives";
+import { digest, MosaikError, networkId, type PeerId, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { describe, expect, it } from "vitest";
+import { Answers } from "./answers.ts";
 import { NodeGate } from "./gate.ts";
+import { RenewalWatch } from "./renewal-watch.ts";
 import type { Rule } from "./rules.ts";
 
 /** A version of a peer's catalog entry. */
@@ -255,4 +257,25 @@ describe("the renewal of an answer", () => {
     await world.run(25_500);
     expect(await gate.decide(peer(), right)).toBe(false);
   });
+});
+
+it("a synchronous `admit` keeps no refused peer in memory, and no peer that has left", () => {
+  const watch = new RenewalWatch(undefined);
+  const answers = new Answers({
+    rule: ({ tickets }) => tickets.includes("valid"),
+    clock: new World({ seed: 1 }).clock(),
+    watch,
+    keepsUnused: true,
+    answered: () => {},
+  });
+  const ask = (name: string, ticket: string): PeerId => {
+    const id = digest("test", name) as PeerId; // any digest will do here
+    answers.about({ peer: id, networkId: networkId("test"), tickets: [ticket] }, silentLogger);
+    return id;
+  };
+  expect.soft(answers.has(ask("stranger", "invalid"))).toBe(false);
+  const visitor = ask("visitor", "valid");
+  for (let reviews = 0; reviews < 50; reviews++) watch.tick();
+  ask("next visitor", "valid");
+  expect(answers.has(visitor)).toBe(false);
 });

@@ -87,7 +87,7 @@ interface AnswersInit {
   readonly rule: Rule<Question>;
   readonly clock: Clock;
   readonly watch: RenewalWatch;
-  /** True if answers are remembered although nobody uses them. */
+  /** True if asynchronous answers are remembered although nobody uses them. */
   readonly keepsUnused: boolean;
   /** Called after an asynchronous answer, unless that has only confirmed a yes or a no. */
   readonly answered: () => void;
@@ -97,7 +97,7 @@ interface AnswersInit {
 export class Answers {
   readonly #init: AnswersInit;
   readonly #reports: TokenBucket;
-  /** The oldest come first. */
+  /** In the order in which `#makeRoom` looks at them. */
   readonly #standings = new Map<PeerId, Standing>();
 
   constructor(init: AnswersInit) {
@@ -125,10 +125,13 @@ export class Answers {
     standing.latest = latest;
     standing.isShownAgain = false;
     this.#evaluate(standing, log, throws);
+    // A synchronous refusal is never used again, and any number of strangers may show large tickets.
+    if (!standing.isAsynchronous && standing.answer.until <= now.wallMs)
+      this.#standings.delete(question.peer);
     return standing.answer;
   }
 
-  /** True if the rule has been asked about a peer. */
+  /** True if a question about this peer is remembered. */
   has(peer: PeerId): boolean {
     return this.#standings.has(peer);
   }
@@ -164,7 +167,8 @@ export class Answers {
   /** True if the rule refuses a peer, and no question is open that could change that. */
   hasRefused(peer: PeerId, link?: object | "new"): boolean {
     const standing = this.#standings.get(peer);
-    if (standing === undefined || this.pending(peer, link) !== undefined) return false;
+    if (standing === undefined) return true; // a synchronous refusal leaves nothing behind
+    if (this.pending(peer, link) !== undefined) return false;
     return (
       this.#init.clock.now() >= standing.answer.until ||
       (link !== undefined && !this.covers(peer, link))
@@ -181,7 +185,7 @@ export class Answers {
   #standingOf(peer: PeerId): Standing | undefined {
     const { keepsUnused, watch } = this.#init;
     const standing = this.#standings.get(peer);
-    if (standing === undefined || keepsUnused) return standing;
+    if (standing === undefined || (keepsUnused && standing.isAsynchronous)) return standing;
     return watch.hasLapsed(standing.latest.awakeMs) ? undefined : standing;
   }
 
@@ -201,8 +205,8 @@ export class Answers {
   }
 
   /**
-   * Forgets unused answers, two for each new one, and then the oldest answers above the limit. Answers that allow a
-   * peer are kept, because any number of strangers may ask.
+   * Looks at two answers for each new one, and forgets them if they are unused. At the limit, it forgets refusals
+   * first, because any number of strangers may ask.
    */
   #makeRoom(now: number): void {
     const standings = this.#standings;
