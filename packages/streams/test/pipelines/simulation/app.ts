@@ -66,6 +66,7 @@ export class App implements Program {
         await passOn?.(copies, run.signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
         if (process.isAlive) for (const copy of copies) model.handled(group, copy);
+        batches.succeeded(run);
       } catch (error) {
         this.#trace(`${group} throws on ${namesOf(copies)}: ${error}`);
         const isShutdown = process.isClosing && isMosaikError(error, "CLOSED");

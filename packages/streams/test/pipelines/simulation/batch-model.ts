@@ -4,6 +4,8 @@ import { type Copy, nameOf } from "./model.ts";
 
 /** No circuit opens before this many failures. */
 const circuitFailures = 16;
+/** For how long a recall may still arrive after a success. A link that is silent for longer is closed. */
+const recallMsMax = 10_000;
 
 /** Judges how one worker composes its batches. A worker without batches has a `size` of 1. */
 export class BatchModel {
@@ -14,8 +16,10 @@ export class BatchModel {
   /** The copies that are still to be tried alone, and when their batch failed, by their ids. */
   readonly #suspects = new Map<number, { readonly lane: string; readonly sinceMs: number }>();
 
-  /** How many items of each run of a producer have failed alone at their first attempt. */
+  /** How many items of each run of a producer have failed alone at their first attempt, since its last success. */
   readonly #firstFailures = new Map<string, number>();
+  /** When a success last ended enough failures to open the circuit, for each run of a producer. */
+  readonly #recoveredAtMs = new Map<string, number>();
 
   constructor(sim: Simulation, process: Process, limits: BatchLimits) {
     this.#sim = sim;
@@ -41,8 +45,7 @@ export class BatchModel {
       // A new subscription knows nothing of the batches of the previous one.
       const isSuspect =
         suspect !== undefined && this.#process.clock.monotonic() - suspect.sinceMs < uptimeMs;
-      const mayBeRecalled = (this.#firstFailures.get(run.incarnation) ?? 0) >= circuitFailures;
-      if (isSuspect && !mayBeRecalled && copies.length > 1)
+      if (isSuspect && copies.length > 1 && !this.#mayBeRecalled(run, suspect.sinceMs))
         this.#violation(`has not tried ${nameOf(copy)} alone after its batch failed`);
     }
     this.#running.set(run, copies);
@@ -59,6 +62,23 @@ export class BatchModel {
         this.#suspects.set(copy.id, { lane, sinceMs: this.#process.clock.monotonic() });
       else this.#giveBack(lane);
     }
+  }
+
+  succeeded(run: BatchRun): void {
+    if (run.signal.aborted) return;
+    if (this.#mayBeOpen(run))
+      this.#recoveredAtMs.set(run.incarnation, this.#process.clock.monotonic());
+    this.#firstFailures.delete(run.incarnation);
+  }
+
+  #mayBeOpen({ incarnation }: BatchRun): boolean {
+    return (this.#firstFailures.get(incarnation) ?? 0) >= circuitFailures;
+  }
+
+  /** True if the circuit may have been open at any time since a batch failed. */
+  #mayBeRecalled(run: BatchRun, failedAtMs: number): boolean {
+    const recoveredAtMs = this.#recoveredAtMs.get(run.incarnation) ?? Number.NEGATIVE_INFINITY;
+    return this.#mayBeOpen(run) || failedAtMs < recoveredAtMs + recallMsMax;
   }
 
   ended(run: BatchRun): void {
