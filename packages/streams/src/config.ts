@@ -265,7 +265,7 @@ export const concurrencyMax = 65_536;
 
 /**
  * The default `size` of `workBatches()`. If it is too small, a key waits for a round trip every few
- * items. If it is too large, a failed batch takes long to try item by item.
+ * items. If it is too large, a bad item takes long to find.
  */
 export const batchSizeDefault = 100;
 
@@ -300,7 +300,13 @@ export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 export const failuresBeforeProblem = 5;
 
 /**
- * How long a member whose handlers are all busy holds waiting items before it gives them back, in
+ * How long a member begins batches without letting the event loop turn, in milliseconds. Handlers that
+ * compute would otherwise delay its reports, and also its pings, which would earn it even more items.
+ */
+export const handlerTurnMs = 10;
+
+/**
+ * How much longer than usual items may wait for a handler before their member gives them back, in
  * milliseconds. If this is too short, items travel twice after every hiccup. If it is too long, a
  * stuck member delays other keys.
  */

@@ -160,21 +160,26 @@ const ReturnedParcel = v.object({
 });
 
 /**
- * A member's report to a producer on the outcome of items. Members send it instead of
- * `credit`.
+ * A member's report to a producer on the outcome of items, with its credit. Members send it instead
+ * of `credit`. `credit-ledger.ts` draws the exchange.
  */
 const Settle = v.object({
   kind: v.literal("settle"),
-  /** The longest time for which a free handler has waited for items to arrive, since the last report. */
-  idleMs: v.optional(count(1)),
+  /** How many unsettled items the member may have. Until its first report, it is one batch for each handler. */
+  limit: count(0),
+  /** The most items in a parcel. Until the first report, it is one batch. */
+  parcelMax: count(1),
   /** The acknowledged items, as pairs of a first id and a number of items. */
   done: v.optional(counts(2 * settledMax)),
   returned: v.optional(v.pipe(v.array(ReturnedParcel), v.maxLength(settledMax))),
-  /** True if the member wants no items until its next `settle`. */
-  isBusy: v.optional(v.boolean()),
+  /** The ids of items that have waited long for a handler, and have now been begun. */
+  begun: v.optional(counts(settledMax)),
   /** True if the member runs no handler for this subscription, and will never start one. */
   hasStopped: v.optional(v.boolean()),
 });
+
+/** From a producer to a member, at each change: whether it has items that only wait for a higher `limit`. */
+const Demand = v.object({ kind: v.literal("demand"), isWaiting: v.boolean() });
 
 /** From a producer to a member whose circuit is open: it should give back the untried items of its failed batches. */
 const Recall = v.object({ kind: v.literal("recall") });
@@ -255,6 +260,7 @@ const StreamMessage = v.variant("kind", [
   Online,
   Assign,
   Settle,
+  Demand,
   Recall,
   Missed,
   Noted,

@@ -183,7 +183,7 @@ describe("a producer", () => {
         await cluster.until(() => producer.consumers.length === 1);
         await producer.send("hello");
         await cluster.until(() => member.messages.some(({ kind }) => kind === "assign"));
-        member.link.send({ kind: "settle", ...claim });
+        member.link.send({ kind: "settle", limit: 1, parcelMax: 1, ...claim });
         await cluster.until(() => member.reason !== undefined);
         expect(member.reason?.name).toBe("protocol-violation");
         await cluster.until(() => producer.consumers.length === 0);

@@ -1,7 +1,7 @@
 import { defineStream } from "@mosaik/streams";
 import { expect, expectTypeOf, test } from "vitest";
 import type { EventInfo } from "../../src/work/event-log/index.ts";
-import { defineView, type ItemOrigin, removeEntry } from "../../src/work/view/index.ts";
+import { defineView, type ItemInfo, removeEntry } from "../../src/work/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, numbers, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";
@@ -140,7 +140,7 @@ test("key and reduce get the type of the parts, or else that of the events", () 
     initial: () => 0,
     reduce: (total, word, info) => {
       expectTypeOf(word).toEqualTypeOf<string>();
-      expectTypeOf(info).toEqualTypeOf<ItemOrigin>();
+      expectTypeOf(info).toEqualTypeOf<ItemInfo>();
       return total + word.length;
     },
   });

@@ -27,6 +27,22 @@ export class LinkedList<Element extends Linked<Element>> {
     element.after = undefined;
   }
 
+  /** Removes and returns the first element, if there is one. */
+  shift(): Element | undefined {
+    const { first } = this;
+    if (first !== undefined) this.remove(first);
+    return first;
+  }
+
+  /** Removes and returns the elements that match, in their order. */
+  removeWhere(matches: (element: Element) => boolean): Element[] {
+    const removed: Element[] = [];
+    for (let element = this.first; element !== undefined; element = element.after)
+      if (matches(element)) removed.push(element);
+    for (const element of removed) this.remove(element);
+    return removed;
+  }
+
   #insert(element: Element, before: Element | undefined, after: Element | undefined): void {
     element.before = before;
     element.after = after;

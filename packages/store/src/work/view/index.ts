@@ -7,7 +7,7 @@
 
 export {
   defineView,
-  type ItemOrigin,
+  type ItemInfo,
   type LogViewDefinition,
   removeEntry,
   type StreamViewDefinition,

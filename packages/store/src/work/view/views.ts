@@ -6,7 +6,7 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import type { Keyspace } from "../../client/keyspace.ts";
 import { version } from "../../version.ts";
 import {
-  type ItemOrigin,
+  type ItemInfo,
   isEventLog,
   type LogViewDefinition,
   type StreamViewDefinition,
@@ -92,8 +92,8 @@ export class Views {
    */
   fold<From, Event, Value, Info, Part = Event>(
     definition: ViewDefinition<From, Event, Value, Info, Part>,
-    options?: Info extends ItemOrigin ? FoldOptions : Pick<FoldOptions, "signal">,
-  ): Info extends ItemOrigin ? View<Value> : LogView<Value>;
+    options?: Info extends ItemInfo ? FoldOptions : Pick<FoldOptions, "signal">,
+  ): Info extends ItemInfo ? View<Value> : LogView<Value>;
   fold(
     definition: LogViewDefinition<unknown, unknown> | StreamViewDefinition<unknown, unknown>,
     options: FoldOptions = {},

@@ -121,6 +121,13 @@ export class LiveGroup implements MemberOwner {
     return !this.#isFinishing && this.circuits.isAvoided(member);
   }
 
+  hasItemFor(member: MemberStream): boolean {
+    const item = this.isStopped ? undefined : this.queue.peek(member);
+    if (item === undefined) return false;
+    const now = this.#init.context.clock.monotonic();
+    return !this.avoids(member) || this.circuits.wouldAdmit(member, item, now);
+  }
+
   /** Adds items. {@link share} sends them. `sends` has the calls that wait for them, by sequence. */
   push({ sequence, frames, keys }: GroupBatch, sends?: ReadonlyMap<number, HandledSend>): void {
     for (let [index, from] = [0, 0]; from < frames.byteLength; index++) {
@@ -182,7 +189,7 @@ export class LiveGroup implements MemberOwner {
     return member;
   }
 
-  /** Reports gaps, and sends waiting items to the members with room. */
+  /** Reports gaps, sends waiting items to the members with room, and asks the others for credit. */
   share(): void {
     if (this.members.size === 0 && this.queue.oldest !== undefined && !this.#isClosed) {
       this.#noWorker.record();
@@ -202,6 +209,7 @@ export class LiveGroup implements MemberOwner {
         member.servedAt = ++this.#serves;
       } else candidates.delete(member);
     }
+    for (const member of this.members) member.tellDemand();
     this.#isSharing = false;
     if (this.queue.oldest !== undefined) this.#reviewLater();
   }

@@ -31,9 +31,13 @@ export class MemberCircuits<Member extends object> {
   }
 
   /** Decides whether an avoided member gets the parcel that begins with this item. That may start a trial. */
-  admit(member: Member, { unreadableFor }: GroupItem, now: number): boolean {
-    if (this.#healthy().every((other) => unreadableFor?.has(other))) return true;
-    return this.#of(member).start(now);
+  admit(member: Member, item: GroupItem, now: number): boolean {
+    return this.#needsOthers(item) || this.#of(member).start(now);
+  }
+
+  /** Answers as {@link admit} would, but starts no trial. */
+  wouldAdmit(member: Member, item: GroupItem, now: number): boolean {
+    return this.#needsOthers(item) || this.#of(member).allows(now);
   }
 
   /** Records that a member has finished items. */
@@ -50,6 +54,11 @@ export class MemberCircuits<Member extends object> {
     for (let count = 0; count < firstFailures; count++) circuit.fail(now);
     // An item that fails again may be bad itself, so it uses up no trial. Nor does an item that was not handled.
     circuit.release();
+  }
+
+  /** True if no healthy member can read the item. */
+  #needsOthers({ unreadableFor }: GroupItem): boolean {
+    return this.#healthy().every((other) => unreadableFor?.has(other));
   }
 
   #healthy(): Member[] {

@@ -7,8 +7,6 @@ import { joinBytes } from "../../join-bytes.ts";
 import { createPace, type Pace, type PaceLimits } from "../../producer/egress.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../../wire.ts";
 import type { MemberCircuits } from "./member-circuits.ts";
-import { MemberPace } from "./member-pace.ts";
-import { MemberRoundTrip } from "./member-round-trip.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
 /** Adjacent frames are sent without copying if their average size is at least this many bytes. */
@@ -24,6 +22,8 @@ export interface MemberOwner {
   readonly circuits: MemberCircuits<MemberStream>;
   /** True if the member may only get the parcels that its circuit admits. */
   avoids(member: MemberStream): boolean;
+  /** True if the member would get a parcel now, if it had room. */
+  hasItemFor(member: MemberStream): boolean;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void;
   /** Called with the size of the gaps that the member has left without acknowledging. */
@@ -89,19 +89,20 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly #assigned = new Map<number, Assigned>();
   /** The number of items in the gaps that were sent and not acknowledged. */
   #unnoted = 0;
-  #pace: MemberPace;
-  readonly #roundTrip = new MemberRoundTrip();
+  /** How many items the member may have, and how many in a parcel. It says so in each report. */
+  #limit: number;
+  #parcelMax: number;
   /** True if only a limit of the producer delays the next item. */
   #isPaced = false;
-  /** True while the member wants no items. */
-  #isBusy = false;
+  /** True while the member knows that items wait for its credit. */
+  #isWaiting = false;
   /** True once the member has said that none of its handlers runs or will start. */
   #hasStopped = false;
   /** The id of the first item that may not have left yet, because the link is full. */
   #unsentFrom = Number.POSITIVE_INFINITY;
   /** The highest sequence that the member was sent since it last finished an item. */
   #highestTried = -1;
-  /** When progress ended, while the member is only sent the same items again. */
+  /** When progress ended, while the member is only sent the same items again, or asked for credit. */
   #repeatsSince: number | undefined;
   /** When the member last finished or failed an item, and since when it had been working on that item. */
   readonly #lastOutcome = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
@@ -117,7 +118,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#owner = owner;
     this.#clock = clock;
     this.#since = clock.monotonic();
-    this.#pace = new MemberPace(member.batchSize);
+    this.#limit = member.concurrency * member.batchSize;
+    this.#parcelMax = member.batchSize;
     this.#egress = createPace(clock, member.limits, () => this.drained());
   }
 
@@ -169,12 +171,25 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** True if the member can take a parcel now. */
   get hasRoom(): boolean {
-    const { link, concurrency, batchSize, windowBytes } = this.#member;
-    if (this.#isBusy || this.#isPaced || link.full || link.closed) return false;
-    if (this.#cost >= windowBytes) return false;
-    // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
-    if (this.#parcels < concurrency) return true;
-    return this.#assigned.size < concurrency * batchSize + this.#pace.limit;
+    return this.#hasCredit && this.#canSend;
+  }
+
+  get #hasCredit(): boolean {
+    return this.#assigned.size < this.#limit;
+  }
+
+  get #canSend(): boolean {
+    const { link, windowBytes } = this.#member;
+    return !this.#isPaced && !link.full && !link.closed && this.#cost < windowBytes;
+  }
+
+  /** Tells the member if items have begun or ceased to wait for its credit alone. */
+  tellDemand(): void {
+    const isWaiting = !this.#hasCredit && this.#canSend && this.#owner.hasItemFor(this);
+    if (isWaiting === this.#isWaiting) return;
+    this.#isWaiting = isWaiting;
+    if (this.#assigned.size === 0) this.#repeatsSince = this.#clock.monotonic() - this.stalledMs;
+    this.#member.link.send({ kind: "demand", isWaiting });
   }
 
   /**
@@ -210,6 +225,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const fits = (item: GroupItem | undefined, parcelLength: number): item is GroupItem =>
       item !== undefined &&
       (parcels.sequences.length < itemsMax || parcelLength % batchSize > 0) &&
+      this.#hasCredit &&
       this.#cost < costMax;
     for (let first = queue.peek(this); fits(first, 0) && this.hasRoom; first = queue.peek(this)) {
       if (isAvoided && !circuits.admit(this, first, sinceMs)) {
@@ -219,7 +235,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       }
       let length = 0;
       let item: GroupItem | undefined = first;
-      for (; length < this.#pace.limit && fits(item, length); item = item.next) {
+      for (; length < this.#parcelMax && fits(item, length); item = item.next) {
         const cost = itemCost(parcels.add(item, convert(item)) - frameHeaderBytes);
         queue.assign(item);
         this.#assigned.set(this.#sent++, { item, cost, sinceMs });
@@ -239,7 +255,6 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const { link } = this.#member;
     const { sequences, lengths, failures } = parcels;
     this.#bytes += parcels.bytes - sequences.length * frameHeaderBytes;
-    this.#pace.onSent(this.#sent, this.#clock.monotonic());
     this.#egress?.spend(parcels.bytes);
     const highest = Math.max(this.#highestTried, ...sequences);
     // An item that has failed at another member is a repetition too.
@@ -288,10 +303,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   drained(): void {
     // The time that items have spent on a slow link is not the handler's.
     const now = this.#clock.monotonic();
-    for (let id = this.#unsentFrom; id < this.#sent; id++) {
-      const assigned = this.#assigned.get(id);
-      if (assigned !== undefined) assigned.sinceMs = now;
-    }
+    for (let id = this.#unsentFrom; id < this.#sent; id++) this.#restartClock(id, now);
     if (!this.#member.link.full) this.#unsentFrom = Number.POSITIVE_INFINITY;
     this.#isPaced = false;
     this.#owner.onProgress();
@@ -319,13 +331,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
-  #settle({
-    done = [],
-    returned = [],
-    isBusy = false,
-    hasStopped = false,
-    idleMs = 0,
-  }: Settle): boolean {
+  #settle(report: Settle): boolean {
+    const { done = [], returned = [], begun = [], hasStopped = false } = report;
     const now = this.#clock.monotonic();
     for (let at = 0; at < done.length; at += 2) {
       const first = done[at] ?? 0;
@@ -342,12 +349,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
     // A report does not say in which order its items ended, so failures beside a success are not consecutive.
     if (done.length > 0) this.#owner.circuits.succeed(this);
     else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
-    if (isBusy) this.#pace = new MemberPace(this.#member.batchSize); // it had more than it could begin
-    this.#isBusy = isBusy;
+    // The time that an item has waited for the batch before it is not its handler's.
+    for (const id of begun) this.#restartClock(id, now);
+    this.#limit = report.limit;
+    this.#parcelMax = report.parcelMax;
     this.#hasStopped ||= hasStopped;
-    const hasBacklog = this.#owner.queue.waiting.items > 0;
-    const rttMs = this.#roundTrip.update({ pingMs: this.minRttMs, idleMs, hasBacklog });
-    this.#pace.onTaken(this.#sent - this.#assigned.size, now, rttMs);
     return true;
   }
 
@@ -360,11 +366,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#highestTried = -1;
     item.send?.confirm(item);
     if (this.#owner.queue.finish(item)) this.#parcels--;
-    else {
-      const next = this.#assigned.get(id + 1);
-      if (next !== undefined) next.sinceMs = now;
-    }
+    else this.#restartClock(id + 1, now);
     return true;
+  }
+
+  /** Records that the member cannot have worked on an item until now. */
+  #restartClock(id: number, now: number): void {
+    const assigned = this.#assigned.get(id);
+    if (assigned !== undefined) assigned.sinceMs = now;
   }
 
   #recordOutcome({ sinceMs }: Assigned, now: number): void {

@@ -2,18 +2,23 @@ import type { TraceContext } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
-import type { Settlements } from "./assignments.ts";
+import type { FailedBatch } from "./failed-batch.ts";
 import type { Parcel } from "./parcel.ts";
+import type { Settlements } from "./settlements.ts";
+import type { ItemOrigin } from "./work-options.ts";
 
 /**
- * The items for one call of a handler: the next few of one or more parcels from the same producer.
+ * The items for one call of a handler: the next few of one or more parcels, from any producers.
  * It is used up by that call, so a handler may change the items and their array.
  */
 export class HandlerBatch<Item> {
-  readonly settlements: Settlements;
+  /** The failed batch whose items it tries again, if there is one. */
+  readonly retries: FailedBatch<Parcel> | undefined;
   /** How many items it has of each parcel. */
   parts: { readonly parcel: Parcel; readonly count: number }[] = [];
   items: Item[] = [];
+  /** When its handler was called, in milliseconds of the monotonic clock. */
+  startedAtMs = 0;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #sizeMax: number;
   #size = 0;
@@ -21,12 +26,12 @@ export class HandlerBatch<Item> {
 
   constructor(
     definition: StreamDefinition<Item, never>,
-    settlements: Settlements,
     sizeMax: number,
+    retries: FailedBatch<Parcel> | undefined,
   ) {
     this.#definition = definition;
-    this.settlements = settlements;
     this.#sizeMax = sizeMax;
+    this.retries = retries;
   }
 
   /** The number of items, whatever the handler has done to their array. */
@@ -38,11 +43,16 @@ export class HandlerBatch<Item> {
     return this.#size === this.#sizeMax;
   }
 
-  /** The sequence of the first item. It can be read until the batch is settled. */
-  get firstSequence(): number {
+  /** The parcel whose next item is the first of the batch, until the batch is settled. */
+  get firstParcel(): Parcel {
     const first = this.parts[0];
     invariant(first !== undefined, "a handler gets at least one item");
-    return first.parcel.sequenceAt(0);
+    return first.parcel;
+  }
+
+  /** Returns its first parcel from this producer, if it has one. */
+  parcelOf(producer: Settlements): Parcel | undefined {
+    return this.parts.find(({ parcel }) => parcel.settlements === producer)?.parcel;
   }
 
   /** The highest attempt of any of its items. */
@@ -51,18 +61,16 @@ export class HandlerBatch<Item> {
   }
 
   /**
-   * Adds the next items of a parcel, as far as they fit and can be read.
+   * Adds up to `wanted` of the next items of a parcel, as far as they fit and can be read.
    *
    * @throws The error of the codec or the schema, if not even the first item can be read.
    */
-  add(parcel: Parcel): void {
-    // The items behind a failed item are fresh, so they do not belong in its batch.
-    const alike = parcel.state === "fresh" ? parcel.length : 1;
-    const countMax = Math.min(alike, this.#sizeMax - this.#size);
+  add(parcel: Parcel, wanted: number): void {
+    const countMax = Math.min(wanted, this.#sizeMax - this.#size);
     let count = 0;
     try {
       for (; count < countMax; count++)
-        this.items = append(this.items, this.#decode(parcel.bytesAt(count)));
+        this.items = append(this.items, this.#decode(parcel, count));
     } catch (error) {
       // A later item is read again when those before it are done, and only then can it be given back.
       if (count === 0) throw error;
@@ -72,20 +80,22 @@ export class HandlerBatch<Item> {
     this.#attempt = Math.max(this.#attempt, parcel.failures + 1);
   }
 
-  /** Returns the sequence of each item. */
-  sequences(): number[] {
-    const sequences: number[] = [];
+  /** Returns where each item comes from. */
+  origins(): ItemOrigin[] {
+    const origins: ItemOrigin[] = [];
     for (const { parcel, count } of this.parts) {
-      for (let index = 0; index < count; index++) sequences.push(parcel.sequenceAt(index));
+      const { peer: producer, incarnation } = parcel.settlements.source;
+      for (let index = 0; index < count; index++)
+        origins.push({ producer, incarnation, sequence: parcel.sequenceAt(index) });
     }
-    return sequences;
+    return origins;
   }
 
   /** Returns the trace contexts of the items that have one. */
   traceContexts(): TraceContext[] {
     const contexts: TraceContext[] = [];
-    if (!this.settlements.source.traces) return contexts;
     for (const { parcel, count } of this.parts) {
+      if (!parcel.settlements.source.traces) continue;
       for (let index = 0; index < count; index++) {
         const context = traceOfTraced(parcel.bytesAt(index));
         if (context !== undefined) contexts.push(context);
@@ -94,10 +104,11 @@ export class HandlerBatch<Item> {
     return contexts;
   }
 
-  #decode(received: Uint8Array): Item {
-    const { traces, version } = this.settlements.source;
+  #decode(parcel: Parcel, index: number): Item {
+    const { traces, version } = parcel.settlements.source;
+    const received = parcel.bytesAt(index);
     const bytes = traces ? itemOfTraced(received) : received;
-    // A decoded item may share memory with its bytes, which are read again if a batch of several fails.
+    // A decoded item may share memory with its bytes, which are read again if a batch of several does not succeed.
     return decodeItem(this.#definition, this.#sizeMax > 1 ? bytes.slice() : bytes, version);
   }
 }

@@ -1,7 +1,7 @@
 import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
 import { interrupt } from "@mosaik/primitives/internal";
 import type { HandlerBatch } from "./handler-batch.ts";
-import type { BatchHandler, BatchRun, ItemHandler, ItemRun } from "./work-options.ts";
+import type { BatchHandler, BatchRun, ItemHandler, ItemOrigin, ItemRun } from "./work-options.ts";
 
 /** Prepares the call of a handler. Only the form of its arguments differs between `work()` and `workBatches()`. */
 export type PrepareCall<Item> = (batch: HandlerBatch<Item>) => {
@@ -27,17 +27,13 @@ export function batchCalls<Item>(handler: BatchHandler<Item>): PrepareCall<Item>
 
 /** One call of a handler. It does not keep its batch, because whatever the handler starts keeps the run in memory. */
 export abstract class HandlerRun {
-  readonly producer: PeerId;
-  readonly incarnation: string;
   readonly attempt: number;
   /** Reports an aborted handler that does not return in time. */
   overdue: Timer | undefined;
   /** Created on demand, because it costs more than everything else that is done for an item. */
   #controller: AbortController | undefined;
 
-  constructor({ settlements, attempt }: HandlerBatch<unknown>) {
-    this.producer = settlements.source.peer;
-    this.incarnation = settlements.source.incarnation;
+  constructor({ attempt }: HandlerBatch<unknown>) {
     this.attempt = attempt;
   }
 
@@ -57,19 +53,24 @@ export abstract class HandlerRun {
 }
 
 class RunOfItem extends HandlerRun implements ItemRun {
+  readonly producer: PeerId;
+  readonly incarnation: string;
   readonly sequence: number;
 
   constructor(batch: HandlerBatch<unknown>) {
     super(batch);
-    this.sequence = batch.firstSequence;
+    const { firstParcel } = batch;
+    this.producer = firstParcel.settlements.source.peer;
+    this.incarnation = firstParcel.settlements.source.incarnation;
+    this.sequence = firstParcel.sequenceAt(0);
   }
 }
 
 class RunOfBatch extends HandlerRun implements BatchRun {
-  readonly sequences: readonly number[];
+  readonly origins: readonly ItemOrigin[];
 
   constructor(batch: HandlerBatch<unknown>) {
     super(batch);
-    this.sequences = batch.sequences();
+    this.origins = batch.origins();
   }
 }

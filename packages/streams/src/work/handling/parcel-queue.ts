@@ -1,74 +1,76 @@
 import { LinkedList } from "../linked-list.ts";
-import type { Settlements } from "./assignments.ts";
-import type { Parcel, ParcelState } from "./parcel.ts";
-
-/** The parcels of one producer that have the same state, linked by their `nextAlike`. */
-interface AlikeParcels {
-  first: Parcel | undefined;
-  last: Parcel | undefined;
-}
+import type { FailedBatch } from "./failed-batch.ts";
+import type { Parcel } from "./parcel.ts";
 
 /**
- * Parcels that wait for a handler, oldest first. It finds the parcels that can share a batch in
- * constant time each, however they are interleaved with others.
+ * The parcels that wait for a handler. It decides which go first, and which may share a batch:
+ *
+ * 1. The items of a failed batch go first, and share batches only with each other.
+ * 2. Parcels that have been begun go next, and share batches with fresh parcels.
+ * 3. The others go in the order of their arrival. An item that has failed alone may be bad, so it must not spoil
+ *    a batch of fresh items. It does share a batch with its like, because after an outage that may be all items.
+ *
+ * Only the third kind counts as waiting. If the items of a batch that fails slowly were given back for
+ * having waited, they would form the same batch again.
  */
 export class ParcelQueue {
-  readonly #all = new LinkedList<Parcel>();
-  readonly #alike = new WeakMap<Settlements, Record<ParcelState, AlikeParcels>>();
+  readonly #failedBatches = new Set<FailedBatch<Parcel>>();
+  readonly #begun = new LinkedList<Parcel>();
+  readonly #fresh = new LinkedList<Parcel>();
+  readonly #failedAlone = new LinkedList<Parcel>();
 
-  get oldest(): Parcel | undefined {
-    return this.#all.first;
+  /** The parcel with which the next batch begins. */
+  get next(): Parcel | undefined {
+    for (const { parcels } of this.#failedBatches) return parcels.first;
+    return this.#begun.first ?? this.#oldestWaiting;
   }
 
-  /** Adds a parcel. Its state must not change until it is taken. */
-  push(parcel: Parcel): void {
-    const alike = this.#alikeOf(parcel.settlements, parcel.state);
-    if (alike.last === undefined) alike.first = parcel;
-    else alike.last.nextAlike = parcel;
-    alike.last = parcel;
-    this.#all.append(parcel);
+  /** When the oldest parcel that has not been begun arrived, in milliseconds of the monotonic clock. */
+  get waitingSinceMs(): number | undefined {
+    return this.#oldestWaiting?.arrivedAtMs;
   }
 
-  /** Removes and returns the oldest parcel of a producer that has this state, if there is one. */
-  take(settlements: Settlements, state: ParcelState): Parcel | undefined {
-    if (this.oldest === undefined) return undefined;
-    const alike = this.#alikeOf(settlements, state);
-    const parcel = alike.first;
-    if (parcel === undefined) return undefined;
-    alike.first = parcel.nextAlike;
-    if (alike.first === undefined) alike.last = undefined;
-    parcel.nextAlike = undefined;
-    this.#all.remove(parcel);
+  get #oldestWaiting(): Parcel | undefined {
+    const [fresh, failed] = [this.#fresh.first, this.#failedAlone.first];
+    if (fresh === undefined || failed === undefined) return fresh ?? failed;
+    return failed.arrivedAtMs < fresh.arrivedAtMs ? failed : fresh;
+  }
+
+  /** Adds a parcel that has just arrived. */
+  add(parcel: Parcel): void {
+    (parcel.failures > 0 ? this.#failedAlone : this.#fresh).append(parcel);
+  }
+
+  /** Adds a parcel that has been in a batch, and has items left. */
+  putBack(parcel: Parcel): void {
+    const { failedBatch } = parcel;
+    if (failedBatch !== undefined) this.#failedBatches.add(failedBatch);
+    (failedBatch?.parcels ?? this.#begun).append(parcel);
+  }
+
+  /** Removes and returns the next parcel that may share a batch with this one, which may be itself. */
+  takeLike({ failedBatch, failures }: Parcel): Parcel | undefined {
+    if (failedBatch === undefined)
+      return failures > 0
+        ? this.#failedAlone.shift()
+        : (this.#begun.shift() ?? this.#fresh.shift());
+    const parcel = failedBatch.parcels.shift();
+    if (failedBatch.parcels.first === undefined) this.#failedBatches.delete(failedBatch);
     return parcel;
   }
 
-  /** Removes all parcels, and gives them back to their producers. */
-  giveBack(): void {
-    for (let parcel = this.oldest; parcel !== undefined; parcel = this.oldest) {
-      this.take(parcel.settlements, parcel.state);
-      parcel.giveBack("not-begun");
-    }
+  /** Removes and returns the parcels that have not been begun. */
+  removeWaiting(): Parcel[] {
+    return [this.#fresh, this.#failedAlone].flatMap((parcels) => parcels.removeWhere(() => true));
   }
 
-  /** Removes the parcels of a producer. */
-  drop(settlements: Settlements): void {
-    for (const { first } of Object.values(this.#alike.get(settlements) ?? {})) {
-      for (let parcel = first; parcel !== undefined; parcel = parcel.nextAlike)
-        this.#all.remove(parcel);
-    }
-    this.#alike.delete(settlements);
+  /** Removes and returns the parcels that match. */
+  removeWhere(matches: (parcel: Parcel) => boolean): Parcel[] {
+    const suspects = [...this.#failedBatches].map(({ parcels }) => parcels);
+    const lists = [...suspects, this.#begun, this.#fresh, this.#failedAlone];
+    const removed = lists.flatMap((parcels) => parcels.removeWhere(matches));
+    for (const failedBatch of this.#failedBatches)
+      if (failedBatch.parcels.first === undefined) this.#failedBatches.delete(failedBatch);
+    return removed;
   }
-
-  #alikeOf(settlements: Settlements, state: ParcelState): AlikeParcels {
-    let byState = this.#alike.get(settlements);
-    if (byState === undefined) {
-      byState = { fresh: noParcels(), suspect: noParcels(), failed: noParcels() };
-      this.#alike.set(settlements, byState);
-    }
-    return byState[state];
-  }
-}
-
-function noParcels(): AlikeParcels {
-  return { first: undefined, last: undefined };
 }

@@ -1,34 +1,28 @@
 import { invariant } from "@mosaik/primitives/internal";
 import { itemCost } from "@mosaik/transport/internal";
+import { prefetchWaitMs } from "../../config.ts";
 import type { ReturnedParcel } from "../../wire.ts";
 import type { Linked } from "../linked-list.ts";
-import type { Assignment, Settlements } from "./assignments.ts";
-
-/**
- * Which items the next item of a parcel may share a batch with.
- *
- * - A `fresh` item shares it with other fresh items.
- * - A `suspect` item was in a batch that has just failed, and is tried alone.
- * - A `failed` item has failed alone. It may be bad, so it must not spoil a batch of fresh items.
- *   It does share a batch with other failed items, because after an outage that may be all of them.
- */
-export type ParcelState = "fresh" | "suspect" | "failed";
+import type { Assignment } from "./assignments.ts";
+import type { FailedBatch } from "./failed-batch.ts";
+import type { Settlements } from "./settlements.ts";
 
 /** Items with the same key, which a member finishes in order or gives back. */
 export class Parcel implements Linked<Parcel> {
   readonly settlements: Settlements;
   readonly arrivedAtMs: number;
-  /** These three links belong to the `ParcelQueue` in which the parcel waits. */
+  /** These two links belong to the `ParcelQueue` in which the parcel waits. */
   before: Parcel | undefined;
   after: Parcel | undefined;
-  nextAlike: Parcel | undefined;
   readonly #assignment: Assignment;
   /** The parcel has the assignment's items from `#at` up to but not including `#end`. */
   #at: number;
   readonly #end: number;
-  /** The items before this index are suspect. */
+  /** The items before this index were in `#failedBatch`. */
   #suspectEnd = 0;
+  #failedBatch: FailedBatch<Parcel> | undefined;
   #failures: number;
+  #isBegun = false;
 
   constructor(init: {
     readonly settlements: Settlements;
@@ -56,9 +50,15 @@ export class Parcel implements Linked<Parcel> {
     return this.#failures;
   }
 
-  get state(): ParcelState {
-    if (this.#at < this.#suspectEnd) return "suspect";
-    return this.#failures > 0 ? "failed" : "fresh";
+  /** The batch that has failed with the next item in it, if there is one. */
+  get failedBatch(): FailedBatch<Parcel> | undefined {
+    return this.#at < this.#suspectEnd ? this.#failedBatch : undefined;
+  }
+
+  /** How many of the next items may be in one batch. The items behind a failed or suspect item are fresh. */
+  get alikeLength(): number {
+    if (this.#failures > 0) return 1;
+    return this.#at < this.#suspectEnd ? this.#suspectEnd - this.#at : this.length;
   }
 
   /** Returns the sequence of one of the items that are left. */
@@ -75,6 +75,13 @@ export class Parcel implements Linked<Parcel> {
     return bytes;
   }
 
+  /** Called when it joins a batch. If it has waited long, its producer is told, or it would take the handler for stuck. */
+  begin(now: number): void {
+    if (!this.#isBegun && now - this.arrivedAtMs > prefetchWaitMs)
+      this.settlements.begin(this.#assignment.firstId + this.#at);
+    this.#isBegun = true;
+  }
+
   /** Acknowledges the next `count` items. */
   finish(count: number): void {
     const id = this.#assignment.firstId + this.#at;
@@ -83,14 +90,15 @@ export class Parcel implements Linked<Parcel> {
   }
 
   /** Records that the next `count` items were in a batch that has failed. */
-  suspect(count: number): void {
+  suspect(count: number, failedBatch: FailedBatch<Parcel>): void {
+    this.#failedBatch = failedBatch;
     this.#suspectEnd = this.#at + count;
   }
 
   /** Gives back all items that are left. */
   giveBack(reason: ReturnedParcel["reason"]): void {
     const id = this.#assignment.firstId + this.#at;
-    this.settlements.giveBack({ id, reason }, this.#remove(this.length));
+    this.settlements.giveBack({ id, reason }, this.length, this.#remove(this.length));
   }
 
   /** Removes the next `count` items, and returns their flow-control cost. */

@@ -14,17 +14,18 @@ import {
 import type { ConsumeOptions } from "../../consumer/raw-consumer.ts";
 import type { StreamGap } from "../../gap.ts";
 
-/** One attempt to handle an item of a consumer group. */
-export interface ItemRun {
-  /**
-   * The producer of the item. Together with `incarnation` and `sequence`, it identifies the item
-   * across redeliveries.
-   */
+/** Where an item of a consumer group comes from. The three fields together identify the item across redeliveries. */
+export interface ItemOrigin {
+  /** The node that has sent the item. */
   readonly producer: PeerId;
   /** The id of the producer's run. It changes each time the producer starts. */
   readonly incarnation: string;
   /** The number of the item in that run, counted from 0. */
   readonly sequence: number;
+}
+
+/** One attempt to handle an item of a consumer group. */
+export interface ItemRun extends ItemOrigin {
   /**
    * 1 for the first attempt, plus one for each time that a handler has thrown on this item. Crashes
    * and failed batches are not counted, so an item may be a redelivery even if this is 1.
@@ -51,12 +52,14 @@ export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
  * One attempt to handle a batch of a consumer group. A batch has no identity of its own, because its
  * items may be in different batches when they are delivered again.
  */
-export interface BatchRun extends Pick<ItemRun, "producer" | "incarnation" | "signal"> {
+export interface BatchRun {
+  /** Where each item comes from, in the order of the batch. A batch mixes the items of all producers. */
+  readonly origins: readonly ItemOrigin[];
   /**
-   * The number of each item in the producer's run, in the order of the batch. Together with
-   * `producer` and `incarnation`, it identifies the item across redeliveries.
+   * Aborts as the signal of an {@link ItemRun} does, and thus when the producer of any of the items is lost. Once
+   * the handler has ended, it is then called with the items of the other producers.
    */
-  readonly sequences: readonly number[];
+  readonly signal: AbortSignal;
   /**
    * 1, plus one for each time that a handler has thrown on an item alone. For several items, it is the
    * highest of their attempts. Crashes and failed batches are not counted.
@@ -65,8 +68,9 @@ export interface BatchRun extends Pick<ItemRun, "producer" | "incarnation" | "si
 }
 
 /**
- * Handles from 1 to `size` items of one producer. All of them are acknowledged when the handler
- * returns or its promise resolves. If it throws on several items, it is called with each of them alone.
+ * Handles from 1 to `size` items of any producers. All of them are acknowledged when the handler
+ * returns or its promise resolves. If it throws on several items, it gets them again in batches of
+ * 1, 2, 4 and so on, so that a bad item ends up alone.
  */
 export type BatchHandler<Item> = (items: Item[], run: BatchRun) => unknown;
 

@@ -1,0 +1,194 @@
+// A member of a consumer group decides who may send it items, because only the member knows its load.
+// This is credit-based flow control (Kung and Morris, 1995), with one buffer for all senders.
+//
+//   producer                            member
+//      │ ◄──── settle { limit } ───────── │  It has room, so it invites every producer to use all of it.
+//      │ ───── assign ──────────────────► │  A light load is sent unasked, and waits for no round trip.
+//      │ ◄──── settle { limit: 0 } ────── │  It is busy, and takes the credit back: another member may be idle.
+//      │ ───── demand { isWaiting } ────► │  The producer has items and no credit, and joins the line.
+//      │ ◄──── settle { limit } ───────── │  Its turn has come, and it gets a share of the room.
+//      │ ───── assign ──────────────────► │
+//      │ ───── demand { !isWaiting } ───► │  It leaves the line. Once that is empty, all are invited again.
+//
+// Invitations overbook the room, and items may cross a message that takes credit back. So the member
+// accepts whatever arrives, and gives back what it cannot begin in time.
+import { type Room, refillMs } from "./room.ts";
+
+/** What a member knows of one producer. Only the {@link CreditLedger} changes it. */
+export interface CreditAccount {
+  /** The shortest of the last few round trips to the producer, in milliseconds. */
+  readonly rttMs: number;
+  /** The number of its items that the member has. */
+  held: number;
+  /** How many more items it may send. */
+  credit: number;
+  /** A counter value that says how recently it had a turn. */
+  servedAt: number;
+  /** When it should have used its credit if it waits, in milliseconds of the monotonic clock. */
+  dueAtMs: number;
+}
+
+/** How busy the handlers of a member are, in items. */
+export interface HandlerLoad {
+  /** What the running batches lack to be full. */
+  readonly unfilled: number;
+  /** What the handlers that have nothing to do could begin now. */
+  readonly idle: number;
+}
+
+/**
+ * The credit of the producers of one member.
+ *
+ * Invariants:
+ * 1. Producers that wait get room before any other gets new credit, and the one whose last turn is longest ago
+ *    gets it first.
+ * 2. The credit of a producer that does not use it in time is not counted, because that producer may be frozen.
+ * 3. If a handler is idle and no producer waits, every producer has credit.
+ */
+export class CreditLedger<Account extends CreditAccount> {
+  readonly #accounts = new Set<Account>();
+  /** The producers that have items and too little credit. */
+  #line: Account[] = [];
+  readonly #inLine = new Set<Account>();
+  /** The producers whose credit is to be renewed as soon as there is room for everybody. */
+  readonly #uninvited = new Set<Account>();
+  /** The producers that have to be told their limit. */
+  #changed = new Set<Account>();
+  #held = 0;
+  #turns = 0;
+  /** True if a producer has been invited since the member last said that it is busy. */
+  #hasInvited = true;
+
+  /** The round trip to the farthest producer that waits or is about to get a report, in milliseconds. */
+  get rttMs(): number {
+    let rttMs = 0;
+    for (const account of this.#changed) rttMs = Math.max(rttMs, account.rttMs);
+    for (const account of this.#line) rttMs = Math.max(rttMs, account.rttMs);
+    return rttMs;
+  }
+
+  /** Adds a producer with the credit that it assumes at the start. */
+  add(account: Account): void {
+    this.#accounts.add(account);
+    this.#uninvited.add(account);
+    this.#hasInvited = true;
+  }
+
+  remove(account: Account): void {
+    this.setWaiting(account, false);
+    this.#held -= account.held;
+    this.#accounts.delete(account);
+    this.#uninvited.delete(account);
+    this.#changed.delete(account);
+  }
+
+  setWaiting(account: Account, isWaiting: boolean): void {
+    if (isWaiting === this.#inLine.has(account)) return;
+    if (isWaiting) {
+      this.#inLine.add(account);
+      this.#line.push(account);
+      this.#uninvited.delete(account);
+    } else {
+      this.#inLine.delete(account);
+      this.#line = this.#line.filter((other) => other !== account);
+      this.#uninvited.add(account);
+    }
+  }
+
+  /** Records that items have arrived. */
+  receive(account: Account, count: number, now: number): void {
+    account.held += count;
+    this.#held += count;
+    account.credit = Math.max(0, account.credit - count);
+    account.servedAt = ++this.#turns;
+    account.dueAtMs = now + refillMs(account.rttMs);
+    if (account.credit === 0 && !this.#inLine.has(account)) this.#uninvited.add(account);
+  }
+
+  /** Records that items were finished or given back, or that there is other news for their producer. */
+  settle(account: Account, count: number): void {
+    account.held -= count;
+    this.#held -= count;
+    this.#changed.add(account);
+    if (!this.#inLine.has(account)) this.#uninvited.add(account);
+  }
+
+  /** Makes a producer the next to be served, because its last turn has come to nothing. */
+  restoreTurn(account: Account): void {
+    account.servedAt = 0;
+  }
+
+  /** How many items the member has, if its running batches count as full ones. */
+  occupied(load: HandlerLoad): number {
+    return this.#held + load.unfilled;
+  }
+
+  /** Shares the room among the producers, and returns those that have to get a report. */
+  share(room: Room, load: HandlerLoad, now: number): ReadonlySet<Account> {
+    const occupied = this.occupied(load);
+    // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
+    const free = Math.max(room.items - occupied, load.idle);
+    const isBusy = load.idle === 0 && occupied >= room.unaskedItems;
+    const waiting = this.#line.filter(({ credit, dueAtMs }) => credit === 0 || now < dueAtMs);
+
+    if (waiting.length > 0) this.#serve(waiting, Math.max(room.items, load.idle), free, now);
+    else if (!isBusy) this.#invite(room, load);
+    if (isBusy && room.saysWhenBusy) this.#takeCreditBack(room, free);
+
+    const changed = this.#changed;
+    this.#changed = new Set();
+    return changed;
+  }
+
+  /** When the next producer that waits will be taken for frozen, or infinity if no answer is awaited. */
+  nextDueAtMs(now: number): number {
+    let atMs = Number.POSITIVE_INFINITY;
+    for (const { credit, dueAtMs } of this.#line)
+      if (credit > 0 && dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
+    return atMs;
+  }
+
+  /** Gives the free room to those that wait, in turn, and to each at most an equal share of the whole room. */
+  #serve(waiting: Account[], whole: number, free: number, now: number): void {
+    const share = Math.ceil(whole / waiting.length);
+    let left = free;
+    for (const { credit } of waiting) left -= Math.min(credit, share);
+    if (left <= 0) return;
+    for (const account of waiting.sort((one, other) => one.servedAt - other.servedAt)) {
+      const more = Math.min(left, share - account.credit);
+      if (more <= 0) continue;
+      if (account.credit === 0) account.dueAtMs = now + refillMs(account.rttMs);
+      account.servedAt = ++this.#turns;
+      this.#setCredit(account, account.credit + more);
+      left -= more;
+    }
+  }
+
+  /** Lets each producer fill the room, because it is not known which of them will have items next. */
+  #invite(room: Room, load: HandlerLoad): void {
+    for (const account of this.#uninvited) {
+      const credit = Math.max(room.unaskedItems - account.held, load.idle);
+      this.#setCredit(account, credit);
+      this.#uninvited.delete(account);
+      this.#hasInvited = true;
+    }
+  }
+
+  #takeCreditBack(room: Room, free: number): void {
+    // Those that have asked for a place in the next batch keep it, or they would ask again for every item.
+    if (room.gathers && free > 0 && !this.#hasInvited) return;
+    this.#hasInvited = false;
+    for (const account of this.#accounts) {
+      if (account.credit === 0) continue;
+      const isInLine = this.#inLine.has(account);
+      if (isInLine && room.items > 0) continue;
+      this.#setCredit(account, 0);
+      if (!isInLine) this.#uninvited.add(account);
+    }
+  }
+
+  #setCredit(account: Account, credit: number): void {
+    if (credit !== account.credit) this.#changed.add(account);
+    account.credit = credit;
+  }
+}

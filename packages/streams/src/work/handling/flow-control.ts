@@ -1,0 +1,154 @@
+import type { Clock, Timer } from "@mosaik/primitives";
+import { OncePerTurn } from "@mosaik/primitives/internal";
+import { prefetchWaitMs } from "../../config.ts";
+import type { RawSource } from "../../consumer/raw-source.ts";
+import { CreditLedger, type HandlerLoad } from "./credit-ledger.ts";
+import { HandlerTimes } from "./handler-times.ts";
+import type { ParcelQueue } from "./parcel-queue.ts";
+import { measureRoom, noRoom, type Room } from "./room.ts";
+import { type GroupSource, Settlements } from "./settlements.ts";
+import type { WorkSettings } from "./work-options.ts";
+
+/**
+ * Keeps as many items at a member as it has room for. At the end of each turn of the event loop in which
+ * something has happened, it gives back the items that have waited too long, shares the room among the
+ * producers, and sends each of them one report. `credit-ledger.ts` draws that exchange.
+ */
+export class FlowControl {
+  readonly times = new HandlerTimes();
+  readonly #clock: Clock;
+  readonly #settings: WorkSettings;
+  readonly #queue: ParcelQueue;
+  readonly #load: () => HandlerLoad;
+  readonly #producers = new Map<RawSource, Settlements>();
+  readonly #ledger = new CreditLedger<Settlements>();
+  readonly #endOfTurn: OncePerTurn;
+  /** Starts a review that no message and no handler may start. */
+  #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
+  #isClosed = false;
+
+  constructor(init: {
+    readonly clock: Clock;
+    readonly settings: WorkSettings;
+    readonly queue: ParcelQueue;
+    readonly load: () => HandlerLoad;
+  }) {
+    this.#clock = init.clock;
+    this.#settings = init.settings;
+    this.#queue = init.queue;
+    this.#load = init.load;
+    this.#endOfTurn = new OncePerTurn(init.clock, () => this.#review());
+  }
+
+  get producers(): Iterable<Settlements> {
+    return this.#producers.values();
+  }
+
+  add(source: GroupSource): void {
+    const { concurrency, batchSize } = this.#settings;
+    const producer = new Settlements(source, concurrency * batchSize, this.#onNews);
+    this.#producers.set(source, producer);
+    this.#ledger.add(producer);
+    this.reviewSoon();
+  }
+
+  /** Forgets a producer whose subscription has ended, and returns it if it was known. */
+  remove(source: RawSource): Settlements | undefined {
+    const producer = this.#producers.get(source);
+    if (producer === undefined) return undefined;
+    producer.isOver = true;
+    this.#producers.delete(source);
+    this.#ledger.remove(producer);
+    this.reviewSoon();
+    return producer;
+  }
+
+  /** Records that items have arrived, and returns their producer if it is known. */
+  receive(source: RawSource, count: number, now: number): Settlements | undefined {
+    const producer = this.#producers.get(source);
+    if (producer !== undefined) this.#ledger.receive(producer, count, now);
+    return producer;
+  }
+
+  setWaiting(source: RawSource, isWaiting: boolean): void {
+    const producer = this.#producers.get(source);
+    if (producer !== undefined) this.#ledger.setWaiting(producer, isWaiting);
+    this.reviewSoon();
+  }
+
+  reviewSoon(): void {
+    this.#endOfTurn.schedule();
+  }
+
+  /** Sends the reports that are due now. */
+  flush(): void {
+    this.#endOfTurn.flush();
+  }
+
+  /** Takes all credit back, and grants no more. */
+  close(): void {
+    this.#isClosed = true;
+    this.#alarm?.timer.cancel();
+    this.reviewSoon();
+  }
+
+  readonly #onNews = (producer: Settlements, settledItems: number): void => {
+    this.#ledger.settle(producer, settledItems);
+    this.reviewSoon();
+  };
+
+  #review(): void {
+    const now = this.#clock.monotonic();
+    if (now >= this.#giveBackAtMs(this.#measure())) this.#giveBackWaiting(now);
+
+    const room = this.#measure();
+    const load = this.#load();
+    for (const producer of this.#ledger.share(room, load, now)) producer.report(room.parcelMax);
+
+    // While all handlers are busy, the next that ends will notice a frozen producer in time.
+    const frozenAtMs = load.idle > 0 ? this.#ledger.nextDueAtMs(now) : Number.POSITIVE_INFINITY;
+    this.#reviewAt(Math.min(frozenAtMs, this.#giveBackAtMs(room)), now);
+  }
+
+  #measure(): Room {
+    const { concurrency, batchSize } = this.#settings;
+    const { times } = this;
+    if (this.#isClosed || times.isOverdue) return noRoom(batchSize);
+    const [producers, rttMs] = [this.#producers.size, this.#ledger.rttMs];
+    return measureRoom({ concurrency, batchSize, times, producers, rttMs });
+  }
+
+  /**
+   * When the waiting items go back, because another member may be idle. If they fit into the room, it is
+   * ordinary that they wait for the running batches to end.
+   */
+  #giveBackAtMs(room: Room): number {
+    const sinceMs = this.#queue.waitingSinceMs;
+    if (sinceMs === undefined) return Number.POSITIVE_INFINITY;
+    const fits = this.#ledger.occupied(this.#load()) <= room.items;
+    return fits ? this.#overdueAtMs(sinceMs) : sinceMs + prefetchWaitMs;
+  }
+
+  #overdueAtMs(waitingSinceMs: number): number {
+    return waitingSinceMs + prefetchWaitMs + (this.times.usualMs ?? 0);
+  }
+
+  #giveBackWaiting(now: number): void {
+    if (now >= this.#overdueAtMs(this.#queue.waitingSinceMs ?? now)) this.times.isOverdue = true;
+    for (const parcel of this.#queue.removeWaiting()) {
+      parcel.giveBack("not-begun");
+      this.#ledger.restoreTurn(parcel.settlements);
+    }
+  }
+
+  /** An alarm that is too early does no harm, so a busy member need not move it in each turn. */
+  #reviewAt(atMs: number, now: number): void {
+    if (this.#isClosed || atMs >= (this.#alarm?.atMs ?? Number.POSITIVE_INFINITY)) return;
+    this.#alarm?.timer.cancel();
+    const timer = this.#clock.after(Math.max(1, Math.ceil(atMs - now)), () => {
+      this.#alarm = undefined;
+      this.reviewSoon();
+    });
+    this.#alarm = { atMs, timer };
+  }
+}

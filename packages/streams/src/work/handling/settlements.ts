@@ -1,0 +1,98 @@
+import { settledMax } from "../../config.ts";
+import type { RawSource } from "../../consumer/raw-source.ts";
+import type { ReturnedParcel, Settle } from "../../wire.ts";
+import type { CreditAccount } from "./credit-ledger.ts";
+
+/** The subscription of a consumer group's member to one producer. */
+export interface GroupSource extends RawSource {
+  /** The shortest of the last few round trips, in milliseconds. */
+  readonly minRttMs: number;
+  /** Sends a report, and frees the part of the window that the settled items used. */
+  settle(message: Settle, cost: number): void;
+}
+
+/** Collects what a member has to tell one producer in its next report. */
+export class Settlements implements CreditAccount {
+  readonly source: GroupSource;
+  /** True once the subscription has ended: the producer has taken all items back. */
+  isOver = false;
+  held = 0;
+  credit: number;
+  servedAt = 0;
+  dueAtMs = 0;
+  readonly #onNews: (settlements: Settlements, settledItems: number) => void;
+  readonly #done: number[] = [];
+  readonly #returned: ReturnedParcel[] = [];
+  readonly #begun: number[] = [];
+  #cost = 0;
+  #hasStopped = false;
+
+  constructor(
+    source: GroupSource,
+    credit: number,
+    onNews: (settlements: Settlements, settledItems: number) => void,
+  ) {
+    this.source = source;
+    this.credit = credit;
+    this.#onNews = onNews;
+  }
+
+  get rttMs(): number {
+    return this.source.minRttMs;
+  }
+
+  /** Acknowledges `count` items, from the item with this id on. */
+  finish(id: number, count: number, cost: number): void {
+    const done = this.#done;
+    const lastCount = done[done.length - 1] ?? 0;
+    if (done.length > 0 && (done[done.length - 2] ?? 0) + lastCount === id) {
+      done[done.length - 1] = lastCount + count;
+    } else done.push(id, count);
+    this.#added(count, cost);
+  }
+
+  /** Gives back the rest of a parcel, which has `count` items. */
+  giveBack(parcel: ReturnedParcel, count: number, cost: number): void {
+    this.#returned.push(parcel);
+    this.#added(count, cost);
+  }
+
+  /** Says that a handler has only now begun the item with this id. */
+  begin(id: number): void {
+    this.#begun.push(id);
+    this.#added(0, 0);
+  }
+
+  /** Says that no handler runs or will start, so that the producer need not hold any key. */
+  stop(): void {
+    this.#hasStopped = true;
+    this.#added(0, 0);
+  }
+
+  /** Sends what has been collected, and the producer's limit. */
+  report(parcelMax: number): void {
+    const limit = this.held + this.credit;
+    let cost = this.#cost;
+    this.#cost = 0;
+    let isLast = false;
+    while (!isLast) {
+      // An item that is given back must not overtake the acknowledgement of the item before it.
+      const done = this.#done.splice(0, 2 * settledMax);
+      const returned = this.#returned.splice(0, settledMax - done.length / 2);
+      const begun = this.#begun.splice(0, settledMax - done.length / 2 - returned.length);
+      isLast = this.#done.length + this.#returned.length + this.#begun.length === 0;
+      const message: Settle = { kind: "settle", limit, parcelMax };
+      if (done.length > 0) message.done = done;
+      if (returned.length > 0) message.returned = returned;
+      if (begun.length > 0) message.begun = begun;
+      if (this.#hasStopped && isLast) message.hasStopped = true;
+      this.source.settle(message, cost);
+      cost = 0;
+    }
+  }
+
+  #added(count: number, cost: number): void {
+    this.#cost += cost;
+    if (!this.isOver) this.#onNews(this, count);
+  }
+}
