@@ -296,7 +296,7 @@ export const abortedHandlerMs = 4_000;
  */
 export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 
-/** How often handlers may throw on one item until its producer reports that as a problem. */
+/** How often handlers may throw on one item, or members be lost with it, until its producer reports that as a problem. */
 export const failuresBeforeProblem = 5;
 
 /**

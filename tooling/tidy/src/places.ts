@@ -63,6 +63,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/transport/src/diagnostics/delta.ts": ["@mosaik/primitives"],
   "packages/transport/src/framing.ts": ["@mosaik/primitives"],
   "packages/streams/src/consumer/subscribe-retry.ts": ["@mosaik/primitives"],
+  "packages/streams/src/work/assigning/lane-queue.ts": [],
   "packages/streams/src/work/assigning/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/work/assigning/member-circuits.ts": ["@mosaik/primitives"],

@@ -214,6 +214,12 @@ export class LiveGroup implements MemberOwner {
     if (this.queue.oldest !== undefined) this.#reviewLater();
   }
 
+  /** Lets the members take any number of suspects, because the producer is closing and has little time for them. */
+  hurry(): void {
+    this.queue.ignoresSuspects = true;
+    this.share();
+  }
+
   /**
    * Ignores circuits and the holds on the keys of lost members, because the producer will have closed
    * before they end. Losing the items would be worse than an overlap with a handler that ignores its abort.
@@ -225,7 +231,7 @@ export class LiveGroup implements MemberOwner {
       this.queue.release(lane, "first");
     }
     this.#holds.clear();
-    this.share();
+    this.hurry();
   }
 
   /** Stops all timers. The members must be closed separately. */
@@ -242,6 +248,13 @@ export class LiveGroup implements MemberOwner {
   onProgress(): void {
     this.share();
     this.#init.onProgress();
+  }
+
+  onLost(items: readonly GroupItem[]): void {
+    this.queue.countLoss(items);
+    // A closing producer waits for a required group while that finishes items. If one of them keeps
+    // crashing the members, only setting it apart saves the others.
+    if (this.isRequired && items.length > 0) this.queue.ignoresSuspects = false;
   }
 
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void {
@@ -324,12 +337,12 @@ export class LiveGroup implements MemberOwner {
     this.circuits.stuck = stuck;
     // Only the oldest item is reported, because an outage makes all of them fail.
     let failing = this.queue.oldest;
-    while (failing !== undefined && failing.failures < failuresBeforeProblem)
+    while (failing !== undefined && failing.failures + failing.losses < failuresBeforeProblem)
       failing = failing.after;
     if (failing !== undefined) {
-      const text =
-        "the handlers of a consumer group keep throwing on an item, and later items of the same key wait for it: read the error in the logs of the members, and fix its cause or catch it in the handler";
-      this.#problems.set(ItemFailing, { ...facts, sequence: failing.sequence }, text);
+      const text = `the handlers of a consumer group keep throwing on an item, or their processes crash or block while they have it, and later items of the same key wait for it: ${ItemFailing.remedy}`;
+      const { sequence, failures, losses } = failing;
+      this.#problems.set(ItemFailing, { ...facts, sequence }, text, { failures, losses });
     }
     if (this.queue.unreadable > 0) {
       const text =

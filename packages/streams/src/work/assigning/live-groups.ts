@@ -203,7 +203,8 @@ export class LiveGroups {
   finish(): void {
     this.#isFinishing = true;
     for (const group of this.all) {
-      if (!group.isRequired) group.finish();
+      if (group.isRequired) group.hurry();
+      else group.finish();
       this.#progress(group);
     }
   }

@@ -1,6 +1,6 @@
 import type { PeerInfo } from "@mosaik/discovery";
 import type { Clock } from "@mosaik/primitives";
-import type { LinkListener } from "@mosaik/transport";
+import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes, itemCost } from "@mosaik/transport/internal";
 import { assignedItemsMax, groupReviewMs, stuckMemberMs } from "../../config.ts";
 import { joinBytes } from "../../join-bytes.ts";
@@ -26,6 +26,8 @@ export interface MemberOwner {
   hasItemFor(member: MemberStream): boolean;
   /** Called with the first item of a parcel that was taken back from the member. */
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void;
+  /** Called with all items of a member that has crashed, frozen or been cut off, before they are taken back. */
+  onLost(items: readonly GroupItem[]): void;
   /** Called with the size of the gaps that the member has left without acknowledging. */
   onUnnoted(count: number): void;
   /** Called when the member can take more items, or has finished some. */
@@ -224,6 +226,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     // A parcel goes beyond the share to complete a batch, because no other member could get the rest of its key.
     const fits = (item: GroupItem | undefined, parcelLength: number): item is GroupItem =>
       item !== undefined &&
+      queue.admits(this, item) &&
       (parcels.sequences.length < itemsMax || parcelLength % batchSize > 0) &&
       this.#hasCredit &&
       this.#cost < costMax;
@@ -237,7 +240,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       let item: GroupItem | undefined = first;
       for (; length < this.#parcelMax && fits(item, length); item = item.next) {
         const cost = itemCost(parcels.add(item, convert(item)) - frameHeaderBytes);
-        queue.assign(item);
+        queue.assign(item, this);
         this.#assigned.set(this.#sent++, { item, cost, sinceMs });
         this.#cost += cost;
         length++;
@@ -309,11 +312,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#owner.onProgress();
   }
 
-  closed(): void {
+  closed({ by }: CloseReason): void {
     this.#egress?.close();
     const returned = this.#assigned.size;
     // A member that has stopped still has the parcels that were on their way to it.
     const reason = this.#hasStopped ? "not-begun" : "lost";
+    // If either end has closed the link on purpose, no item is to blame.
+    if (reason === "lost" && by === "transport")
+      this.#owner.onLost(Array.from(this.#assigned.values(), ({ item }) => item));
     // The latest parcel first, because each is put in front of the queue.
     for (const [id, { item }] of [...this.#assigned].reverse()) {
       if (item === item.lane.first) this.#takeBack(id, reason);

@@ -1,5 +1,9 @@
 import { invariant } from "@mosaik/primitives/internal";
 import { type Linked, LinkedList } from "../linked-list.ts";
+import { LaneQueue, type Queued } from "./lane-queue.ts";
+
+/** How many members an item must have been lost with to become a suspect. One crash says nothing about its items. */
+const suspectLosses = 2;
 
 /** An encoded item: the bytes `from` up to `to` (exclusive) of `frames` are its frame. */
 export interface FramedItem {
@@ -23,12 +27,16 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
   send: { confirm(item: GroupItem): void } | undefined;
   /** How often a handler has thrown on it. */
   failures: number;
+  /** How many members were lost while they had it. */
+  losses: number;
+  /** A member takes the item only while it holds fewer suspects than this. Only a suspect has this limit. */
+  suspectsMax: number | undefined;
   /** The members that could not read it. */
   unreadableFor: WeakSet<object> | undefined;
 }
 
 /** The unfinished items with one key, in order. An item without a key has its own lane. */
-export interface Lane extends Linked<Lane> {
+export interface Lane extends Queued<Lane> {
   readonly key: number | undefined;
   /**
    * An `unreadable` lane is ready, but only for some members. A `held` lane was taken back from a
@@ -40,6 +48,25 @@ export interface Lane extends Linked<Lane> {
   last: GroupItem | undefined;
   /** The last item of the parcel that a member has. */
   lastAssigned: GroupItem | undefined;
+  /** The member that has the parcel. */
+  holder: object | undefined;
+  /** The place of the lane and the limit of its first item, as they were when the lane was last offered. */
+  turn: number;
+  suspectsMax: number | undefined;
+}
+
+/** A lane in the state `unreadable`, in the queue of a member that has not tried it. */
+interface UntriedLane extends Queued<UntriedLane> {
+  readonly lane: Lane;
+}
+
+/** What decides which items a member may take. */
+interface MemberState {
+  /** The suspects that it holds. */
+  readonly suspects: Set<GroupItem>;
+  readonly untried: LaneQueue<UntriedLane>;
+  /** The entries of `untried`. */
+  readonly untriedByLane: Map<Lane, UntriedLane>;
 }
 
 /**
@@ -48,15 +75,22 @@ export interface Lane extends Linked<Lane> {
  * A member gets a parcel: the first few items of one key. It finishes them in order, or gives back the rest. Until
  * then no more items of that key are assigned, not even to the same member. So whatever fails, nothing that is still
  * on its way can overtake the item that has to be repeated.
+ *
+ * An item that was lost with two members is a suspect, because it may crash or block whoever gets it. Suspects wait
+ * behind the other keys, and each loss halves how many of them a member takes at once. So the guilty item is soon
+ * apart from the others, and innocent items are hardly slowed down.
  */
 export class WorkQueue {
+  /** While this is true, a member may take any number of suspects. */
+  ignoresSuspects = false;
   /** All items, in the order in which they were added. */
   readonly #items = new LinkedList<GroupItem>();
-  readonly #ready = new LinkedList<Lane>();
+  readonly #ready = new LaneQueue<Lane>();
   readonly #lanes = new Map<number, Lane>();
   readonly #unreadable = new Set<Lane>();
-  /** For each member, the lanes in the state `unreadable` that it has not tried. */
-  readonly #untried = new Map<object, Set<Lane>>();
+  readonly #members = new Map<object, MemberState>();
+  /** How often a lane has been offered. */
+  #turns = 0;
   #waitingItems = 0;
   #waitingBytes = 0;
   #unfinished = 0;
@@ -95,11 +129,17 @@ export class WorkQueue {
   }
 
   addMember(member: object): void {
-    this.#untried.set(member, new Set(this.#unreadable));
+    const state: MemberState = {
+      suspects: new Set(),
+      untried: new LaneQueue(),
+      untriedByLane: new Map(),
+    };
+    this.#members.set(member, state);
+    for (const lane of this.#unreadable) addUntried(state, lane);
   }
 
   removeMember(member: object): void {
-    this.#untried.delete(member);
+    this.#members.delete(member);
   }
 
   /** Adds an item. Its frames must not change afterwards. */
@@ -118,6 +158,8 @@ export class WorkQueue {
       isWithdrawn: false,
       send: undefined,
       failures: 0,
+      losses: 0,
+      suspectsMax: undefined,
       unreadableFor: undefined,
       before: undefined,
       after: undefined,
@@ -137,25 +179,42 @@ export class WorkQueue {
 
   /**
    * Returns the first item of the next parcel for a member, or `undefined` if nothing is ready for
-   * it.
+   * it. Lanes that the member could not read are passed over, and so are suspects for which it has no room.
    */
   peek(member: object): GroupItem | undefined {
-    if (this.#unreadable.size === 0) return this.#ready.first?.first;
-    const [untried] = this.#untried.get(member) ?? [];
-    return (untried ?? this.#ready.first)?.first;
+    const state = this.#members.get(member);
+    const suspects = this.#countSuspects(state);
+    const ready = this.#ready.first(suspects);
+    const untried = state?.untried.first(suspects)?.lane;
+    if (untried === undefined || ready === undefined) return (untried ?? ready)?.first;
+    // Few members may be able to read the untried lane, so it goes first, unless it begins with a suspect.
+    return (isSuspect(untried) && ready.turn < untried.turn ? ready : untried).first;
+  }
+
+  /** True if the member may take this item, as far as the suspects that it holds are concerned. */
+  admits(member: object, { suspectsMax }: GroupItem): boolean {
+    return (
+      suspectsMax === undefined || this.#countSuspects(this.#members.get(member)) < suspectsMax
+    );
+  }
+
+  #countSuspects(state: MemberState | undefined): number {
+    return this.ignoresSuspects ? 0 : (state?.suspects.size ?? 0);
   }
 
   /**
    * Marks an item as assigned. It must be the item that {@link peek} returned, or the item that
-   * follows its parcel.
+   * follows its parcel if the queue {@link admits} it.
    */
-  assign(item: GroupItem): void {
+  assign(item: GroupItem, member: object): void {
     const { lane } = item;
     invariant(item === (lane.lastAssigned?.next ?? lane.first), "a key is assigned in order");
     this.#stopOffering(lane);
     lane.state = "assigned";
     lane.lastAssigned = item;
+    lane.holder = member;
     item.isAssigned = true;
+    if (isSuspect(item)) this.#members.get(member)?.suspects.add(item);
     this.#countWaiting(item, -1);
   }
 
@@ -164,11 +223,21 @@ export class WorkQueue {
     const { lane } = item;
     invariant(item.isAssigned && item === lane.first, "a key is finished in order");
     this.#unlink(item);
+    this.#forgetSuspect(item);
     this.#finished++;
     if (item !== lane.lastAssigned) return false;
     lane.lastAssigned = undefined;
+    lane.holder = undefined;
     this.#offer(lane, "last");
     return true;
+  }
+
+  /** Counts a loss for all items that a lost member holds. It must be called before they are taken back. */
+  countLoss(items: readonly GroupItem[]): void {
+    for (const item of items) {
+      if (++item.losses < suspectLosses) continue;
+      item.suspectsMax = Math.ceil(Math.min(items.length, item.suspectsMax ?? items.length) / 2);
+    }
   }
 
   /** Takes back the rest of a parcel, and returns the number of its items. The lane waits for {@link release}. */
@@ -177,17 +246,19 @@ export class WorkQueue {
     let count = 0;
     for (let item = lane.first; item?.isAssigned; item = item.next) {
       item.isAssigned = false;
+      this.#forgetSuspect(item);
       this.#countWaiting(item, 1);
       if (item.isWithdrawn) this.#removeWaiting(item);
       else detach(item);
       count++;
     }
     lane.lastAssigned = undefined;
+    lane.holder = undefined;
     lane.state = "held";
     return count;
   }
 
-  /** Makes a lane that was taken back available again, ahead of all other lanes or behind them. */
+  /** Makes a lane that was taken back available again, ahead of all other lanes or behind them. A suspect always goes behind. */
   release(lane: Lane, place: "first" | "last"): void {
     invariant(lane.state === "held", "only a lane that was taken back is released");
     this.#offer(lane, place);
@@ -209,11 +280,18 @@ export class WorkQueue {
     if (!item.isAssigned) this.#removeWaiting(item);
   }
 
+  #forgetSuspect(item: GroupItem): void {
+    const { holder } = item.lane;
+    if (isSuspect(item) && holder !== undefined) this.#members.get(holder)?.suspects.delete(item);
+  }
+
   #removeWaiting(item: GroupItem): void {
     const { lane } = item;
     this.#unlink(item);
     this.#countWaiting(item, -1);
-    if (lane.state === "unreadable" || (lane.state === "ready" && lane.first === undefined)) {
+    // Another first item may be for other members.
+    const hasChanged = lane.first === undefined || lane.first.suspectsMax !== lane.suspectsMax;
+    if (lane.state === "unreadable" || (lane.state === "ready" && hasChanged)) {
       this.#stopOffering(lane);
       this.#offer(lane, "first");
     }
@@ -234,15 +312,20 @@ export class WorkQueue {
     if (first === undefined) {
       lane.state = "empty";
       if (lane.key !== undefined) this.#lanes.delete(lane.key);
-    } else if (first.unreadableFor === undefined) {
+      return;
+    }
+    lane.turn = ++this.#turns;
+    lane.suspectsMax = first.suspectsMax;
+    if (first.unreadableFor === undefined) {
       lane.state = "ready";
-      if (place === "first") this.#ready.prepend(lane);
-      else this.#ready.append(lane);
+      // At the front, an item that crashes its member would be part of all that a restarted member ever gets.
+      if (place === "first" && !isSuspect(first)) lane.turn = -lane.turn;
+      this.#ready.add(lane);
     } else {
       lane.state = "unreadable";
       this.#unreadable.add(lane);
-      for (const [member, lanes] of this.#untried) {
-        if (!first.unreadableFor.has(member)) lanes.add(lane);
+      for (const [member, state] of this.#members) {
+        if (!first.unreadableFor.has(member)) addUntried(state, lane);
       }
     }
   }
@@ -251,7 +334,7 @@ export class WorkQueue {
     if (lane.state === "ready") this.#ready.remove(lane);
     if (lane.state !== "unreadable") return;
     this.#unreadable.delete(lane);
-    for (const lanes of this.#untried.values()) lanes.delete(lane);
+    for (const state of this.#members.values()) removeUntried(state, lane);
   }
 
   #countWaiting({ from, to }: GroupItem, sign: 1 | -1): void {
@@ -267,9 +350,31 @@ function newLane(key: number | undefined): Lane {
     first: undefined,
     last: undefined,
     lastAssigned: undefined,
+    holder: undefined,
+    turn: 0,
+    suspectsMax: undefined,
     before: undefined,
     after: undefined,
   };
+}
+
+/** True for a suspect, and for a waiting lane that begins with a suspect. */
+function isSuspect({ suspectsMax }: GroupItem | Lane): boolean {
+  return suspectsMax !== undefined;
+}
+
+function addUntried({ untried, untriedByLane }: MemberState, lane: Lane): void {
+  const { turn, suspectsMax } = lane;
+  const entry = { lane, turn, suspectsMax, before: undefined, after: undefined };
+  untriedByLane.set(lane, entry);
+  untried.add(entry);
+}
+
+function removeUntried({ untried, untriedByLane }: MemberState, lane: Lane): void {
+  const entry = untriedByLane.get(lane);
+  if (entry === undefined) return;
+  untriedByLane.delete(lane);
+  untried.remove(entry);
 }
 
 /** Copies an item that may wait for long. Otherwise it would keep its whole batch in memory, which no limit counts. */

@@ -1,0 +1,141 @@
+import * as v from "valibot";
+import { expect, it } from "vitest";
+import { defineStream } from "../src/index.ts";
+import { type Cluster, inCluster, type Node } from "./cluster.ts";
+
+const Count = defineStream("count", { schema: v.number() });
+const ByDigit = defineStream("by digit", { schema: v.number(), partitionBy: (item) => item % 10 });
+const group = "workers";
+const fatal = 13;
+
+const numbers = (count: number) => Array.from({ length: count }, (_, index) => index);
+
+/** Starts a producer with 40 items, and workers that crash on one of them and are started again. */
+async function startCrashing(cluster: Cluster, stream: typeof Count, workers: number) {
+  const hub = await cluster.node();
+  const producer = hub.streams.produce(stream, { requiredGroups: [group] });
+  const state = { hub, producer, done: [] as number[], crashes: 0, isMended: false };
+  const startWorker = async (): Promise<void> => {
+    const node = await cluster.node();
+    node.streams.workBatches(stream, group, async (items) => {
+      await cluster.sleep(10);
+      if (state.isMended || !items.includes(fatal)) return void state.done.push(...items);
+      state.crashes++;
+      cluster.kill(node);
+      hub.clock.after(1_000, () => void startWorker());
+    });
+  };
+  for (let count = 0; count < workers; count++) await startWorker();
+  await producer.sendMany(numbers(40), { until: "queued" });
+  return state;
+}
+
+/** Starts a worker that takes eight items at once, each for ten seconds. */
+async function slowWorker(cluster: Cluster) {
+  const node = await cluster.node();
+  const begun: number[] = [];
+  const handle = (item: number) => {
+    begun.push(item);
+    return new Promise<void>((resolve) => node.clock.after(10_000, resolve));
+  };
+  const worker = node.streams.work(Count, group, handle, { concurrency: 8 });
+  await cluster.until(() => begun.length > 0, 10_000);
+  await cluster.sleep(100);
+  return { node, worker, begun };
+}
+
+/** Starts a producer with eight items, and ends two workers that have them. Returns the third worker. */
+async function afterTwoWorkers(
+  cluster: Cluster,
+  end: (member: Awaited<ReturnType<typeof slowWorker>>) => unknown,
+  requiredGroups = [group],
+) {
+  const hub = await cluster.node();
+  const producer = hub.streams.produce(Count, { requiredGroups });
+  const first = slowWorker(cluster);
+  await cluster.within(5_000, producer.when.subscribed());
+  await producer.sendMany(numbers(8), { until: "queued" });
+  await end(await first);
+  await end(await slowWorker(cluster));
+  return { hub, producer, ...(await slowWorker(cluster)) };
+}
+
+const failing = ({ status }: Node) =>
+  status.value.problems.filter(({ name }) => name === "stream.item-failing");
+
+it("after two crashes, a worker takes half of the lost items at once, and other items pass the rest", () =>
+  inCluster(async (cluster) => {
+    const { producer, begun } = await afterTwoWorkers(cluster, ({ node }) => cluster.kill(node));
+    expect(begun).toHaveLength(4);
+    await producer.send(8, { until: "queued" });
+    await cluster.until(() => begun.includes(8), 100);
+    await cluster.within(20_100, producer.flush());
+  }));
+
+it.each(["worker", "node"] as const)("a %s that closes under its handlers is no loss", (closed) =>
+  inCluster(async (cluster) => {
+    const { begun } = await afterTwoWorkers(cluster, (member) =>
+      cluster.within(5_000, member[closed].close({ timeoutMs: 100 })),
+    );
+    expect(begun).toHaveLength(8);
+  }),
+);
+
+it.each([[[group]], [[]]])(
+  "a closing producer lifts the limit, with the required groups %j",
+  (required) =>
+    inCluster(async (cluster) => {
+      const kill = ({ node }: { node: Node }) => cluster.kill(node);
+      const { producer, begun } = await afterTwoWorkers(cluster, kill, required);
+      expect(begun).toHaveLength(4);
+      const closing = producer.close();
+      await cluster.until(() => begun.length === 8, 100);
+      await cluster.within(10_100, closing);
+    }),
+);
+
+it.each([1, 3])(
+  "an item that crashes a group of %i lets the others through, and is reported until it is done",
+  (workers) =>
+    inCluster(async (cluster) => {
+      const state = await startCrashing(cluster, Count, workers);
+      await cluster.until(() => state.done.length === 39, 60_000);
+      await cluster.sleep(6_000);
+      expect(failing(state.hub)).toMatchObject([{ facts: { group, sequence: fatal } }]);
+      state.isMended = true;
+      await cluster.within(10_000, state.producer.flush());
+      await cluster.until(() => failing(state.hub).length === 0, 5_100);
+    }),
+);
+
+it("an item that crashes its workers holds up only the later items of its key", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, ByDigit, 2);
+    const ofItsKey = () => state.done.filter((item) => item % 10 === fatal % 10);
+    await cluster.until(() => state.done.length === 37, 200_000);
+    expect(ofItsKey()).toEqual([3]);
+    state.isMended = true;
+    await cluster.within(30_000, state.producer.flush());
+    expect(ofItsKey()).toEqual([3, 13, 23, 33]);
+  }));
+
+it("a closing producer still sets an item apart that crashes the workers of a required group", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, Count, 1);
+    await cluster.within(120_000, Promise.allSettled([state.producer.close()]));
+    expect(state.done).toHaveLength(39);
+  }));
+
+it("a batch that blocks its worker until it is given up is repeated in smaller batches", () =>
+  inCluster(async (cluster) => {
+    const [hub, node] = [await cluster.node(), await cluster.node()];
+    const producer = hub.streams.produce(Count, { requiredGroups: [group] });
+    const sizes: number[] = [];
+    node.streams.workBatches(Count, group, async (items) => {
+      sizes.push(items.length);
+      await cluster.block(node, 1_000 * items.length);
+    });
+    await producer.sendMany(numbers(40), { until: "queued" });
+    await cluster.within(300_000, producer.flush());
+    expect(sizes.slice(0, 3)).toEqual([40, 40, 20]);
+  }));
