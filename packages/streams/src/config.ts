@@ -300,6 +300,12 @@ export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 export const failuresBeforeProblem = 5;
 
 /**
+ * How long an item waits after it has taken down yet another member, in milliseconds. Its own producer puts it
+ * behind the other keys, but only this pause gives a restarted member time for the items of other producers.
+ */
+export const fatalItemPauseMs = 60_000;
+
+/**
  * How long a member begins batches without letting the event loop turn, in milliseconds. Handlers that
  * compute would otherwise delay its reports, and also its pings, which would earn it even more items.
  */

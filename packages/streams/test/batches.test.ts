@@ -62,7 +62,9 @@ describe("a batch", () => {
       await producer.sendMany(numbers(250, 1));
       await producer.flush();
       expect(batches).toEqual([[0], numbers(100, 1), numbers(100, 101), numbers(50, 201)]);
-      expect(runs).toMatchObject(batches.map((sequences) => ({ sequences, producer: node.peer })));
+      expect(runs.map(({ origins }) => origins)).toMatchObject(
+        batches.map((rows) => rows.map((sequence) => ({ producer: node.peer, sequence }))),
+      );
       expect(runs[0]).not.toHaveProperty("sequence");
       expect(worker.totals).toMatchObject({ items: 251, completed: 251, failed: 0 });
     }));
@@ -105,18 +107,45 @@ describe("a batch", () => {
       expect(Math.max(...sizes(batches))).toBeLessThanOrEqual(1_024 / 4);
     }));
 
-  it("has all waiting items of one producer, even if those of another have arrived in between", () =>
+  it("mixes the items of all producers, and names the origin of each", () =>
     inCluster(async (cluster) => {
       const sources = [await sourceOf(cluster, Unkeyed), await sourceOf(cluster, Unkeyed)];
-      const { batches, worker } = await sinkOf(cluster, Unkeyed, () => cluster.sleep(400));
+      const { batches, runs, worker } = await sinkOf(cluster, Unkeyed, () => cluster.sleep(400));
       await worker.when.subscribed({ atLeast: 2 });
       for (const row of numbers(7)) {
         await sources[row % 2]?.producer.send(row);
         await cluster.sleep(50);
       }
       await cluster.until(() => batches.flat().length === 7);
-      expect(batches).toEqual([[0], [1, 3, 5], [2, 4, 6]]);
+      expect(batches).toEqual([[0], numbers(6, 1)]);
+      expect(runs[1]?.origins).toMatchObject(
+        numbers(6, 1).map((row) => ({ producer: sources[row % 2]?.node.peer, sequence: row >> 1 })),
+      );
     }));
+
+  it.each([
+    ["throws", (signal: AbortSignal) => signal.throwIfAborted()],
+    ["returns", () => {}],
+  ])("goes on without a lost producer and without new items, if its handler %s", (_, end) =>
+    inCluster(async (cluster) => {
+      const [lost, healthy] = [await sourceOf(cluster, Unkeyed), await sourceOf(cluster, Unkeyed)];
+      const sink = await sinkOf(cluster, Unkeyed, async (rows, { signal }) => {
+        await cluster.sleep(rows.includes(1) ? 500 : 200);
+        end(signal);
+      });
+      await sink.worker.when.subscribed({ atLeast: 2 });
+      for (const [row, { producer }] of [healthy, lost, healthy].entries()) {
+        await producer.send(row);
+        await cluster.sleep(50);
+      }
+      await cluster.until(() => sink.batches.length === 2);
+      await healthy.producer.send(3);
+      cluster.kill(lost.node);
+      await healthy.producer.flush();
+      expect(sink.batches).toEqual([[0], [1, 2], [2], [3]]);
+      expect(sink.worker.totals).toMatchObject({ completed: 3, failed: 0 });
+    }),
+  );
 
   it("leaves out an unreadable item and the rest of its key, and nothing else", () =>
     inCluster(async (cluster) => {
@@ -131,7 +160,36 @@ describe("a batch", () => {
 });
 
 describe("the items of a failed batch", () => {
-  it("are tried alone at once, and a bad item then blocks only its key", () =>
+  it.each([
+    ["one key", OneKey],
+    ["no keys", Unkeyed],
+  ])("are tried in batches that double after a passing error, with %s", (_, stream) =>
+    inCluster(async (cluster) => {
+      const { producer } = await sourceOf(cluster, stream);
+      await producer.sendMany(numbers(100));
+      let calls = 0;
+      const { batches, stored } = await sinkOf(cluster, stream, () => {
+        if (calls++ === 0) throw new Error("connection reset");
+      });
+      await cluster.within(500, producer.flush());
+      expect(sizes(batches)).toEqual([100, 1, 2, 4, 8, 16, 32, 37]);
+      expect(sorted(stored.flat())).toEqual(numbers(100));
+    }),
+  );
+
+  it("stay within half of the last batch that failed", () =>
+    inCluster(async (cluster) => {
+      const { producer } = await sourceOf(cluster, OneKey);
+      await producer.sendMany(numbers(30));
+      const { batches, runs } = await sinkOf(cluster, OneKey, (rows) => {
+        if (rows.length > 5) throw new Error("payload too large");
+      });
+      await cluster.within(500, producer.flush());
+      expect(sizes(batches)).toEqual([30, 1, 2, 4, 8, 1, 2, 4, 4, 4, 4, 4]);
+      expect(runs.filter(({ attempt }) => attempt > 1)).toEqual([]);
+    }));
+
+  it("are tried again at once, and a bad item ends up alone and blocks only its key", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, withKeys(2));
       await producer.sendMany(numbers(6));
@@ -140,17 +198,17 @@ describe("the items of a failed batch", () => {
       });
       await cluster.until(() => batches.length >= 6, 500);
       await cluster.until(() => batches.length === 7);
-      expect(batches).toEqual([[0, 2, 4, 1, 3, 5], [0], [1], [2], [3], [5], [2]]);
+      expect(batches).toEqual([[0, 2, 4, 1, 3, 5], [0], [1, 3], [2, 4, 5], [2], [5], [2]]);
       expect(runs.map(({ attempt }) => attempt)).toEqual([1, 1, 1, 1, 1, 1, 2]);
       expect(runs[0]?.signal.aborted).toBe(true);
       expect(lines).toMatchObject([{ facts: { items: 6 } }, { facts: { sequence: 2 } }]);
-      expect(worker.totals).toMatchObject({ completed: 4, failed: 3 });
+      expect(worker.totals).toMatchObject({ completed: 4, failed: 4 });
     }));
 
   it.each([
-    ["succeed", (rows: number[]) => rows.length > 1],
-    ["fail", () => true],
-  ])("are neither given back nor reported as stuck while they slowly %s alone", (_, fails) =>
+    ["succeed", (rows: number[]) => rows.length > 1, [10, 1, 2, ...Array(9).fill(1)]],
+    ["fail", () => true, [10, ...Array(10).fill(1)]],
+  ])("are neither given back nor reported as stuck while they slowly %s alone", (_, fails, calls) =>
     inCluster(async (cluster) => {
       const { producer, lines } = await sourceOf(cluster, Unkeyed);
       await producer.sendMany(numbers(10));
@@ -158,8 +216,9 @@ describe("the items of a failed batch", () => {
         await cluster.sleep(5_000);
         if (fails(rows)) throw new Error("timeout");
       });
-      await cluster.until(() => batches.length === 11, 60_000);
-      expect(batches).toEqual([numbers(10), ...numbers(10).map((row) => [row])]);
+      await cluster.until(() => batches.length === calls.length, 60_000);
+      expect(sizes(batches)).toEqual(calls);
+      expect(sorted(batches.filter((rows) => rows.length === 1).flat())).toEqual(numbers(10));
       expect(lines).toEqual([]);
     }),
   );

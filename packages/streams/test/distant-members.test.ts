@@ -62,6 +62,19 @@ describe("prefetching", () => {
       }),
   );
 
+  it("returns to full speed if the round trip rises from 20 to 100 ms", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const { producer, calls } = await groupAt(cluster, [20], () => cluster.sleep(5), 8);
+      void producer.sendMany(numbers(25_000)).catch(() => {});
+      await cluster.sleep(1_500);
+      cluster.memory.change({ latencyMs: [50, 50] });
+      await cluster.sleep(10_000);
+      calls.fill(0);
+      await cluster.sleep(1_000);
+      expect(calls[0]).toBeGreaterThan(1_500); // of 1,600
+    }),
+  );
+
   it("notices a longer round trip although one of its handlers is occupied", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       let begun = 0;

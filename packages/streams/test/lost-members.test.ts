@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
+import { fatalItemPauseMs } from "../src/config.ts";
 import { defineStream } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -103,7 +104,7 @@ it.each([1, 3])(
       await cluster.sleep(6_000);
       expect(failing(state.hub)).toMatchObject([{ facts: { group, sequence: fatal } }]);
       state.isMended = true;
-      await cluster.within(10_000, state.producer.flush());
+      await cluster.within(fatalItemPauseMs, state.producer.flush());
       await cluster.until(() => failing(state.hub).length === 0, 5_100);
     }),
 );
@@ -138,4 +139,13 @@ it("a batch that blocks its worker until it is given up is repeated in smaller b
     await producer.sendMany(numbers(40), { until: "queued" });
     await cluster.within(300_000, producer.flush());
     expect(sizes.slice(0, 3)).toEqual([40, 40, 20]);
+  }));
+
+it("an item that keeps crashing the workers leaves them time for the items of other producers", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, Count, 1);
+    await cluster.until(() => state.done.length === 39, 60_000);
+    const other = (await cluster.node()).streams.produce(Count, { requiredGroups: [group] });
+    await other.sendMany(numbers(2_000).fill(fatal + 1), { until: "queued" });
+    await cluster.within(10_000, other.flush());
   }));

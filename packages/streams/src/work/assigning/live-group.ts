@@ -4,6 +4,7 @@ import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
 import {
   failuresBeforeProblem,
+  fatalItemPauseMs,
   groupReviewMs,
   lostKeysHoldMs,
   nearMemberMs,
@@ -267,6 +268,8 @@ export class LiveGroup implements MemberOwner {
       item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
       this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
+    } else if (reason === "lost" && seemsFatal(item) && !this.#isFinishing) {
+      this.#releaseAfter(fatalItemPauseMs, this.#holds, lane, "last");
     } else if (reason === "lost" && lane.key !== undefined && !this.#isFinishing) {
       // A crash looks the same as a lost connection, behind which the handler goes on. The member
       // may even begin any of its parcels until it notices.
@@ -350,6 +353,11 @@ export class LiveGroup implements MemberOwner {
       this.#problems.set(ItemsUnreadable, facts, text, { items: this.queue.unreadable });
     }
   }
+}
+
+/** True if members keep getting lost with the item, even though it has been set apart from the other suspects. */
+function seemsFatal({ losses, wasLostApart, isWithdrawn }: GroupItem): boolean {
+  return losses >= failuresBeforeProblem && wasLostApart && !isWithdrawn;
 }
 
 /**

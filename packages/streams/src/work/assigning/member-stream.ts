@@ -98,6 +98,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #isPaced = false;
   /** True while the member knows that items wait for its credit. */
   #isWaiting = false;
+  /** True if it was sent items since the last call of {@link tellDemand}. */
+  #hasJustSent = false;
   /** True once the member has said that none of its handlers runs or will start. */
   #hasStopped = false;
   /** The id of the first item that may not have left yet, because the link is full. */
@@ -187,10 +189,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** Tells the member if items have begun or ceased to wait for its credit alone. */
   tellDemand(): void {
+    const followsItems = this.#hasJustSent;
+    this.#hasJustSent = false;
     const isWaiting = !this.#hasCredit && this.#canSend && this.#owner.hasItemFor(this);
     if (isWaiting === this.#isWaiting) return;
     this.#isWaiting = isWaiting;
-    if (this.#assigned.size === 0) this.#repeatsSince = this.#clock.monotonic() - this.stalledMs;
+    // The link would count this message as progress, which is only right while it is delivering items.
+    if (!followsItems && this.stalledMs > 0)
+      this.#repeatsSince = this.#clock.monotonic() - this.stalledMs;
     this.#member.link.send({ kind: "demand", isWaiting });
   }
 
@@ -264,6 +270,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const isNew = highest > this.#highestTried && failures.includes(0);
     this.#repeatsSince = isNew ? undefined : this.#clock.monotonic() - this.stalledMs;
     this.#highestTried = highest;
+    this.#hasJustSent = true;
     link.send({
       kind: "assign",
       sequences,

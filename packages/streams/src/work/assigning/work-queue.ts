@@ -31,6 +31,8 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
   losses: number;
   /** A member takes the item only while it holds fewer suspects than this. Only a suspect has this limit. */
   suspectsMax: number | undefined;
+  /** True if a member was lost with it when that limit was already 1. */
+  wasLostApart: boolean;
   /** The members that could not read it. */
   unreadableFor: WeakSet<object> | undefined;
 }
@@ -160,6 +162,7 @@ export class WorkQueue {
       failures: 0,
       losses: 0,
       suspectsMax: undefined,
+      wasLostApart: false,
       unreadableFor: undefined,
       before: undefined,
       after: undefined,
@@ -236,6 +239,7 @@ export class WorkQueue {
   countLoss(items: readonly GroupItem[]): void {
     for (const item of items) {
       if (++item.losses < suspectLosses) continue;
+      item.wasLostApart = item.suspectsMax === 1;
       item.suspectsMax = Math.ceil(Math.min(items.length, item.suspectsMax ?? items.length) / 2);
     }
   }

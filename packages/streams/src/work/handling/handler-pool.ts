@@ -386,7 +386,7 @@ export class HandlerPool<Item> implements MemberListener {
     failedBatch.recordFailure(size);
     for (const { parcel, count } of parts) {
       if (parcel.settlements.isOver) continue; // a listener of the run's signal may have closed the node
-      if (retries === undefined) parcel.suspect(count, failedBatch);
+      if (retries === undefined) parcel.failWith(count, failedBatch);
       this.#queue.putBack(parcel);
     }
   }

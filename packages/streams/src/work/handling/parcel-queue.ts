@@ -66,8 +66,8 @@ export class ParcelQueue {
 
   /** Removes and returns the parcels that match. */
   removeWhere(matches: (parcel: Parcel) => boolean): Parcel[] {
-    const suspects = [...this.#failedBatches].map(({ parcels }) => parcels);
-    const lists = [...suspects, this.#begun, this.#fresh, this.#failedAlone];
+    const retried = [...this.#failedBatches].map(({ parcels }) => parcels);
+    const lists = [...retried, this.#begun, this.#fresh, this.#failedAlone];
     const removed = lists.flatMap((parcels) => parcels.removeWhere(matches));
     for (const failedBatch of this.#failedBatches)
       if (failedBatch.parcels.first === undefined) this.#failedBatches.delete(failedBatch);

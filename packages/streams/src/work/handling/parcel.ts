@@ -19,7 +19,7 @@ export class Parcel implements Linked<Parcel> {
   #at: number;
   readonly #end: number;
   /** The items before this index were in `#failedBatch`. */
-  #suspectEnd = 0;
+  #failedBatchEnd = 0;
   #failedBatch: FailedBatch<Parcel> | undefined;
   #failures: number;
   #isBegun = false;
@@ -52,13 +52,13 @@ export class Parcel implements Linked<Parcel> {
 
   /** The batch that has failed with the next item in it, if there is one. */
   get failedBatch(): FailedBatch<Parcel> | undefined {
-    return this.#at < this.#suspectEnd ? this.#failedBatch : undefined;
+    return this.#at < this.#failedBatchEnd ? this.#failedBatch : undefined;
   }
 
-  /** How many of the next items may be in one batch. The items behind a failed or suspect item are fresh. */
+  /** How many of the next items may be in one batch. The items behind those that have failed are fresh. */
   get alikeLength(): number {
     if (this.#failures > 0) return 1;
-    return this.#at < this.#suspectEnd ? this.#suspectEnd - this.#at : this.length;
+    return this.#at < this.#failedBatchEnd ? this.#failedBatchEnd - this.#at : this.length;
   }
 
   /** Returns the sequence of one of the items that are left. */
@@ -90,9 +90,9 @@ export class Parcel implements Linked<Parcel> {
   }
 
   /** Records that the next `count` items were in a batch that has failed. */
-  suspect(count: number, failedBatch: FailedBatch<Parcel>): void {
+  failWith(count: number, failedBatch: FailedBatch<Parcel>): void {
     this.#failedBatch = failedBatch;
-    this.#suspectEnd = this.#at + count;
+    this.#failedBatchEnd = this.#at + count;
   }
 
   /** Gives back all items that are left. */
