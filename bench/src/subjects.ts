@@ -326,6 +326,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "pipeline-64",
       "ordered-100",
       "ordered-1000",
+      "shared-sink",
+      "shared-pool",
     ],
     titles: {
       "typed-text-N-1to1": "Typed items of N bytes with four fields",
@@ -338,8 +340,10 @@ export const subjects: Readonly<Record<string, Subject>> = {
       "raw-N-1to16": "Raw items of N bytes, to 16 consumers",
       "pipeline-N": "Three stages with a concurrency of N",
       "ordered-N": "Three stages in one order, with batches of up to N items, beside JetStream",
+      "shared-sink": "Twenty producers feed one sink, whose batches take 100 ms",
+      "shared-pool": "Twelve producers share twelve workers, whose items take 100 ms on average",
     },
-    sides: { nats: "NATS", tls: "Bare TLS", libp2p: "Bare libp2p" },
+    sides: { nats: "NATS", jetstream: "NATS JetStream", tls: "Bare TLS", libp2p: "Bare libp2p" },
     packages: [nats, "@nats-io/jetstream", "msgpackr"],
   },
   discovery: {

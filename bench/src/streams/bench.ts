@@ -10,12 +10,13 @@ import { figuresOf } from "./figures.ts";
 import { measure, plans } from "./measure.ts";
 import { orderedCases } from "./ordered/bench.ts";
 import { pipelineCase } from "./pipeline.ts";
+import { sharedCases } from "./shared/bench.ts";
 import { type SideName, sideNames } from "./side.ts";
 
-const pipelineCases = [pipelineCase, ...orderedCases];
+const groupCases = [pipelineCase, ...orderedCases, ...sharedCases];
 
-/** The cases of one hop, and those of three stages. */
-export const streamCases: readonly { readonly name: string }[] = [...benchCases, ...pipelineCases];
+/** The cases of one hop, of three stages, and of many producers. */
+export const streamCases: readonly { readonly name: string }[] = [...benchCases, ...groupCases];
 
 /**
  * Measures the chosen cases. Returns `false` if one of them failed, and prints the reason to stderr.
@@ -26,10 +27,10 @@ export async function benchStreams(options: BenchOptions, onOutcome: OnOutcome):
   const chosen = selectNamed(streamCases, options.cases);
   const hops = benchCases.filter((one) => chosen.includes(one));
   const hopsPassed = hops.length === 0 || (await benchHops(hops, options, onOutcome));
-  const pipelines = pipelineCases.filter((one) => chosen.includes(one));
-  if (pipelines.length === 0) return hopsPassed;
-  const pipelinesPassed = await runCases(pipelines, { ...options, cases: [] }, onOutcome);
-  return hopsPassed && pipelinesPassed;
+  const others = groupCases.filter((one) => chosen.includes(one));
+  if (others.length === 0) return hopsPassed;
+  const othersPassed = await runCases(others, { ...options, cases: [] }, onOutcome);
+  return hopsPassed && othersPassed;
 }
 
 async function benchHops(
