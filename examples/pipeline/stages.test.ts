@@ -40,26 +40,48 @@ async function setUpBacklog() {
   return { cluster, source, payments, converter };
 }
 
-test("a crash of the converter loses no payment", async () => {
+test("a crash of one of three converters loses no payment", async () => {
   const cluster = await createTestCluster();
   onTestFinished(() => cluster.close());
-  const payments = startSource(await cluster.addNode());
   const converter = await cluster.addNode({ setup: startConverter });
+  await cluster.addNode({ setup: startConverter });
+  await cluster.addNode({ setup: startConverter });
   const ledger = await cluster.addNode();
   const booked = new Set<number>();
   startLedger(ledger, async (entries) => {
     await ledger.sleep(1_000); // the database is slow
     for (const { id } of entries) booked.add(id);
   });
-  const sent = Array.from({ length: 300 }, (_, id) => ({ id, account: "ann", dollarCents: 100 }));
-  await payments.sendMany(sent);
+  const payments = startSource(await cluster.addNode());
+  await payments.when.subscribed({ atLeast: 3 });
+  const accountOf = (id: number) => `account-${id % 6}`;
+  const sent = Array.from({ length: 1_200 }, (_, id) => id);
+  await payments.sendMany(sent.map((id) => ({ id, account: accountOf(id), dollarCents: 100 })));
 
   await cluster.advanceUntil(() => booked.size > 0);
   cluster.crash(converter);
   await cluster.restart(converter);
 
   await payments.flush();
-  expect([...booked]).toEqual(sent.map(({ id }) => id));
+  expect(Map.groupBy(booked, accountOf)).toEqual(Map.groupBy(sent, accountOf));
+});
+
+test("the entries of several converters share the ledger's batches", async () => {
+  const cluster = await createTestCluster();
+  onTestFinished(() => cluster.close());
+  for (let count = 0; count < 4; count++) await cluster.addNode({ setup: startConverter });
+  const ledger = await cluster.addNode();
+  let batches = 0;
+  startLedger(ledger, async () => {
+    batches++;
+    await ledger.sleep(1_000);
+  });
+  const payments = startSource(await cluster.addNode());
+  await cluster.advance(5_000);
+  await payments.sendMany(ids.map((id) => ({ ...paymentOf(id), account: `account-${id}` })));
+  await payments.flush();
+  // The first entries to arrive start a batch, and all others fit into the next.
+  expect(batches).toBeLessThanOrEqual(2);
 });
 
 test("a deploy of the converter neither loses nor repeats a payment", async () => {
