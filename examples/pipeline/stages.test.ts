@@ -58,7 +58,7 @@ test("a crash of one of three converters loses no payment", async () => {
   const sent = Array.from({ length: 1_200 }, (_, id) => id);
   await payments.sendMany(sent.map((id) => ({ id, account: accountOf(id), dollarCents: 100 })));
 
-  await cluster.advanceUntil(() => booked.size > 0);
+  await cluster.advance(500); // all converters now wait for the ledger
   cluster.crash(converter);
   await cluster.restart(converter);
 
