@@ -300,8 +300,8 @@ export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 export const failuresBeforeProblem = 5;
 
 /**
- * How long an item waits after it has taken down yet another member, in milliseconds. Its own producer puts it
- * behind the other keys, but only this pause gives a restarted member time for the items of other producers.
+ * The longest time for which an item waits after it has taken down yet another member, in milliseconds. Its own
+ * producer puts it behind the other keys, but only this pause gives a restarted member time for other producers.
  */
 export const fatalItemPauseMs = 60_000;
 

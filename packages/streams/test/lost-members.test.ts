@@ -149,3 +149,25 @@ it("an item that keeps crashing the workers leaves them time for the items of ot
     await other.sendMany(numbers(2_000).fill(fatal + 1), { until: "queued" });
     await cluster.within(10_000, other.flush());
   }));
+
+it("the items of other producers get away from an item that keeps crashing the workers", () =>
+  inCluster(async (cluster) => {
+    const hub = await cluster.node();
+    const done = new Set<number>();
+    for (const item of [fatal, 1, 2, 3]) {
+      const { streams } = await cluster.node();
+      await streams.produce(Count, { requiredGroups: [group] }).send(item, { until: "queued" });
+    }
+    const startWorker = async (): Promise<void> => {
+      const node = await cluster.node();
+      const handle = async (item: number) => {
+        await new Promise<void>((resolve) => node.clock.after(item === fatal ? 300 : 500, resolve));
+        if (item !== fatal) return done.add(item);
+        cluster.kill(node);
+        return hub.clock.after(1_000, () => void startWorker());
+      };
+      node.streams.work(Count, group, handle, { concurrency: 8 });
+    };
+    await startWorker();
+    await cluster.until(() => done.size === 3, 20_000 + fatalItemPauseMs);
+  }));

@@ -61,6 +61,20 @@ describe("producers with a backlog", () => {
     }),
   );
 
+  it("share a worker evenly although one is a second away", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const sources = await sourcesOf(cluster, 2);
+      const far = sources[1]?.node.peer;
+      const { calls, worker } = await sinkOf(cluster, 2, 20);
+      cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 500 : 1) });
+      await cluster.sleep(30_000); // pings measure the distance
+      for (const { send } of sources) await send(1_000);
+      await cluster.until(() => calls.length >= 1_000, 25_000);
+      expect(calls.filter(([from]) => from === 1).length).toBeGreaterThan(300);
+      expect(worker.totals.items).toBeLessThan(1_200);
+    }),
+  );
+
   it("are not held up by one that is frozen", () =>
     inCluster(async (cluster) => {
       const sources = await sourcesOf(cluster, 2);

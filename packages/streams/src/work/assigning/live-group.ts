@@ -269,7 +269,7 @@ export class LiveGroup implements MemberOwner {
       // At the front, a few items that fail slowly could keep all handlers busy forever.
       this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
     } else if (reason === "lost" && seemsFatal(item) && !this.#isFinishing) {
-      this.#releaseAfter(fatalItemPauseMs, this.#holds, lane, "last");
+      this.#pauseFatal(item);
     } else if (reason === "lost" && lane.key !== undefined && !this.#isFinishing) {
       // A crash looks the same as a lost connection, behind which the handler goes on. The member
       // may even begin any of its parcels until it notices.
@@ -277,12 +277,28 @@ export class LiveGroup implements MemberOwner {
     } else this.queue.release(lane, "first");
   }
 
+  /** Holds the key of an item that seems fatal, and then pauses the item. Only the pause ends if it is withdrawn. */
+  #pauseFatal(item: GroupItem): void {
+    const { lane } = item;
+    // The innocent items of other producers are paused by the same crash, and must not meet it again.
+    const pauseMs = this.#init.context.random.next() * (fatalItemPauseMs - lostKeysHoldMs);
+    this.#after(lostKeysHoldMs, this.#holds, lane, () =>
+      this.#releaseAfter(lane.first === item ? Math.ceil(pauseMs) : 0, this.#pauses, lane, "last"),
+    );
+  }
+
   #releaseAfter(ms: number, timers: Map<Lane, Timer>, lane: Lane, place: "first" | "last"): void {
+    this.#after(ms, timers, lane, () => {
+      this.queue.release(lane, place);
+      this.onProgress();
+    });
+  }
+
+  #after(ms: number, timers: Map<Lane, Timer>, lane: Lane, then: () => void): void {
     if (this.#isClosed) return;
     const timer = this.#init.context.clock.after(ms, () => {
       timers.delete(lane);
-      this.queue.release(lane, place);
-      this.onProgress();
+      then();
     });
     timers.set(lane, timer);
   }

@@ -44,12 +44,15 @@ export interface HandlerLoad {
  *    gets it first.
  * 2. The credit of a producer that does not use it in time is not counted, because that producer may be frozen.
  * 3. If a handler is idle and no producer waits, every producer has credit.
+ * 4. A member that says when it is busy takes back the credit of those that do not wait. If items gather for its
+ *    next batch, it takes back only the invitations while that batch has room, and leaves what was asked for.
  */
 export class CreditLedger<Account extends CreditAccount> {
   readonly #accounts = new Set<Account>();
   /** The producers that have items and too little credit. */
-  #line: Account[] = [];
-  readonly #inLine = new Set<Account>();
+  readonly #line = new Set<Account>();
+  /** The producers of which the member has items. */
+  readonly #holders = new Set<Account>();
   /** The producers whose credit is to be renewed as soon as there is room for everybody. */
   readonly #uninvited = new Set<Account>();
   /** The producers that have to be told their limit. */
@@ -59,11 +62,11 @@ export class CreditLedger<Account extends CreditAccount> {
   /** True if a producer has been invited since the member last said that it is busy. */
   #hasInvited = true;
 
-  /** The round trip to the farthest producer that waits or is about to get a report, in milliseconds. */
+  /** The round trip to the farthest producer that is not idle, in milliseconds. */
   get rttMs(): number {
     let rttMs = 0;
-    for (const account of this.#changed) rttMs = Math.max(rttMs, account.rttMs);
-    for (const account of this.#line) rttMs = Math.max(rttMs, account.rttMs);
+    for (const accounts of [this.#holders, this.#changed, this.#line])
+      for (const account of accounts) rttMs = Math.max(rttMs, account.rttMs);
     return rttMs;
   }
 
@@ -75,42 +78,40 @@ export class CreditLedger<Account extends CreditAccount> {
   }
 
   remove(account: Account): void {
-    this.setWaiting(account, false);
     this.#held -= account.held;
-    this.#accounts.delete(account);
-    this.#uninvited.delete(account);
-    this.#changed.delete(account);
+    for (const accounts of [
+      this.#accounts,
+      this.#line,
+      this.#holders,
+      this.#uninvited,
+      this.#changed,
+    ])
+      accounts.delete(account);
   }
 
   setWaiting(account: Account, isWaiting: boolean): void {
-    if (isWaiting === this.#inLine.has(account)) return;
-    if (isWaiting) {
-      this.#inLine.add(account);
-      this.#line.push(account);
-      this.#uninvited.delete(account);
-    } else {
-      this.#inLine.delete(account);
-      this.#line = this.#line.filter((other) => other !== account);
-      this.#uninvited.add(account);
-    }
+    (isWaiting ? this.#line : this.#uninvited).add(account);
+    (isWaiting ? this.#uninvited : this.#line).delete(account);
   }
 
   /** Records that items have arrived. */
   receive(account: Account, count: number, now: number): void {
     account.held += count;
     this.#held += count;
+    this.#holders.add(account);
     account.credit = Math.max(0, account.credit - count);
     account.servedAt = ++this.#turns;
     account.dueAtMs = now + refillMs(account.rttMs);
-    if (account.credit === 0 && !this.#inLine.has(account)) this.#uninvited.add(account);
+    if (account.credit === 0 && !this.#line.has(account)) this.#uninvited.add(account);
   }
 
   /** Records that items were finished or given back, or that there is other news for their producer. */
   settle(account: Account, count: number): void {
     account.held -= count;
     this.#held -= count;
+    if (account.held === 0) this.#holders.delete(account);
     this.#changed.add(account);
-    if (!this.#inLine.has(account)) this.#uninvited.add(account);
+    if (!this.#line.has(account)) this.#uninvited.add(account);
   }
 
   /** Makes a producer the next to be served, because its last turn has come to nothing. */
@@ -129,7 +130,7 @@ export class CreditLedger<Account extends CreditAccount> {
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
     const free = Math.max(room.items - occupied, load.idle);
     const isBusy = load.idle === 0 && occupied >= room.unaskedItems;
-    const waiting = this.#line.filter(({ credit, dueAtMs }) => credit === 0 || now < dueAtMs);
+    const waiting = [...this.#line].filter(({ credit, dueAtMs }) => credit === 0 || now < dueAtMs);
 
     if (waiting.length > 0) this.#serve(waiting, Math.max(room.items, load.idle), free, now);
     else if (!isBusy) this.#invite(room, load);
@@ -175,12 +176,12 @@ export class CreditLedger<Account extends CreditAccount> {
   }
 
   #takeCreditBack(room: Room, free: number): void {
-    // Those that have asked for a place in the next batch keep it, or they would ask again for every item.
+    // A sink is busy all the time, so its producers would otherwise have to ask for every item.
     if (room.gathers && free > 0 && !this.#hasInvited) return;
     this.#hasInvited = false;
     for (const account of this.#accounts) {
       if (account.credit === 0) continue;
-      const isInLine = this.#inLine.has(account);
+      const isInLine = this.#line.has(account);
       if (isInLine && room.items > 0) continue;
       this.#setCredit(account, 0);
       if (!isInLine) this.#uninvited.add(account);

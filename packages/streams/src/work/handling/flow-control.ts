@@ -99,9 +99,12 @@ export class FlowControl {
 
   #review(): void {
     const now = this.#clock.monotonic();
-    if (now >= this.#giveBackAtMs(this.#measure())) this.#giveBackWaiting(now);
+    let room = this.#measure();
+    if (now >= this.#giveBackAtMs(room)) {
+      this.#giveBackWaiting(room, now);
+      room = this.#measure();
+    }
 
-    const room = this.#measure();
     const load = this.#load();
     for (const producer of this.#ledger.share(room, load, now)) producer.report(room.parcelMax);
 
@@ -120,21 +123,18 @@ export class FlowControl {
 
   /**
    * When the waiting items go back, because another member may be idle. If they fit into the room, it is
-   * ordinary that they wait for the running batches to end.
+   * ordinary that they wait for those in front of them.
    */
   #giveBackAtMs(room: Room): number {
     const sinceMs = this.#queue.waitingSinceMs;
     if (sinceMs === undefined) return Number.POSITIVE_INFINITY;
     const fits = this.#ledger.occupied(this.#load()) <= room.items;
-    return fits ? this.#overdueAtMs(sinceMs) : sinceMs + prefetchWaitMs;
+    return sinceMs + prefetchWaitMs + (fits ? room.waitMs : 0);
   }
 
-  #overdueAtMs(waitingSinceMs: number): number {
-    return waitingSinceMs + prefetchWaitMs + (this.times.usualMs ?? 0);
-  }
-
-  #giveBackWaiting(now: number): void {
-    if (now >= this.#overdueAtMs(this.#queue.waitingSinceMs ?? now)) this.times.isOverdue = true;
+  #giveBackWaiting(room: Room, now: number): void {
+    const waitedMs = now - (this.#queue.waitingSinceMs ?? now);
+    if (waitedMs >= prefetchWaitMs + room.waitMs) this.times.markOverdue();
     for (const parcel of this.#queue.removeWaiting()) {
       parcel.giveBack("not-begun");
       this.#ledger.restoreTurn(parcel.settlements);

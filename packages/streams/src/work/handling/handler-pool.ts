@@ -245,12 +245,11 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Fills a batch from a queued parcel, and from the others that may share a batch with it. */
-  #takeBatch(first: Parcel, now: number): HandlerBatch<Item> {
-    const { failedBatch } = first;
+  #takeBatch({ failedBatch, failures }: Parcel, now: number): HandlerBatch<Item> {
     const sizeMax = failedBatch?.size ?? this.#settings.batchSize;
     const batch = new HandlerBatch(this.#definition, sizeMax, failedBatch);
     while (!batch.isFull) {
-      const parcel = this.#queue.takeLike(first);
+      const parcel = this.#queue.take(failedBatch, failures > 0);
       if (parcel === undefined) break;
       parcel.begin(now);
       this.#add(batch, parcel, parcel.alikeLength);

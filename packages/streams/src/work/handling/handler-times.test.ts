@@ -20,7 +20,7 @@ it("a handler that fails quickly does not count as quick", () => {
 
 it("the call that ends after the handlers were overdue replaces the average", () => {
   const times = after([2]);
-  times.isOverdue = true;
+  times.markOverdue();
   times.recordSuccess(5_000);
   expect(times).toMatchObject({ usualMs: 5_000, isOverdue: false });
 });

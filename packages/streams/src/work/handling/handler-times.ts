@@ -16,10 +16,19 @@ export class HandlerTimes {
   usualMs: number | undefined;
   /** The usual time until a call returns or awaits something, during which no other handler can run. */
   blockingMs = shortestMs;
-  /** True from the time at which the running calls took far longer than usual, until one of them has ended. */
-  isOverdue = false;
+  #isOverdue = false;
   #quickCalls = 0;
   #longestQuickMs = 0;
+
+  /** True from {@link markOverdue} until a call has ended. */
+  get isOverdue(): boolean {
+    return this.#isOverdue;
+  }
+
+  /** Records that the running calls take far longer than usual. The next call that ends replaces the usual time. */
+  markOverdue(): void {
+    this.#isOverdue = true;
+  }
 
   recordBlocking(ms: number): void {
     this.blockingMs += weight * (Math.max(ms, shortestMs) - this.blockingMs);
@@ -35,8 +44,8 @@ export class HandlerTimes {
   }
 
   #record(ms: number): void {
-    const earlierMs = this.isOverdue ? ms : (this.usualMs ?? ms);
-    this.isOverdue = false;
+    const earlierMs = this.#isOverdue ? ms : (this.usualMs ?? ms);
+    this.#isOverdue = false;
     this.usualMs = earlierMs + weight * (ms - earlierMs);
 
     // One call of five seconds would otherwise be felt for fifty calls of two milliseconds.

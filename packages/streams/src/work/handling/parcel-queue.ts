@@ -48,10 +48,10 @@ export class ParcelQueue {
     (failedBatch?.parcels ?? this.#begun).append(parcel);
   }
 
-  /** Removes and returns the next parcel that may share a batch with this one, which may be itself. */
-  takeLike({ failedBatch, failures }: Parcel): Parcel | undefined {
+  /** Removes and returns the next parcel of a failed batch, or else the next that has or has not failed alone. */
+  take(failedBatch: FailedBatch<Parcel> | undefined, hasFailedAlone: boolean): Parcel | undefined {
     if (failedBatch === undefined)
-      return failures > 0
+      return hasFailedAlone
         ? this.#failedAlone.shift()
         : (this.#begun.shift() ?? this.#fresh.shift());
     const parcel = failedBatch.parcels.shift();

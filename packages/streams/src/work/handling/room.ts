@@ -3,6 +3,9 @@ import type { HandlerTimes } from "./handler-times.ts";
 /** For how many milliseconds of work a member holds items, beyond those that cover its round trips. */
 const aheadMs = 50;
 
+/** The longest round trip that counts, in milliseconds. A producer whose event loop is blocked seems very far away. */
+const rttMaxMs = 1_000;
+
 /** The part of a batch that is not worth holding a whole batch for, which another member might begin sooner. */
 const negligibleBatches = 0.05;
 
@@ -17,6 +20,8 @@ export interface Room {
   readonly items: number;
   /** How many of those items may come unasked. It is only less than `items` if the member says when it is busy. */
   readonly unaskedItems: number;
+  /** How long the items that fit into the room may ordinarily wait for a handler, in milliseconds. */
+  readonly waitMs: number;
   /** The most items of one key that a producer may send at a time. */
   readonly parcelMax: number;
   /** True if the member takes unused credit back when it is busy, so that items go to idle members. */
@@ -37,13 +42,14 @@ export interface RoomFacts {
 
 /** The room of a member that is leaving, or whose handlers are overdue. */
 export function noRoom(batchSize: number): Room {
-  return { items: 0, unaskedItems: 0, parcelMax: batchSize, saysWhenBusy: true, gathers: false };
+  const parcelMax = batchSize;
+  return { items: 0, unaskedItems: 0, waitMs: 0, parcelMax, saysWhenBusy: true, gathers: false };
 }
 
 /** How long a member may have to wait for items after it has granted credit, in milliseconds. */
 export function refillMs(rttMs: number): number {
   // Pings show the shortest round trip, so a second one allows for jitter and for a busy producer.
-  return 2 * rttMs + aheadMs;
+  return 2 * Math.min(rttMs, rttMaxMs) + aheadMs;
 }
 
 /**
@@ -67,6 +73,7 @@ export function measureRoom({ concurrency, batchSize, times, producers, rttMs }:
     items,
     // Rounded down, so that no item waits behind a slow handler while another member may be idle.
     unaskedItems: saysWhenBusy ? (concurrency + Math.floor(aheadOfAll)) * batchSize : items,
+    waitMs: (times.usualMs ?? 0) + refillMs(rttMs),
     parcelMax: (1 + wholeBatches(aheadOfOneHandler)) * batchSize,
     saysWhenBusy,
     gathers,
