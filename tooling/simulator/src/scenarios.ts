@@ -34,6 +34,7 @@ import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
+import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
 import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
@@ -107,6 +108,8 @@ const solitary: readonly Workload[] = [
   lifetimes,
   // It needs no data nodes, and some of its seeds last for 15 minutes.
   pipelines,
+  // It needs no data nodes, and some of its seeds must be free of faults.
+  consumerGroups,
   // Its host refuses peers, and its seeds last for ten minutes.
   rules,
 ];

@@ -1,11 +1,15 @@
-import { describe, inject, it } from "vitest";
-import { inCluster } from "../cluster.ts";
-import { groupStory } from "./group-story.ts";
+/** @module-tag slow */
 
-describe("a group acknowledges every item, while members come, go and fail", () => {
-  it.each([158, 10, 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12].slice(0, inject("casesMax")))(
-    "seed %i",
-    { tags: "slow" },
-    (seed) => inCluster((cluster) => groupStory(cluster, seed), { seed, latencyMs: [1, 30] }),
-  );
-});
+import { simulate } from "@mosaik/simulator";
+import { expect, it } from "vitest";
+import { consumerGroups } from "./group-story.ts";
+
+// More seeds: pnpm sim consumer-groups --seeds 200
+it.each([1, 2, 3, 4])(
+  "a group handles every item in order, gives each producer its turn and leaves no worker idle (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([consumerGroups], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    expect(counts["judgedWaits"]).toBeGreaterThan(10);
+  },
+);

@@ -1,151 +1,191 @@
-import { expect } from "vitest";
-import { defineStream, type ItemRun, type Producer } from "../../src/index.ts";
-import type { Cluster, Node } from "../cluster.ts";
+import { sleep } from "@mosaik/primitives/internal";
+import type {
+  Dice,
+  Machine,
+  Process,
+  Program,
+  Simulation,
+  Workload,
+  WorkloadRun,
+} from "@mosaik/simulator";
+import { type BatchRun, defineStream, type Producer, type StreamDefinition } from "@mosaik/streams";
+import { type Account, GroupLedger } from "./group-ledger.ts";
+import { type GroupPlan, groupPlanOf, type Load, type WorkerPlan } from "./group-plan.ts";
+import { JudgedWorker } from "./judged-worker.ts";
+import { groupBugs } from "./planted-bugs.ts";
+import { type KeyedItem, ProgressModel } from "./progress-model.ts";
 
-/** An item of a producer, with its number there. */
-interface Order {
-  readonly producer: number;
-  readonly number: number;
-  readonly customer: number;
+/** Long enough for the held keys of a lost worker to pass on, and for a producer to starve. */
+const stormMs = 30_000;
+const group = "workers";
+
+/** Up to a dozen producers share the workers of one consumer group, while both come, go and fail. */
+export const consumerGroups: Workload<GroupPlan> = {
+  name: "consumer-groups",
+  plan: groupPlanOf,
+  conditions: ({ faults, regions, latencyMsMax }) => ({
+    dataNodes: 0,
+    faults,
+    faultEveryMs: 4_000,
+    stormMs,
+    regions,
+    latencyMsMax,
+  }),
+  plantedBugs: groupBugs,
+  create: (sim, plan, dice) => new GroupStory(sim, plan, dice),
+};
+
+/** One run of a producer. */
+interface Feed {
+  readonly producer: Producer<KeyedItem>;
+  readonly account: Account;
 }
 
-const customers = 12;
-const Orders = defineStream<Order>("orders");
-const OrdersByCustomer = defineStream<Order>("orders by customer", {
-  partitionBy: ({ customer }) => customer,
-});
+class GroupStory implements WorkloadRun {
+  readonly #sim: Simulation;
+  readonly #plan: GroupPlan;
+  readonly #dice: Dice;
+  readonly #stream: StreamDefinition<KeyedItem>;
+  readonly #ledger: GroupLedger;
+  readonly #progress: ProgressModel;
+  readonly #producerMachines: readonly Machine[];
+  readonly #feeds = new Map<Machine, Feed>();
+  /** How many more workers each fatal item crashes, by its id. */
+  readonly #crashesLeft = new Map<number, number>();
+  #isOver = false;
 
-/** A record of the items that the members of a group worked on. */
-class Ledger {
-  /** How often each item was handled to its end. */
-  readonly acknowledged = new Map<string, number>();
-  /** What happened out of order. */
-  readonly disorder: string[] = [];
-  /** The numbers of each customer's items that are not done, in order. */
-  readonly #unfinished = new Map<string, number[]>();
-  readonly #running = new Map<string, number>();
-  overlaps = 0;
-
-  send({ producer, number, customer }: Order): void {
-    const key = `${producer}/${customer}`;
-    this.#unfinished.set(key, [...(this.#unfinished.get(key) ?? []), number]);
-  }
-
-  begin({ producer, number, customer }: Order): Disposable {
-    const key = `${producer}/${customer}`;
-    const [oldest = Infinity] = this.#unfinished.get(key) ?? [];
-    if (oldest < number) this.disorder.push(`${key}: ${number} began before ${oldest} was done`);
-    if (this.#running.get(key)) this.overlaps++;
-    const count = (by: number) => this.#running.set(key, (this.#running.get(key) ?? 0) + by);
-    count(1);
-    return { [Symbol.dispose]: () => void count(-1) };
-  }
-
-  acknowledge({ producer, number, customer }: Order): void {
-    const [key, item] = [`${producer}/${customer}`, `${producer}/${number}`];
-    const unfinished = this.#unfinished.get(key) ?? [];
-    this.#unfinished.set(
-      key,
-      unfinished.filter((each) => each !== number),
-    );
-    this.acknowledged.set(item, (this.acknowledged.get(item) ?? 0) + 1);
-  }
-}
-
-/** A member whose handler sometimes throws or hangs for a while, and that may die meanwhile. */
-class Worker {
-  readonly node: Node;
-  isGone = false;
-  readonly #close: () => Promise<void>;
-
-  constructor(cluster: Cluster, node: Node, ledger: Ledger, stream: typeof Orders, itemMs: number) {
-    this.node = node;
-    const random = cluster.world.random(`worker ${node.peer}`);
-    const handle = async (order: Order, { attempt }: ItemRun): Promise<void> => {
-      if (this.isGone) return new Promise(() => {});
-      const running = ledger.begin(order);
-      await cluster.sleep(random.next() < 0.005 ? 10_000 : itemMs);
-      running[Symbol.dispose]();
-      if (this.isGone) return new Promise(() => {});
-      if ((order.number % 97 === 13 && attempt <= 3) || random.next() < 0.05)
-        throw new Error("no luck");
-      ledger.acknowledge(order);
-    };
-    const worker = node.streams.work(stream, "workers", handle, {
-      concurrency: 1 + Math.floor(random.next() * 6),
+  constructor(sim: Simulation, plan: GroupPlan, dice: Dice) {
+    this.#sim = sim;
+    this.#plan = plan;
+    this.#dice = dice;
+    const options = plan.isPartitioned ? { partitionBy: ({ key }: KeyedItem) => key } : {};
+    this.#stream = defineStream<KeyedItem>("orders", options);
+    this.#ledger = new GroupLedger(sim, plan);
+    this.#progress = new ProgressModel(sim, group, plan.isPartitioned);
+    for (const [number, worker] of plan.workers.entries()) {
+      const program = (process: Process) => void this.#work(process, worker);
+      sim.addMachine({ name: `worker ${number}`, program });
+    }
+    this.#producerMachines = plan.producers.map((load, number) => {
+      const program = (process: Process) => this.#produce(process, load);
+      return sim.addMachine({ name: `producer ${number}`, program });
     });
-    this.#close = () => worker.close();
+    for (let count = 0; count < plan.fatalItems; count++)
+      this.#crashesLeft.set(dice.between(0, 100), 3);
   }
 
-  /** Dies in the middle of its work. */
-  kill(cluster: Cluster): void {
-    this.isGone = true;
-    cluster.kill(this.node);
+  async start(): Promise<void> {
+    await Promise.all(this.#sim.machines.map((machine) => machine.start()));
   }
 
-  leave(): Promise<void> {
-    return this.#close();
-  }
-}
-
-/**
- * Members of a group join, leave, crash and are cut off, while two producers send orders. Afterwards every
- * order was acknowledged: once, unless something failed. The orders of each customer began in order.
- */
-export async function groupStory(cluster: Cluster, seed: number): Promise<void> {
-  const random = cluster.world.random("story");
-  const isPartitioned = seed % 2 === 0;
-  const hasFailures = seed % 3 !== 0;
-  const stream = isPartitioned ? OrdersByCustomer : Orders;
-  const ledger = new Ledger();
-  const hubs = [await cluster.node(), await cluster.node()];
-  const producers = hubs.map(({ streams }) => streams.produce(stream));
-  const sent = producers.map(() => 0);
-  const workers: Worker[] = [];
-  const join = async () => {
-    const itemMs = 1 + Math.floor(random.next() ** 4 * 200);
-    workers.push(new Worker(cluster, await cluster.node(), ledger, stream, itemMs));
-  };
-  for (let count = 0; count < 3; count++) await join();
-
-  const talk = async (producer: Producer<Order>, index: number) => {
-    for (let round = 0; round < 150; round++) {
-      for (let burst = Math.floor(random.next() * 12); burst > 0; burst--) {
-        const number = sent[index] ?? 0;
-        const customer = Math.floor(random.next() * customers);
-        if (producer.trySend({ producer: index, number, customer }) !== "sent") break;
-        ledger.send({ producer: index, number, customer });
-        sent[index] = number + 1;
-      }
-      await cluster.sleep(random.next() * 200);
+  async act(): Promise<void> {
+    const [sim, dice, { producerFaults }] = [this.#sim, this.#dice, this.#plan];
+    while (sim.isStormy) {
+      await sim.sleep(dice.between(1, 4_000));
+      const victim = dice.pick(this.#producerMachines);
+      if (sim.isStormy && producerFaults.length > 0)
+        void sim.inflict(dice.pick(producerFaults), { victim });
     }
-  };
-  const trouble = async () => {
-    for (let round = 0; round < 10; round++) {
-      await cluster.sleep(random.next() * 2_000);
-      const alive = workers.filter(({ isGone }) => !isGone);
-      const one = alive[Math.floor(random.next() * alive.length)];
-      const event = random.next();
-      if (event < 0.4 || alive.length < 2 || one === undefined) await join();
-      else if (event < 0.6 || !hasFailures) await one.leave();
-      else if (event < 0.8) one.kill(cluster);
-      else {
-        const cut = cluster.memory.partition(
-          [one.node.peer],
-          hubs.map(({ peer }) => peer),
-        );
-        await cluster.sleep(random.next() * 30_000);
-        cut[Symbol.dispose]();
-      }
+    this.#isOver = true;
+  }
+
+  async settle(): Promise<void> {
+    const [sim, ledger, feeds] = [this.#sim, this.#ledger, [...this.#feeds.values()]];
+    await sim.expect("the group has handled every item", () => ledger.isSettled);
+    await sim.expect("every producer has all workers", () =>
+      feeds.every(({ producer }) => producer.consumers.length === this.#plan.workers.length),
+    );
+    // Credit that the storm has lost would show now, when nothing else wakes anybody up.
+    for (const feed of feeds) this.#send(feed);
+    await sim.expect("the group has handled the last items", () => ledger.isSettled);
+  }
+
+  check(): string[] {
+    return [];
+  }
+
+  #produce(process: Process, load: Load): Program {
+    const options = this.#plan.isRequired ? { requiredGroups: [group] } : {};
+    const producer = process.node.streams.produce(this.#stream, options);
+    const account = this.#ledger.open(process);
+    this.#feeds.set(process.machine, { producer, account });
+    this.#progress.addProducer(process, producer);
+    void this.#feed({ producer, account }, load);
+    return {
+      logged: (message) => {
+        account.mayLose ||= process.isClosing && message.startsWith("data loss");
+      },
+      ended: (isCrash) => {
+        account.mayLose ||= isCrash;
+      },
+    };
+  }
+
+  async #feed(feed: Feed, { burstMax, pauseMsMax, unfinishedMax }: Load): Promise<void> {
+    const { process, unfinished } = feed.account;
+    while (!this.#isOver && !process.isClosing) {
+      if (unfinished.size < unfinishedMax)
+        for (let left = process.dice.between(1, burstMax); left > 0; left--) this.#send(feed);
+      await sleep(process.clock, process.dice.between(1, pauseMsMax));
     }
-  };
-  await Promise.all([...producers.map(talk), trouble()]);
-  await join();
-  const total = sent.reduce((sum, count) => sum + count, 0);
-  await cluster.until(() => ledger.acknowledged.size === total, 120_000);
-  expect(total).toBeGreaterThan(300);
-  const again = [...ledger.acknowledged.values()].filter((times) => times > 1).length;
-  if (!hasFailures) expect(again).toBe(0);
-  if (isPartitioned) expect(ledger.disorder).toEqual([]);
-  if (isPartitioned && !hasFailures) expect(ledger.overlaps).toBe(0);
+  }
+
+  #send({ producer, account }: Feed): void {
+    const key = account.process.dice.between(1, this.#plan.keys);
+    const item = { id: this.#ledger.nextId, key };
+    if (producer.trySend(item) !== "sent") return;
+    this.#ledger.sent(account, item);
+    this.#progress.queued(producer.position.incarnation, item);
+  }
+
+  async #work(process: Process, plan: WorkerPlan): Promise<void> {
+    const { clock, dice } = process;
+    while (!process.isClosing) {
+      const worker = new JudgedWorker(this.#sim, process, {
+        stream: this.#stream,
+        group,
+        size: plan.size,
+        concurrency: plan.concurrency,
+        progress: this.#progress,
+        handle: (items, run) => this.#handle(process, plan, items, run),
+      });
+      await sleep(clock, dice.between(1, 12_000));
+      if (!plan.isRestless || this.#isOver) return;
+      await worker.close();
+      await sleep(clock, dice.pick([0, 50, 2_000]));
+    }
+  }
+
+  /** The handler ignores its signal. After the storm it is quick, so that the backlogs end. */
+  async #handle(
+    { machine, clock, dice }: Process,
+    { callMs }: WorkerPlan,
+    items: readonly KeyedItem[],
+    { attempt }: BatchRun,
+  ): Promise<void> {
+    const { hostility, stalls, acceptedSizeMax } = this.#plan;
+    const misbehaves = (): boolean => !this.#isOver && dice.chance(hostility);
+    using _call = this.#ledger.began(items);
+    this.#sim.trace(`${machine.name} begins ${this.#ledger.describe(items)}`);
+    await sleep(clock, this.#isOver ? Math.min(callMs, 10) : callMs);
+    if (items.some((item) => this.#crashes(item))) {
+      void this.#sim.inflict("kill", { victim: machine, ms: dice.between(1, 2_000) });
+      await new Promise(() => {});
+    }
+    if (misbehaves()) await sleep(clock, dice.pick([300, 300, 1_500, 10_000]));
+    if (!this.#isOver && dice.chance(stalls)) await sleep(clock, 1_500);
+    if (items.length > acceptedSizeMax) throw new Error("the batch is too large");
+    machine.throwIfFailing();
+    const isBad = ({ id }: KeyedItem): boolean => id % 97 === 13 && attempt <= 3;
+    if (misbehaves() || (hostility > 0 && items.some(isBad))) throw new Error("no luck");
+    this.#ledger.handled(items);
+  }
+
+  #crashes({ id }: KeyedItem): boolean {
+    const left = this.#crashesLeft.get(id) ?? 0;
+    if (left === 0 || this.#isOver) return false;
+    this.#crashesLeft.set(id, left - 1);
+    this.#sim.count("crashesByItems");
+    return true;
+  }
 }

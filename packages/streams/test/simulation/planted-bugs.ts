@@ -1,4 +1,5 @@
 import type { PlantedBug } from "@mosaik/simulator";
+import type { GroupPlan } from "./group-plan.ts";
 import { ample, type Plan } from "./plan.ts";
 
 /** Bugs that the model must find. */
@@ -26,3 +27,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 18,
   },
 ];
+
+/** Bugs that the models of consumer groups must find. */
+export const groupBugs: readonly PlantedBug<GroupPlan>[] = [];

@@ -4,13 +4,11 @@ import type { Process, Program, Simulation } from "@mosaik/simulator";
 import {
   type BatchRun,
   defineStream,
-  type ItemRun,
   type Producer,
   type StreamDefinition,
   type StreamGap,
-  type StreamWorker,
 } from "@mosaik/streams";
-import { BatchModel } from "./batch-model.ts";
+import { JudgedWorker } from "../../simulation/judged-worker.ts";
 import { type Copy, type Item, namesOf, type PipelineModel } from "./model.ts";
 import type { Bystander, Plan, Stage } from "./plan.ts";
 
@@ -36,61 +34,51 @@ export class App implements Program {
   }
 
   produce(stream: number): Producer<Copy> {
-    return this.#process.node.streams.produce(this.#stream(stream), {
-      requiredGroups: this.#model.requiredGroupsOf(stream),
+    const requiredGroups = this.#model.requiredGroupsOf(stream);
+    const producer = this.#process.node.streams.produce(this.#stream(stream), {
+      requiredGroups,
       lag: { ...this.#plan.lags[stream] },
     });
+    for (const group of requiredGroups)
+      this.#model.progressOf(group).addProducer(this.#process, producer);
+    return producer;
   }
 
   work({ group, input, output, concurrency, sizes }: Stage): void {
     const [process, model] = [this.#process, this.#model];
     const passOn = output === undefined ? undefined : this.#senderTo(output);
-    const size = process.dice.pick(sizes);
-    const batches = new BatchModel(this.#sim, process, {
-      group,
-      size: size === "single" ? 1 : size,
-      concurrency,
-      isPartitioned: this.#plan.isPartitioned,
-    });
-    const handleBatch = async (items: Copy[], run: BatchRun): Promise<void> => {
-      if (!process.isAlive) return;
-      const copies = items.splice(0); // the array belongs to the handler
+    const handle = async (copies: readonly Copy[], run: BatchRun): Promise<void> => {
       this.#trace(`${group} begins ${namesOf(copies)}`);
       model.arrived(group, copies, run, process);
-      const subscription = worker.producers.find(({ peer }) => peer === run.producer);
-      batches.began(copies, run, subscription?.uptimeMs ?? 0);
       try {
         const takesMs = Math.max(...copies.map((copy) => copy.takesMs ?? 0));
         if (takesMs > 0) await sleep(process.clock, takesMs);
-        await this.#useDatabase(copies.length);
+        await this.#useDatabase(copies);
         await passOn?.(copies, run.signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
         if (process.isAlive) for (const copy of copies) model.handled(group, copy);
-        batches.succeeded(run);
       } catch (error) {
         this.#trace(`${group} throws on ${namesOf(copies)}: ${error}`);
         const isShutdown = process.isClosing && isMosaikError(error, "CLOSED");
         const alone = onlyOf(copies);
         if (!isShutdown && alone !== undefined) model.failed(group, alone);
-        batches.failed(copies, run);
         throw error;
-      } finally {
-        batches.ended(run);
       }
     };
-    const handleItem = (copy: Copy, run: ItemRun): Promise<void> =>
-      handleBatch([copy], { ...run, signal: run.signal, sequences: [run.sequence] });
     const onGap = ({ count }: StreamGap): void => {
-      // A worker cannot know what a restarted producer still had. The source never restarts.
-      if (count === undefined && input > 0) this.#sim.count("gapsOfUnknownSize");
+      // A worker cannot know what a restarted producer still had. A sole source never restarts.
+      if (count === undefined && (input > 0 || this.#plan.sources > 1)) this.#sim.count("gapsOfUnknownSize");
       else this.#reportsLoss(`${group} has a gap of ${count} items`);
     };
-    const { streams } = process.node;
-    const stream = this.#stream(input);
-    const worker: StreamWorker =
-      size === "single"
-        ? streams.work(stream, group, handleItem, { concurrency, onGap })
-        : streams.workBatches(stream, group, handleBatch, { size, concurrency, onGap });
+    new JudgedWorker(this.#sim, process, {
+      stream: this.#stream(input),
+      group,
+      size: process.dice.pick(sizes),
+      concurrency,
+      progress: model.progressOf(group),
+      handle,
+      onGap,
+    });
   }
 
   async watch({ kind, input, msPerItem }: Bystander): Promise<void> {
@@ -98,6 +86,15 @@ export class App implements Program {
     const read = (): Promise<void> => sleep(clock, msPerItem);
     if (kind === "group") node.streams.work(this.#stream(input), "bystanders", read);
     else for await (const _ of node.streams.consume(this.#stream(input))) await read();
+  }
+
+  /** Makes a call that sends copies. They count for the models of progress if no backpressure delays them. */
+  queue(producer: Producer<Copy>, copies: readonly Copy[], send: () => Promise<void>): Promise<void> {
+    const { incarnation, sequence } = producer.position;
+    const sending = send();
+    for (const copy of copies.slice(0, producer.position.sequence - sequence))
+      for (const progress of this.#model.progressFor(copy)) progress.queued(incarnation, copy);
+    return sending;
   }
 
   /** Sends until "handled", and sometimes gives up early. */
@@ -112,11 +109,17 @@ export class App implements Program {
     const signal = outer ? AbortSignal.any([outer, timeout.signal]) : timeout.signal;
     try {
       const alone = onlyOf(copies);
-      if (alone === undefined) await producer.sendMany(copies, { until: "handled", signal });
-      else await producer.send(alone, { until: "handled", signal });
+      const options = { until: "handled", signal } as const;
+      await this.queue(producer, copies, () =>
+        alone === undefined ? producer.sendMany(copies, options) : producer.send(alone, options),
+      );
       if (this.#process.isAlive) for (const copy of copies) this.#model.resolved(copy);
     } catch (error) {
-      for (const copy of copies) this.#model.rejected(copy);
+      for (const copy of copies) {
+        this.#model.rejected(copy);
+        for (const progress of this.#model.progressFor(copy))
+          progress.withdrawn(producer.position.incarnation, copy);
+      }
       const isShutdown = this.#process.isClosing && isMosaikError(error, "CLOSED");
       if (this.#process.isAlive && !isShutdown && error !== signal.reason)
         this.#sim.violation(`the send of ${namesOf(copies)} has failed: ${error}`);
@@ -154,12 +157,18 @@ export class App implements Program {
     };
   }
 
-  /** Takes some time, during which the handler ignores its signal, and may throw. */
-  async #useDatabase(rows: number): Promise<void> {
+  /** Takes some time, during which the handler ignores its signal, and may throw or crash. */
+  async #useDatabase(copies: readonly Copy[]): Promise<void> {
     const { clock, dice, machine } = this.#process;
     if (this.#misbehaves()) await sleep(clock, dice.pick([200, 200, 1_000, 6_000]));
     else if (dice.chance(0.5)) await sleep(clock, dice.between(1, 30));
-    if (rows > 1 && this.#sim.isStormy && dice.chance(this.#plan.batchFailures)) {
+    if (copies.some((copy) => this.#model.crashes(copy))) {
+      await sleep(clock, 1);
+      void this.#sim.inflict("kill", { victim: machine, ms: dice.between(1, 2_000) });
+      await new Promise(() => {});
+    }
+    if (copies.length > this.#plan.acceptedSizeMax) throw new Error("the batch is too large");
+    if (copies.length > 1 && this.#sim.isStormy && dice.chance(this.#plan.batchFailures)) {
       await sleep(clock, dice.pick([0, 1_500, 3_000]));
       throw new Error("the batch fails as a whole");
     }

@@ -1,99 +1,188 @@
 import type { Process, Simulation } from "@mosaik/simulator";
-import type { BatchRun } from "@mosaik/streams";
-import { type Copy, nameOf } from "./model.ts";
+import type { BatchRun, StreamWorker } from "@mosaik/streams";
+import type { KeyedItem } from "../../simulation/progress-model.ts";
 
 /** No circuit opens before this many failures. */
 const circuitFailures = 16;
 /** For how long a recall may still arrive after a success. A link that is silent for longer is closed. */
 const recallMsMax = 10_000;
 
+/** An item in one call of the handler. */
+interface Entry {
+  readonly id: number;
+  /** Names the items that must be handled in order with this one. */
+  readonly lane: string;
+  readonly origin: BatchRun["origins"][number];
+  /** When the call began, in milliseconds of the worker's monotonic clock. */
+  readonly atMs: number;
+}
+
+/** The retries of one failed batch. */
+interface Retries {
+  /** How many items the next may have: 1 after a failure, and after a success twice as many as that had. */
+  size: number;
+  /** Half of the smallest batch that has failed. */
+  sizeMax: number;
+}
+
+/** An item of a failed batch, which is still to be tried again. */
+interface Suspect extends Entry {
+  readonly retries: Retries;
+  /** The size of the last batch in which it has failed. */
+  readonly failedSize: number;
+}
+
 /** Judges how one worker composes its batches. A worker without batches has a `size` of 1. */
 export class BatchModel {
   readonly #sim: Simulation;
   readonly #process: Process;
+  readonly #worker: StreamWorker;
   readonly #limits: BatchLimits;
-  readonly #running = new Map<BatchRun, readonly Copy[]>();
-  /** The copies that are still to be tried alone, and when their batch failed, by their ids. */
-  readonly #suspects = new Map<number, { readonly lane: string; readonly sinceMs: number }>();
+  readonly #running = new Map<BatchRun, readonly Entry[]>();
+  /** By the ids of their items. */
+  readonly #suspects = new Map<number, Suspect>();
+  /** The aborted batches whose calls have ended, until the handler is called again. */
+  #aborted: (readonly Entry[])[] = [];
 
   /** How many items of each run of a producer have failed alone at their first attempt, since its last success. */
   readonly #firstFailures = new Map<string, number>();
   /** When a success last ended enough failures to open the circuit, for each run of a producer. */
   readonly #recoveredAtMs = new Map<string, number>();
 
-  constructor(sim: Simulation, process: Process, limits: BatchLimits) {
+  constructor(sim: Simulation, process: Process, worker: StreamWorker, limits: BatchLimits) {
     this.#sim = sim;
     this.#process = process;
+    this.#worker = worker;
     this.#limits = limits;
   }
 
-  /** `uptimeMs` is the age of the subscription that the batch has come from. */
-  began(copies: readonly Copy[], run: BatchRun, uptimeMs: number): void {
-    const { size, concurrency } = this.#limits;
-    if (copies.length < 1 || copies.length > size || run.sequences.length !== copies.length)
-      this.#violation(`gets ${copies.length} items with ${run.sequences.length} sequences`);
+  began(items: readonly KeyedItem[], run: BatchRun): void {
+    const { size, concurrency, isPartitioned } = this.#limits;
+    if (items.length < 1 || items.length > size || run.origins.length !== items.length)
+      this.#violation(`gets ${items.length} items with ${run.origins.length} origins`);
     if (this.#running.size >= concurrency) this.#violation("runs too many batches");
-    if (copies.length > 1) this.#sim.count("batches");
-    const busyLanes = [...this.#running].flatMap(([other, its]) =>
-      other.signal.aborted ? [] : its.map((copy) => this.#laneOf(copy, other)),
-    );
-    for (const copy of copies) {
-      if (busyLanes.includes(this.#laneOf(copy, run)))
-        this.#violation(`gets ${nameOf(copy)} while its key is in a running batch`);
-      const suspect = this.#suspects.get(copy.id);
-      this.#suspects.delete(copy.id);
-      // A new subscription knows nothing of the batches of the previous one.
-      const isSuspect =
-        suspect !== undefined && this.#process.clock.monotonic() - suspect.sinceMs < uptimeMs;
-      if (isSuspect && copies.length > 1 && !this.#mayBeRecalled(run, suspect.sinceMs))
-        this.#violation(`has not tried ${nameOf(copy)} alone after its batch failed`);
+    const atMs = this.#process.clock.monotonic();
+    const entries = items.flatMap(({ id, key }, at) => {
+      const origin = run.origins[at];
+      const lane = `${origin?.incarnation} ${isPartitioned ? key : id}`;
+      return origin === undefined ? [] : [{ id, lane, origin, atMs }];
+    });
+    if (items.length > 1) this.#sim.count("batches");
+    if (new Set(run.origins.map(({ producer }) => producer)).size > 1)
+      this.#sim.count("mixedBatches");
+    this.#checkLanes(entries);
+    if (!this.#continuesAborted(entries)) this.#checkRetry(entries);
+    this.#running.set(run, entries);
+  }
+
+  ended(run: BatchRun, outcome: "handled" | "failed"): void {
+    const entries = this.#running.get(run) ?? [];
+    this.#running.delete(run);
+    if (run.signal.aborted) this.#aborted.push(entries);
+    else if (outcome === "handled") this.#succeeded(entries);
+    else this.#failed(entries, run.attempt);
+  }
+
+  #checkLanes(entries: readonly Entry[]): void {
+    const running = [...this.#running.values()].flat().filter((entry) => this.#isHeld(entry));
+    const busyLanes = new Set(running.map(({ lane }) => lane));
+    for (const { id, lane } of entries)
+      if (busyLanes.has(lane)) this.#violation(`gets item ${id} while its key is in a running batch`);
+  }
+
+  /** True if an aborted batch has items left. The next call must have exactly those. */
+  #continuesAborted(entries: readonly Entry[]): boolean {
+    const rests = this.#aborted.map((batch) => batch.filter((entry) => this.#isHeld(entry)));
+    this.#aborted = rests.filter((rest) => rest.length > 0);
+    if (this.#aborted.length === 0) return false;
+    const at = this.#aborted.findIndex((rest) => idsOf(rest) === idsOf(entries));
+    const left = this.#aborted.map(idsOf).join(" or ");
+    if (at < 0) this.#violation(`gets ${idsOf(entries)}, but an aborted batch has left ${left}`);
+    this.#aborted.splice(at, 1);
+    this.#sim.count("continuedBatches");
+    return true;
+  }
+
+  #checkRetry(entries: readonly Entry[]): void {
+    const what = `gets ${idsOf(entries)} after a failed batch`;
+    const suspects = entries.flatMap((entry) => this.#suspectOf(entry) ?? []);
+    if (suspects.length > 1) this.#sim.count("retriedBatches");
+    for (const { retries, failedSize } of suspects) {
+      if (entries.some((entry) => !this.#mayShare(entry, retries)))
+        this.#violation(`${what}, together with items that were not in it`);
+      else if (entries.length > failedSize / 2)
+        this.#violation(`${what}, which is more than half of its ${failedSize} items`);
+      else if (entries.length > retries.size)
+        this.#violation(`${what}, although a batch of ${retries.size} is next`);
     }
-    this.#running.set(run, copies);
+    // With several handlers, the other items may be behind a key that is being handled.
+    const retries = suspects[0]?.retries;
+    if (retries === undefined || this.#limits.concurrency > 1) return;
+    const left = [...this.#suspects.values()].filter((one) => this.#suspectOf(one)?.retries === retries);
+    const sizeMin = Math.min(retries.size, retries.sizeMax, left.length);
+    if (entries.length < sizeMin) this.#violation(`${what}, although it could try ${sizeMin}`);
   }
 
-  failed(copies: readonly Copy[], run: BatchRun): void {
-    if (run.signal.aborted) return;
-    if (copies.length > 1) this.#sim.count("failedBatches");
-    else if (run.attempt === 1)
-      this.#firstFailures.set(run.incarnation, (this.#firstFailures.get(run.incarnation) ?? 0) + 1);
-    for (const copy of copies) {
-      const lane = this.#laneOf(copy, run);
-      if (copies.length > 1)
-        this.#suspects.set(copy.id, { lane, sinceMs: this.#process.clock.monotonic() });
-      else this.#giveBack(lane);
+  #mayShare({ id }: Entry, retries: Retries): boolean {
+    return this.#suspects.get(id)?.retries === retries;
+  }
+
+  #succeeded(entries: readonly Entry[]): void {
+    const retries = this.#retriesOf(entries);
+    if (retries !== undefined) retries.size = 2 * entries.length;
+    for (const { id, origin } of entries) {
+      this.#suspects.delete(id);
+      if (this.#mayBeOpen(origin.incarnation))
+        this.#recoveredAtMs.set(origin.incarnation, this.#process.clock.monotonic());
+      this.#firstFailures.delete(origin.incarnation);
     }
   }
 
-  succeeded(run: BatchRun): void {
-    if (run.signal.aborted) return;
-    if (this.#mayBeOpen(run))
-      this.#recoveredAtMs.set(run.incarnation, this.#process.clock.monotonic());
-    this.#firstFailures.delete(run.incarnation);
+  #failed(entries: readonly Entry[], attempt: number): void {
+    const retries = this.#retriesOf(entries) ?? { size: 1, sizeMax: entries.length };
+    retries.size = 1;
+    const [first] = entries;
+    if (entries.length > 1 || first === undefined) {
+      this.#sim.count("failedBatches");
+      retries.sizeMax = Math.min(retries.sizeMax, Math.floor(entries.length / 2));
+      for (const entry of entries)
+        this.#suspects.set(entry.id, { ...entry, retries, failedSize: entries.length });
+      return;
+    }
+    const { incarnation } = first.origin;
+    if (attempt === 1)
+      this.#firstFailures.set(incarnation, (this.#firstFailures.get(incarnation) ?? 0) + 1);
+    // The later items of a key go back to the producer with the item that has failed alone.
+    for (const [id, { lane }] of this.#suspects) if (lane === first.lane) this.#suspects.delete(id);
   }
 
-  #mayBeOpen({ incarnation }: BatchRun): boolean {
+  #retriesOf(entries: readonly Entry[]): Retries | undefined {
+    const held = entries.flatMap(({ id }) => this.#suspects.get(id) ?? []);
+    return held.find((suspect) => this.#isHeld(suspect))?.retries;
+  }
+
+  /** Returns nothing if the item may have gone back to its producer since its batch failed. */
+  #suspectOf({ id }: Entry): Suspect | undefined {
+    const suspect = this.#suspects.get(id);
+    if (suspect === undefined || !this.#isHeld(suspect)) return undefined;
+    return this.#mayBeRecalled(suspect) ? undefined : suspect;
+  }
+
+  /** False if the subscription that an item has come from has ended. A new one knows nothing of its batches. */
+  #isHeld({ origin, atMs }: Entry): boolean {
+    const subscription = this.#worker.producers.find(({ peer }) => peer === origin.producer);
+    const ageMs = Math.floor(this.#process.clock.monotonic() - atMs);
+    return subscription !== undefined && ageMs <= subscription.uptimeMs;
+  }
+
+  #mayBeOpen(incarnation: string): boolean {
     return (this.#firstFailures.get(incarnation) ?? 0) >= circuitFailures;
   }
 
-  /** True if the circuit may have been open at any time since a batch failed. */
-  #mayBeRecalled(run: BatchRun, failedAtMs: number): boolean {
-    const recoveredAtMs = this.#recoveredAtMs.get(run.incarnation) ?? Number.NEGATIVE_INFINITY;
-    return this.#mayBeOpen(run) || failedAtMs < recoveredAtMs + recallMsMax;
-  }
-
-  ended(run: BatchRun): void {
-    this.#running.delete(run);
-  }
-
-  /** The later items of a key go back to the producer with the item that has failed alone. */
-  #giveBack(lane: string): void {
-    for (const [id, suspect] of this.#suspects)
-      if (suspect.lane === lane) this.#suspects.delete(id);
-  }
-
-  /** Names the items that must be handled in order with this one. */
-  #laneOf({ key, id }: Copy, { incarnation }: BatchRun): string {
-    return `${incarnation} ${this.#limits.isPartitioned ? key : id}`;
+  /** True if the circuit may have been open at any time since a batch began. */
+  #mayBeRecalled({ origin: { incarnation }, atMs }: Suspect): boolean {
+    const recoveredAtMs = this.#recoveredAtMs.get(incarnation) ?? Number.NEGATIVE_INFINITY;
+    return this.#mayBeOpen(incarnation) || atMs < recoveredAtMs + recallMsMax;
   }
 
   #violation(text: string): void {
@@ -106,4 +195,9 @@ interface BatchLimits {
   readonly size: number;
   readonly concurrency: number;
   readonly isPartitioned: boolean;
+}
+
+function idsOf(entries: readonly Entry[]): string {
+  const ids = entries.map(({ id }) => id).sort((a, b) => a - b);
+  return `the items ${ids.join(", ")}`;
 }

@@ -1,10 +1,12 @@
-import type { PeerId } from "@mosaik/primitives";
 import type { Process, Simulation } from "@mosaik/simulator";
 import type { BatchRun } from "@mosaik/streams";
+import { ProgressModel } from "../../simulation/progress-model.ts";
 import type { Plan } from "./plan.ts";
 
-/** What travels through the pipeline. The items of a key are numbered from 0. */
+/** What travels through the pipeline. The items of a source and key are numbered from 0. */
 export interface Item {
+  /** The process that has made it. */
+  readonly source: string;
   readonly key: number;
   readonly number: number;
 }
@@ -18,7 +20,7 @@ export interface Copy extends Item {
 
 interface Send {
   readonly stream: number;
-  readonly sender: PeerId;
+  readonly sender: Process;
   readonly handledBy: Set<string>;
   /** The group of each failure that justifies another attempt. */
   readonly failures: string[];
@@ -31,8 +33,13 @@ export class PipelineModel {
   readonly #sim: Simulation;
   readonly #plan: Plan;
   readonly #sends: Send[] = [];
-  /** How many items of each key the source has made. */
-  readonly #made = new Map<number, number>();
+  /** How many items of each key each source has made. */
+  readonly #made = new Map<string, number>();
+  /** How many more items of each source the groups have to handle, all added up. A crashed source has no entry. */
+  readonly #outstanding = new Map<string, number>();
+  readonly #progress = new Map<string, ProgressModel>();
+  /** How many more workers each fatal item crashes, by the name of the item. */
+  readonly #crashesLeft = new Map<string, number>();
   /** Has an entry for each item that a group has handled. */
   readonly #handled = new Set<string>();
 
@@ -43,26 +50,55 @@ export class PipelineModel {
 
   /** How many more items the groups have to handle, all added up. */
   get outstanding(): number {
-    const items = [...this.#made.values()].reduce((sum, count) => sum + count, 0);
-    return items * this.#plan.stages.length - this.#handled.size;
+    return [...this.#outstanding.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  progressOf(group: string): ProgressModel {
+    const progress =
+      this.#progress.get(group) ?? new ProgressModel(this.#sim, group, this.#plan.isPartitioned);
+    this.#progress.set(group, progress);
+    return progress;
   }
 
   requiredGroupsOf(stream: number): string[] {
     return this.#plan.stages.filter(({ input }) => input === stream).map(({ group }) => group);
   }
 
-  /** Makes the next item of a key, which every group must handle in the end. */
-  nextItem(key: number): Item {
-    const number = this.#made.get(key) ?? 0;
-    this.#made.set(key, number + 1);
+  /** Makes the next item of a key, which every group must handle in the end unless its source crashes. */
+  nextItem(process: Process, key: number): Item {
+    const source = sourceNameOf(process);
+    const number = this.#made.get(`${source} ${key}`) ?? 0;
+    this.#made.set(`${source} ${key}`, number + 1);
+    this.#outstanding.set(source, (this.#outstanding.get(source) ?? 0) + this.#plan.stages.length);
     this.#sim.count("items");
-    return { key, number };
+    const item = { source, key, number };
+    if (this.#crashesLeft.size < this.#plan.fatalItems && process.dice.chance(0.05))
+      this.#crashesLeft.set(itemNameOf(item), 2);
+    return item;
   }
 
-  copy({ key, number }: Item, stream: number, sender: Process): Copy {
+  sourceCrashed(process: Process): void {
+    this.#outstanding.delete(sourceNameOf(process));
+  }
+
+  /** Decides whether an item crashes the worker that has begun it. */
+  crashes(item: Item): boolean {
+    const left = this.#crashesLeft.get(itemNameOf(item)) ?? 0;
+    if (left === 0 || !this.#sim.isStormy) return false;
+    this.#crashesLeft.set(itemNameOf(item), left - 1);
+    this.#sim.count("crashesByItems");
+    return true;
+  }
+
+  copy({ source, key, number }: Item, stream: number, sender: Process): Copy {
     const id = this.#sends.length;
-    this.#sends.push({ stream, sender: sender.node.peer, handledBy: new Set(), failures: [] });
-    return { key, number, id };
+    this.#sends.push({ stream, sender, handledBy: new Set(), failures: [] });
+    return { source, key, number, id };
+  }
+
+  /** The models of progress of the groups that get a copy. */
+  progressFor(copy: Copy): ProgressModel[] {
+    return this.requiredGroupsOf(this.#sendOf(copy).stream).map((group) => this.progressOf(group));
   }
 
   /** A send until "handled" has resolved. */
@@ -82,15 +118,15 @@ export class PipelineModel {
   /** A handler has been called with one item, or with a batch. */
   arrived(group: string, copies: readonly Copy[], run: BatchRun, worker: Process): void {
     const earlier = new Set<string>();
-    for (const copy of copies) {
+    for (const [at, copy] of copies.entries()) {
       const what = `${group} gets ${nameOf(copy)}`;
-      const previous = entryOf(group, { key: copy.key, number: copy.number - 1 });
+      const previous = entryOf(group, { ...copy, number: copy.number - 1 });
       const isInOrder = copy.number === 0 || this.#handled.has(previous) || earlier.has(previous);
       if (this.#plan.isPartitioned && !isInOrder)
         this.#sim.violation(`${what} before it has handled the previous item of that key`);
       earlier.add(entryOf(group, copy));
       const { sender, rejectedAt } = this.#sendOf(copy);
-      if (sender !== run.producer) this.#sim.violation(`${what} in the batch of another producer`);
+      if (sender.node.peer !== run.origins[at]?.producer) this.#sim.violation(`${what} with the origin of another producer`);
       // An item may be on its way when its send rejects, but not to a later process, or after a later failure.
       if (rejectedAt !== undefined && rejectedAt < worker.startedAt)
         this.#sim.violation(`${what} in a new process, although its send had rejected`);
@@ -118,7 +154,9 @@ export class PipelineModel {
   }
 
   handled(group: string, copy: Copy): void {
+    const outstanding = this.#outstanding.get(copy.source);
     if (this.#handled.has(entryOf(group, copy))) this.#sim.count("repeats");
+    else if (outstanding !== undefined) this.#outstanding.set(copy.source, outstanding - 1);
     this.#handled.add(entryOf(group, copy));
     this.#sendOf(copy).handledBy.add(group);
   }
@@ -130,14 +168,22 @@ export class PipelineModel {
   }
 }
 
-export function nameOf({ key, number, id }: Copy): string {
-  return `item ${number} of key ${key} (copy ${id})`;
+function sourceNameOf({ machine, life }: Process): string {
+  return `${machine.name}.${life}`;
+}
+
+function itemNameOf({ source, key, number }: Item): string {
+  return `item ${number} of key ${key} of ${source}`;
+}
+
+function nameOf(copy: Copy): string {
+  return `${itemNameOf(copy)} (copy ${copy.id})`;
 }
 
 export function namesOf(copies: readonly Copy[]): string {
   return copies.map(nameOf).join(", ");
 }
 
-function entryOf(group: string, { key, number }: Item): string {
-  return `${group} ${key} ${number}`;
+function entryOf(group: string, item: Item): string {
+  return `${group} ${itemNameOf(item)}`;
 }

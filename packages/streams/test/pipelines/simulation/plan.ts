@@ -1,7 +1,7 @@
 import type { Dice, FaultName } from "@mosaik/simulator";
 import type { LagOptions } from "@mosaik/streams";
 
-/** A required consumer group. Streams are numbered from 0, which is the stream of the source. */
+/** A required consumer group. Streams are numbered from 0, which is the stream of the sources. */
 export interface Stage {
   readonly group: string;
   readonly input: number;
@@ -28,13 +28,21 @@ export interface Plan {
   readonly bystanders: readonly Bystander[];
   /** The lag options of each stream. */
   readonly lags: readonly LagOptions[];
+  /** The first source never ends. The others may crash. */
+  readonly sources: number;
+  readonly regions: number;
+  /** How many keys each source uses. All use the same ones. */
   readonly keys: number;
   /** Whether the streams have `partitionBy`. Without it, no order is promised. */
   readonly isPartitioned: boolean;
-  /** What the sends of the source wait for. All later stages send until "handled". */
+  /** What the sends of the sources wait for. All later stages send until "handled". */
   readonly sourceUntil: "queued" | "handled";
   /** The probability that a batch of several items fails as a whole, often slowly. */
   readonly batchFailures: number;
+  /** Handlers throw on any larger batch. */
+  readonly acceptedSizeMax: number;
+  /** How many items crash the first two workers that begin them. */
+  readonly fatalItems: number;
   /** The probability of each way in which a handler can misbehave. */
   readonly hostility: number;
   readonly faults: readonly FaultName[];
@@ -82,6 +90,7 @@ export function planOf(dice: Dice, seed: number): Plan {
   // An outage that takes all producers of the stage with it would leave nobody to wait for the stage.
   const leavesProducer = ({ input, hosts }: Stage): boolean =>
     row[input - 1]?.hosts.some((host) => !hosts.includes(host)) ?? true;
+  const sources = dice.pick([1, 1, 3, 12]);
   return {
     stages,
     machines,
@@ -94,10 +103,14 @@ export function planOf(dice: Dice, seed: number): Plan {
       policy: dice.pick(["disconnect", "drop-oldest", "wait"]),
       ...dice.pick([{ maxItems: 1 }, { maxItems: 4 }, { maxItems: 16 }, { maxBytes: 200 }, {}]),
     })),
-    keys: dice.pick([2, 6, 12]),
+    sources,
+    regions: dice.pick([1, 1, 3]),
+    keys: dice.pick(sources === 1 ? [2, 6, 12] : [1, 3]),
     isPartitioned: dice.chance(0.8),
     sourceUntil: dice.pick(["queued", "queued", "handled"]),
     batchFailures: dice.pick([0, 0.1, 0.3]),
+    acceptedSizeMax: dice.pick([2, 8, 100, 100]),
+    fatalItems: dice.pick([0, 0, 0, 2]),
     hostility: dice.pick([0, 0.02, 0.08]),
     faults: dice.sample(faults, dice.between(0, 5)),
     outage: {

@@ -1,4 +1,4 @@
-import { sleep } from "@mosaik/primitives/internal";
+import { invariant, sleep } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import type { Producer } from "@mosaik/streams";
 import { App, type Pipeline } from "./app.ts";
@@ -8,17 +8,26 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 /** Long enough for the held keys of a lost worker to pass on while faults still begin. */
 const stormMs = 25_000;
-/** The mean time between two sends of the source, in milliseconds. */
+/** The mean time between two sends of all sources together, in milliseconds. */
 const sendEveryMs = 250;
 
-/** A source feeds four stages, which pass items on, alone or in batches, until they are "handled". Only the source never ends. */
+/** Up to a dozen sources feed four stages, which pass items on, alone or in batches, until they are "handled". Only the first source never ends. */
 export const pipelines: Workload<Plan> = {
   name: "pipelines",
   plan: planOf,
-  conditions: ({ faults }) => ({ dataNodes: 0, faults, faultEveryMs: 4_000, stormMs }),
+  conditions: ({ faults, regions }) => ({ dataNodes: 0, faults, regions, faultEveryMs: 4_000, stormMs }),
   plantedBugs,
   create: (sim, plan, dice) => new PipelinesRun(sim, plan, dice),
 };
+
+/** One process of a source. */
+interface Source {
+  readonly process: Process;
+  readonly app: App;
+  readonly producer: Producer<Copy>;
+  /** The number of keys for which it is still sending. */
+  feeds: number;
+}
 
 class PipelinesRun implements WorkloadRun, Pipeline {
   readonly sim: Simulation;
@@ -26,23 +35,21 @@ class PipelinesRun implements WorkloadRun, Pipeline {
   readonly model: PipelineModel;
   readonly #dice: Dice;
   readonly #hosts: readonly Machine[];
-  #source!: { readonly process: Process; readonly app: App; readonly producer: Producer<Copy> };
-  /** The number of keys for which the source is still sending. */
-  #feeds = 0;
+  /** The latest process of each source. */
+  readonly #sources: Source[] = [];
 
   constructor(sim: Simulation, plan: Plan, dice: Dice) {
     this.sim = sim;
     this.plan = plan;
     this.model = new PipelineModel(sim, plan);
     this.#dice = dice;
-    this.#addMachine({ name: "the source", isSpared: true }, (app, process) => {
-      this.#source = { process, app, producer: app.produce(0) };
-    });
+    this.#addSource(0);
     this.#hosts = Array.from({ length: plan.machines }, (_, number) =>
       this.#addMachine({ name: `host ${number}` }, (app) => {
         for (const stage of plan.stages) if (stage.hosts.includes(number)) app.work(stage);
       }),
     );
+    for (let number = 1; number < plan.sources; number++) this.#addSource(number);
     if (plan.bystanders.length === 0) return;
     this.#addMachine({ name: "the bystander" }, (app) => {
       for (const bystander of plan.bystanders) void app.watch(bystander);
@@ -55,14 +62,15 @@ class PipelinesRun implements WorkloadRun, Pipeline {
   }
 
   async act(): Promise<void> {
-    for (let key = 0; key < this.plan.keys; key++) void this.#feed(key);
-    await Promise.all([this.#takeStageDown(), this.#disturbSource()]);
+    for (const source of this.#sources) this.#feedAll(source);
+    const disturbances = this.#sources.map((source, at) => this.#disturb(source, at > 0));
+    await Promise.all([this.#takeStageDown(), ...disturbances]);
   }
 
   async settle(): Promise<void> {
     const { sim, model } = this;
     await sim.expect("every stage has handled every item", () => model.outstanding === 0);
-    await sim.expect("all sends of the source have ended", () => this.#feeds === 0);
+    await sim.expect("all sends of the sources have ended", () => this.#sources.every(({ feeds }) => feeds === 0));
     await this.#closeSource();
   }
 
@@ -82,27 +90,43 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     return this.sim.addMachine({ ...options, program });
   }
 
-  async #feed(key: number): Promise<void> {
-    const { clock, dice } = this.#source.process;
-    this.#feeds++;
-    while (this.sim.isStormy) {
-      const length = dice.pick([1, 1, 1, 2, 5]);
-      await this.#send(Array.from({ length }, () => this.model.nextItem(key)));
-      // Half of the sends follow at once, so that they could overtake each other.
-      if (dice.chance(0.5)) await sleep(clock, dice.between(1, 4 * sendEveryMs * this.plan.keys));
-    }
-    this.#feeds--;
+  #addSource(number: number): void {
+    this.#addMachine({ name: `source ${number}`, isSpared: true }, (app, process) => {
+      const source = { process, app, producer: app.produce(0), feeds: 0 };
+      this.#sources[number] = source;
+      if (this.sim.isStormy) this.#feedAll(source);
+      process.run(() => ({ ended: (isCrash) => void (isCrash && this.model.sourceCrashed(process)) }));
+    });
   }
 
-  async #send(items: readonly Item[]): Promise<void> {
-    const { app, producer, process } = this.#source;
+  #feedAll(source: Source): void {
+    for (let key = 0; key < this.plan.keys; key++) void this.#feed(source, key);
+  }
+
+  async #feed(source: Source, key: number): Promise<void> {
+    const { process } = source;
+    const { clock, dice } = process;
+    const pauseMsMax = 4 * sendEveryMs * this.plan.keys * this.plan.sources;
+    source.feeds++;
+    while (this.sim.isStormy && process.isAlive) {
+      const length = dice.pick([1, 1, 1, 2, 5]);
+      await this.#send(source, Array.from({ length }, () => this.model.nextItem(process, key)));
+      // Half of the sends follow at once, so that they could overtake each other.
+      if (dice.chance(0.5)) await sleep(clock, dice.between(1, pauseMsMax));
+    }
+    source.feeds--;
+  }
+
+  async #send(source: Source, items: readonly Item[]): Promise<void> {
+    const { app, producer, process } = source;
     const copies = items.map((item) => this.model.copy(item, 0, process));
-    if (this.plan.sourceUntil === "queued") return producer.sendMany(copies);
+    if (this.plan.sourceUntil === "queued")
+      return app.queue(producer, copies, () => producer.sendMany(copies));
     try {
       await app.send(producer, copies);
     } catch {
       await sleep(process.clock, 1);
-      await this.#send(items);
+      await this.#send(source, items);
     }
   }
 
@@ -117,18 +141,21 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     await Promise.all(machines.map((machine) => machine.restart(how, ms)));
   }
 
-  /** The nemesis spares the source, because it must live. It need not be reachable, though. */
-  async #disturbSource(): Promise<void> {
-    if (this.#dice.chance(0.5)) return;
-    await this.sim.sleep(this.#dice.between(0, stormMs));
-    const victim = this.#source.process.machine;
-    await this.sim.inflict(this.#dice.pick(["pause", "isolate", "reset"]), { victim });
+  /** The nemesis spares the sources, because the first must live and none may close. They need not be reachable, though. */
+  async #disturb({ process }: Source, mayCrash: boolean): Promise<void> {
+    const dice = this.#dice;
+    if (dice.chance(0.5)) return;
+    await this.sim.sleep(dice.between(0, stormMs));
+    const fault = mayCrash && dice.chance(0.5) ? "kill" : dice.pick(["pause", "isolate", "reset"]);
+    await this.sim.inflict(fault, { victim: process.machine });
   }
 
-  /** The source closes with more items while its workers are away, and must wait for their successors. */
+  /** The first source closes with more items while its workers are away, and must wait for their successors. */
   async #closeSource(): Promise<void> {
     const { sim, plan, model } = this;
-    const { producer, process } = this.#source;
+    const [source] = this.#sources;
+    invariant(source !== undefined, "every plan has a source");
+    const { producer, process } = source;
     await sim.untilCalm();
     await producer.flush();
     const first = plan.stages.filter(({ input }) => input === 0);
@@ -139,7 +166,7 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     const items = isAlone ? Math.min(3, plan.lags[0]?.maxItems ?? 3) : 1;
     for (let sent = 0; sent < items; sent++)
       await producer.send({
-        ...model.copy(model.nextItem(0), 0, process),
+        ...model.copy(model.nextItem(process, 0), 0, process),
         ...(isAlone && { takesMs: 10_000 }),
       });
     const closing = isAlone ? producer.close() : process.node.close();

@@ -1,0 +1,302 @@
+import type { LogFacts } from "@mosaik/primitives";
+import { invariant, sleep } from "@mosaik/primitives/internal";
+import { isCalm, type Process, type Simulation } from "@mosaik/simulator";
+import type { BatchRun, Producer, StreamWorker } from "@mosaik/streams";
+import { StreamsSection } from "@mosaik/streams/internal";
+import type { DiagnosticsClient } from "@mosaik/transport";
+
+/** The longest time for which a handler is free while a producer has an item for it, in milliseconds. */
+const idleMsMax = 3_000;
+/** The turns of others count against a producer once it has waited for this many milliseconds. */
+const turnGraceMs = 3_000;
+/** How many turns one other producer may then have at a worker, for each of its handlers. */
+const turnsAheadMax = 4;
+/** A worker has room for what it finishes in two round trips and this many milliseconds. */
+const aheadMs = 50;
+
+const sampleEveryMs = 250;
+/** The pause of an item that has failed alone, and the time that its report needs to reach a distant producer. */
+const pauseMs = 1_000 + 500;
+/** For how long a producer holds the keys of a worker that it has lost. */
+const lostKeysHoldMs = 11_000;
+/** No circuit opens before this many failures. */
+const circuitFailures = 16;
+
+/** An item as one call has sent it. Its `id` is unique in the run. */
+export interface KeyedItem {
+  readonly id: number;
+  readonly key: number;
+}
+
+/** One run of a producer. */
+interface Sender {
+  readonly process: Process;
+  readonly producer: Pick<Producer<never>, "definition" | "position" | "consumers">;
+  /** The lane of each item that is in the group's queue and has not been handled, by its id. */
+  readonly unfinished: Map<number, number>;
+  readonly pausedUntil: Map<number, number>;
+  readonly relations: Map<Member, Relation>;
+  /** When it lost a worker that had items. */
+  readonly lossesAt: number[];
+}
+
+interface Call {
+  readonly items: readonly KeyedItem[];
+  readonly at: number;
+  /** The producers of its new items. The retries of a failed batch belong to the turn in which it was formed. */
+  readonly served: ReadonlySet<Sender>;
+}
+
+/** A worker, and the calls of its handler that have not ended. */
+export interface Member {
+  readonly process: Process;
+  readonly worker: StreamWorker;
+  readonly concurrency: number;
+  readonly calls: Map<BatchRun, Call>;
+  isLeaving: boolean;
+}
+
+/** What is between one producer and one worker. */
+interface Relation {
+  /** The items that have failed alone at their first attempt, since the last success. */
+  failures: number;
+  /** Since when the producer has had an item for the worker, and the worker a free handler. */
+  idleSince?: number | undefined;
+  /** Since when the producer has had an item for the worker and no turn anywhere, and the turns of the others. */
+  neglect?: { readonly since: number; readonly turns: Map<Sender, number> } | undefined;
+}
+
+/**
+ * Judges whether the producers of one consumer group get their turns, and whether they keep its workers busy.
+ *
+ * An item is ready unless its key is being handled, pauses after a failure, or is held after the loss of a worker. A
+ * turn is a call of a handler with an item of the producer. A worker grants credit for many quick calls at once, so a
+ * call that is shorter than two round trips and 50 ms counts as that part of a turn. Both promises hold between a producer and a worker that
+ * are subscribed, unless a fault touches one of these two or the worker's circuit may be open. So a crashed or frozen
+ * producer is no excuse for any other. Items that another worker holds do not count.
+ */
+export class ProgressModel {
+  readonly #sim: Simulation;
+  readonly #group: string;
+  readonly #isPartitioned: boolean;
+  /** By their incarnations. */
+  readonly #senders = new Map<string, Sender>();
+  readonly #members = new Set<Member>();
+  /** The ids of the items with which a handler has been called. */
+  readonly #tried = new Set<number>();
+
+  constructor(sim: Simulation, group: string, isPartitioned: boolean) {
+    this.#sim = sim;
+    this.#group = group;
+    this.#isPartitioned = isPartitioned;
+  }
+
+  addProducer(process: Process, producer: Sender["producer"]): void {
+    const sender: Sender = {
+      process,
+      producer,
+      unfinished: new Map(),
+      pausedUntil: new Map(),
+      relations: new Map(),
+      lossesAt: [],
+    };
+    this.#senders.set(producer.position.incarnation, sender);
+    process.run(() => ({
+      noted: (message: string, facts: LogFacts | undefined) => {
+        if (message.includes("stream.returned") && facts?.["group"] === this.#group)
+          sender.lossesAt.push(this.#sim.now);
+      },
+    }));
+    void this.#watch(sender);
+  }
+
+  addWorker(process: Process, worker: StreamWorker, concurrency: number): Member {
+    const member = { process, worker, concurrency, calls: new Map(), isLeaving: false };
+    this.#members.add(member);
+    void process.ended.then(() => this.#members.delete(member));
+    return member;
+  }
+
+  queued(incarnation: string, item: KeyedItem): void {
+    this.#senderOf(incarnation).unfinished.set(item.id, this.#laneOf(item));
+  }
+
+  withdrawn(incarnation: string, { id }: KeyedItem): void {
+    this.#senderOf(incarnation).unfinished.delete(id);
+  }
+
+  began(member: Member, items: readonly KeyedItem[], run: BatchRun): void {
+    const sent = this.#withSenders(items, run);
+    for (const sender of new Set(sent.map(({ sender }) => sender))) {
+      for (const relation of sender.relations.values()) relation.neglect = undefined;
+      relationOf(sender, member).idleSince = undefined;
+    }
+    const fresh = sent.filter(({ item }) => !this.#tried.has(item.id));
+    const served = new Set(fresh.map(({ sender }) => sender));
+    member.calls.set(run, { items, at: this.#sim.now, served });
+    for (const { id } of items) this.#tried.add(id);
+  }
+
+  ended(member: Member, run: BatchRun, outcome: "handled" | "failed"): void {
+    const call = member.calls.get(run);
+    invariant(call !== undefined, "a call ends once");
+    const { items } = call;
+    member.calls.delete(run);
+    this.#countTurn(call, member);
+    for (const { item, sender } of this.#withSenders(items, run)) {
+      const relation = relationOf(sender, member);
+      if (outcome === "handled") {
+        sender.unfinished.delete(item.id);
+        if (!run.signal.aborted) relation.failures = 0;
+      } else if (items.length === 1) {
+        sender.pausedUntil.set(this.#laneOf(item), this.#sim.now + pauseMs);
+        if (run.attempt === 1) relation.failures++;
+      }
+    }
+  }
+
+  #countTurn({ at, served }: Call, member: Member): void {
+    const { now } = this.#sim;
+    for (const sender of this.#senders.values()) {
+      const neglect = sender.relations.get(member)?.neglect;
+      if (neglect === undefined || at - neglect.since < turnGraceMs) continue;
+      if (!this.#isJudged(sender, member)) continue;
+      for (const other of served) {
+        const turns = (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / this.#roomMs(member));
+        neglect.turns.set(other, turns);
+        this.#sim.count("turnsAhead");
+        (globalThis as any).T = Math.max((globalThis as any).T ?? 0, turns / member.concurrency); //TMP
+        if (turns > turnsAheadMax * member.concurrency)
+          this.#sim.violation(
+            `${nameOf(sender)} has had no turn in ${this.#group} for ${Math.round(now - neglect.since)} ms, while ${nameOf(other)} has had ${Math.ceil(turns)} more at ${nameOf(member)}`,
+          );
+      }
+    }
+  }
+
+  /** For how many milliseconds of work a worker may grant credit at once. */
+  #roomMs({ process, worker }: Member): number {
+    const { regions, conditions } = this.#sim;
+    const distancesMs = worker.producers.map(({ peer }) => regions.roundTripMs(peer, process.node.peer));
+    return 2 * (Math.max(0, ...distancesMs) + 2 * conditions.latencyMsMax) + aheadMs;
+  }
+
+  /** Asks the diagnostics of a producer how many items each worker holds, as long as it has ready items. */
+  async #watch(sender: Sender): Promise<void> {
+    const { process, producer } = sender;
+    let client: DiagnosticsClient | undefined;
+    while (!process.isClosing) {
+      await sleep(process.clock, sampleEveryMs);
+      let held: Readonly<Record<string, number>> = {};
+      const members = [...this.#members];
+      if (members.some((one) => this.#isJudged(sender, one)) && this.#readyLanes(sender) > 0) {
+        try {
+          client ??= await process.node.diagnostics.inspect(process.node.peer);
+          const { groups } = (await client.read(StreamsSection)).produced[producer.definition.id] ?? {};
+          held = groups?.find(({ name }) => name === this.#group)?.members ?? {};
+        } catch (error) {
+          if (!process.isClosing) throw error;
+        }
+      }
+      for (const member of members) this.#judge(sender, member, held);
+    }
+  }
+
+  #judge(sender: Sender, member: Member, held: Readonly<Record<string, number>>): void {
+    const { now } = this.#sim;
+    const relation = relationOf(sender, member);
+    const hasItem =
+      member.process.node.peer in held &&
+      this.#isJudged(sender, member) &&
+      this.#readyLanes(sender) > this.#waitingElsewhere(sender, member, held);
+    if (hasItem) this.#sim.count("judgedWaits");
+    relation.neglect = hasItem ? (relation.neglect ?? { since: now, turns: new Map() }) : undefined;
+    // A worker takes only a few of the items that were lost twice.
+    const isRationed = sender.lossesAt.length >= 2 && this.#runningAt(member, sender).length > 0;
+    const isIdle = hasItem && !isRationed && member.calls.size < member.concurrency;
+    relation.idleSince = isIdle ? (relation.idleSince ?? now) : undefined;
+    const idleMs = Math.round(now - (relation.idleSince ?? now));
+    (globalThis as any).I = Math.max((globalThis as any).I ?? 0, idleMs); //TMP
+    if (idleMs > idleMsMax)
+      this.#sim.violation(
+        `${nameOf(member)} has been idle in ${this.#group} for ${idleMs} ms, while ${nameOf(sender)} has items for it`,
+      );
+  }
+
+  #isJudged(sender: Sender, member: Member): boolean {
+    const { now, faults } = this.#sim;
+    const ends = [sender.process, member.process];
+    if (member.isLeaving || ends.some(({ isAlive, isClosing }) => !isAlive || isClosing))
+      return false;
+    if (relationOf(sender, member).failures >= circuitFailures) return false;
+    const own = faults.filter(
+      ({ victim }) => victim === undefined || ends.some(({ machine }) => machine === victim),
+    );
+    // A frozen producer takes no samples, so the end of its fault must still be seen by the next.
+    return (
+      isCalm(own, now, now, 2 * sampleEveryMs) &&
+      member.worker.producers.some(({ peer }) => peer === sender.process.node.peer)
+    );
+  }
+
+  /** The number of a producer's items that could be begun at the same time. */
+  #readyLanes(sender: Sender): number {
+    const { now } = this.#sim;
+    const lostAt = sender.lossesAt.at(-1) ?? Number.NEGATIVE_INFINITY;
+    if (this.#isPartitioned && now < lostAt + lostKeysHoldMs) return 0;
+    const lanes = new Set(sender.unfinished.values());
+    for (const [lane, until] of sender.pausedUntil) if (now < until) lanes.delete(lane);
+    for (const member of this.#members)
+      for (const { item } of this.#runningAt(member, sender)) lanes.delete(this.#laneOf(item));
+    return lanes.size;
+  }
+
+  /** The number of a producer's items that other workers hold and have not begun. */
+  #waitingElsewhere(
+    sender: Sender,
+    member: Member,
+    held: Readonly<Record<string, number>>,
+  ): number {
+    const counts = new Map(Object.entries(held));
+    counts.delete(member.process.node.peer);
+    for (const other of this.#members) {
+      const { peer } = other.process.node;
+      const running = this.#runningAt(other, sender).filter(({ run }) => !run.signal.aborted);
+      counts.set(peer, Math.max(0, (counts.get(peer) ?? 0) - running.length));
+    }
+    return [...counts.values()].reduce((sum, count) => sum + count, 0);
+  }
+
+  #runningAt({ calls }: Member, sender: Sender) {
+    const all = [...calls].flatMap(([run, { items }]) => this.#withSenders(items, run));
+    return all.filter((one) => one.sender === sender);
+  }
+
+  #withSenders(items: readonly KeyedItem[], run: BatchRun) {
+    return items.map((item, at) => ({
+      item,
+      run,
+      sender: this.#senderOf(run.origins[at]?.incarnation),
+    }));
+  }
+
+  #senderOf(incarnation: string | undefined): Sender {
+    const sender = this.#senders.get(incarnation ?? "");
+    if (sender === undefined) throw new Error(`no producer has the incarnation ${incarnation}`);
+    return sender;
+  }
+
+  #laneOf({ key, id }: KeyedItem): number {
+    return this.#isPartitioned ? key : id;
+  }
+}
+
+function relationOf({ relations }: Sender, member: Member): Relation {
+  const relation = relations.get(member) ?? { failures: 0 };
+  relations.set(member, relation);
+  return relation;
+}
+
+function nameOf({ process }: Sender | Member): string {
+  return process.machine.name;
+}
