@@ -24,6 +24,8 @@ export interface CreditAccount {
   credit: number;
   /** A counter value that says how recently it had a turn. */
   servedAt: number;
+  /** What `servedAt` was when a handler last began one of its items. */
+  begunAt: number;
   /** When it should have used its credit if it waits, in milliseconds of the monotonic clock. */
   dueAtMs: number;
 }
@@ -114,9 +116,17 @@ export class CreditLedger<Account extends CreditAccount> {
     if (!this.#line.has(account)) this.#uninvited.add(account);
   }
 
-  /** Makes a producer the next to be served, because its last turn has come to nothing. */
+  /** Records that a handler has begun an item of a producer. */
+  useTurn(account: Account): void {
+    account.begunAt = account.servedAt;
+  }
+
+  /**
+   * Forgets the turns of a producer that have come to nothing. One that was used still counts, or the same few
+   * producers would go first each time that a handler stalls and the waiting items go back.
+   */
   restoreTurn(account: Account): void {
-    account.servedAt = 0;
+    account.servedAt = account.begunAt;
   }
 
   /** How many items the member has, if its running batches count as full ones. */

@@ -70,6 +70,11 @@ export class FlowControl {
     return producer;
   }
 
+  /** Records that a handler is about to begin items of a producer. */
+  useTurn(producer: Settlements): void {
+    this.#ledger.useTurn(producer);
+  }
+
   setWaiting(source: RawSource, isWaiting: boolean): void {
     const producer = this.#producers.get(source);
     if (producer !== undefined) this.#ledger.setWaiting(producer, isWaiting);

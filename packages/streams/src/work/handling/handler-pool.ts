@@ -252,6 +252,7 @@ export class HandlerPool<Item> implements MemberListener {
       const parcel = this.#queue.take(failedBatch, failures > 0);
       if (parcel === undefined) break;
       parcel.begin(now);
+      this.#flow.useTurn(parcel.settlements);
       this.#add(batch, parcel, parcel.alikeLength);
     }
     return batch;

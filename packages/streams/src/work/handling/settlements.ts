@@ -19,6 +19,7 @@ export class Settlements implements CreditAccount {
   held = 0;
   credit: number;
   servedAt = 0;
+  begunAt = 0;
   dueAtMs = 0;
   readonly #onNews: (settlements: Settlements, settledItems: number) => void;
   readonly #done: number[] = [];
