@@ -68,7 +68,7 @@ export function groupPlanOf(dice: Dice, seed: number): GroupPlan {
     isPartitioned: seed % 2 === 0,
     isRequired: dice.chance(0.5),
     hostility: dice.pick([0, 0.01, 0.05]),
-    stalls: dice.pick([0, 0, 0, 0.3]),
+    stalls: dice.pick([0, 0, 0.1, 0.3]),
     acceptedSizeMax: dice.pick([3, 10, 100, 100]),
     fatalItems: hasFailures ? dice.pick([0, 0, 0, 2]) : 0,
     producerFaults: hasFailures ? dice.sample(producerFaults, dice.between(1, 3)) : [],

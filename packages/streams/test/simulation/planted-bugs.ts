@@ -7,7 +7,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "throw-acknowledges",
     bug: "a handler that throws acknowledges its item",
-    patches: [{ from: "else parcel.giveBack(outcome);", to: "else parcel.finish(count);" }],
+    patches: [{ from: 'return firstParcel.giveBack("failed");', to: "return this.#finish({ size, parts });" }],
     violation: /of its key has only failed/,
     needs: ({ processes }) => processes.some(({ concurrency }) => concurrency > 0),
     seed: 2,
@@ -29,4 +29,63 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
 ];
 
 /** Bugs that the models of consumer groups must find. */
-export const groupBugs: readonly PlantedBug<GroupPlan>[] = [];
+export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
+  {
+    name: "last-served-goes-first",
+    bug: "a worker gives its room to the producer that has just had a turn",
+    patches: [{ from: "one.servedAt - other.servedAt", to: "other.servedAt - one.servedAt" }],
+    violation: /has had no turn/,
+    needs: ({ producers, workers }) => producers.length > 2 && workers.length === 1,
+    seed: 12,
+  },
+  {
+    name: "frozen-producer-keeps-room",
+    bug: "a worker keeps its room for a producer that is frozen",
+    patches: [{ from: "credit === 0 || now < dueAtMs", to: "true" }],
+    violation: /has been idle/,
+    needs: ({ producers, producerFaults }) =>
+      producers.length > 2 && producerFaults.some((name) => name === "pause" || name === "isolate"),
+    seed: 1,
+  },
+  {
+    name: "aborted-batch-is-given-back",
+    bug: "the items that are left of an aborted batch go back to their producers",
+    patches: [{ from: "return this.#attempt(this.#restOf(batch), now);", to: ";" }],
+    violation: /an aborted batch has left/,
+    needs: (plan) =>
+      hasBatches(plan) && plan.producers.length > 2 && plan.producerFaults.includes("reset"),
+    seed: 1,
+  },
+  {
+    name: "retries-have-no-ceiling",
+    bug: "the retries of a failed batch grow to the size that has failed",
+    patches: [{ from: "Math.min(2 * size, this.#sizeMax)", to: "2 * size" }],
+    violation: /more than half/,
+    needs: refusesBatches,
+    seed: 1,
+  },
+  {
+    name: "retries-stay-single",
+    bug: "all items of a failed batch are tried alone",
+    patches: [{ from: "Math.min(2 * size, this.#sizeMax)", to: "1" }],
+    violation: /although it could try/,
+    needs: refusesBatches,
+    seed: 1,
+  },
+  {
+    name: "retries-begin-large",
+    bug: "the first retry of a failed batch has several items",
+    patches: [{ from: "this.#size = 1;", to: "this.#size = Math.max(1, Math.floor(size / 2));" }],
+    violation: /although a batch of 1 is next/,
+    needs: refusesBatches,
+    seed: 1,
+  },
+];
+
+function hasBatches({ workers }: GroupPlan): boolean {
+  return workers.some(({ size }) => size !== "single");
+}
+
+function refusesBatches({ workers, acceptedSizeMax }: GroupPlan): boolean {
+  return workers.some(({ size }) => size !== "single" && size > acceptedSizeMax);
+}

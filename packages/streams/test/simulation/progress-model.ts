@@ -10,7 +10,7 @@ const idleMsMax = 3_000;
 /** The turns of others count against a producer once it has waited for this many milliseconds. */
 const turnGraceMs = 3_000;
 /** How many turns one other producer may then have at a worker, for each of its handlers. */
-const turnsAheadMax = 4;
+const turnsAheadMax = 3;
 /** A worker has room for what it finishes in two round trips and this many milliseconds. */
 const aheadMs = 50;
 
