@@ -25,3 +25,21 @@ it("producers take turns at a quick handler that keeps stalling", { tags: "slow"
     { latencyMs: [1, 1] },
   ),
 );
+
+it("a hot key does not keep a handler that has become slow from other producers", () =>
+  inCluster(async (cluster) => {
+    const Keyed = defineStream<string>("keyed", { partitionBy: (name) => name });
+    const served: string[] = [];
+    const worker = (await cluster.node()).streams.work(Keyed, "sink", (name) =>
+      cluster.sleep(served.push(name) <= 10 ? 1 : 2_000),
+    );
+    const hot = (await cluster.node()).streams.produce(Keyed);
+    const light = (await cluster.node()).streams.produce(Keyed);
+    await worker.when.subscribed({ atLeast: 2 });
+    for (let count = 0; count < 100; count++) hot.trySend("hot");
+    await cluster.until(() => served.length > 10);
+
+    light.trySend("light");
+    await cluster.until(() => served.length >= 14, 10_000);
+    expect(served).toContain("light");
+  }));

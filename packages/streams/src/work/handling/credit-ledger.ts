@@ -96,6 +96,11 @@ export class CreditLedger<Account extends CreditAccount> {
     (isWaiting ? this.#uninvited : this.#line).delete(account);
   }
 
+  /** True if any producer but this one waits for credit. */
+  isAnotherWaiting(account: Account): boolean {
+    return this.#line.size > (this.#line.has(account) ? 1 : 0);
+  }
+
   /** Records that items have arrived. */
   receive(account: Account, count: number, now: number): void {
     account.held += count;

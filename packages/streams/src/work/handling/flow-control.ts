@@ -4,6 +4,7 @@ import { prefetchWaitMs } from "../../config.ts";
 import type { RawSource } from "../../consumer/raw-source.ts";
 import { CreditLedger, type HandlerLoad } from "./credit-ledger.ts";
 import { HandlerTimes } from "./handler-times.ts";
+import type { Parcel } from "./parcel.ts";
 import type { ParcelQueue } from "./parcel-queue.ts";
 import { measureRoom, noRoom, type Room } from "./room.ts";
 import { type GroupSource, Settlements } from "./settlements.ts";
@@ -73,6 +74,15 @@ export class FlowControl {
   /** Records that a handler is about to begin items of a producer. */
   useTurn(producer: Settlements): void {
     this.#ledger.useTurn(producer);
+  }
+
+  /**
+   * True if the rest of a parcel should go back. It was sized for a handler that has since become slow, and
+   * would keep the other producers from their turns.
+   */
+  holdsUpOthers({ settlements, arrivedAtMs, length, failedBatch }: Parcel, now: number): boolean {
+    if (now < arrivedAtMs + prefetchWaitMs || failedBatch !== undefined) return false;
+    return this.#ledger.isAnotherWaiting(settlements) && length >= this.#measure().parcelMax;
   }
 
   setWaiting(source: RawSource, isWaiting: boolean): void {

@@ -350,7 +350,7 @@ export class HandlerPool<Item> implements MemberListener {
     else this.#flow.times.recordFailure(now - batch.startedAtMs);
     switch (outcome) {
       case "done":
-        this.#finish(batch);
+        this.#finish(batch, now);
         return now;
       case "failed":
         this.#retry(batch);
@@ -366,13 +366,15 @@ export class HandlerPool<Item> implements MemberListener {
     return now;
   }
 
-  #finish(batch: HandlerBatch<Item>): void {
+  #finish(batch: HandlerBatch<Item>, now: number): void {
     this.counts.completed += batch.size;
     this.#failures.succeed();
     batch.retries?.recordSuccess(batch.size);
     for (const { parcel, count } of batch.parts) {
       parcel.finish(count);
-      if (parcel.length > 0) this.#queue.putBack(parcel);
+      if (parcel.length === 0) continue;
+      if (this.#flow.holdsUpOthers(parcel, now)) parcel.giveBack("not-begun");
+      else this.#queue.putBack(parcel);
     }
   }
 
