@@ -34,8 +34,8 @@ import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
-import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
 import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
+import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
 import { movers } from "./movers.ts";

@@ -33,7 +33,11 @@ export class JudgedWorker<Item extends KeyedItem> {
     const options = { concurrency, ...(onGap && { onGap }) };
     const handleItem = (item: Item, run: ItemRun): Promise<void> => {
       const { producer, incarnation, sequence, attempt, signal } = run;
-      return this.#call([item], { attempt, signal, origins: [{ producer, incarnation, sequence }] });
+      return this.#call([item], {
+        attempt,
+        signal,
+        origins: [{ producer, incarnation, sequence }],
+      });
     };
     // The array belongs to the handler, so it may be emptied.
     const handleBatch = (items: Item[], run: BatchRun) => this.#call(items.splice(0), run);

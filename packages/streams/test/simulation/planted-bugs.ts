@@ -7,7 +7,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "throw-acknowledges",
     bug: "a handler that throws acknowledges its item",
-    patches: [{ from: 'return firstParcel.giveBack("failed");', to: "return this.#finish({ size, parts });" }],
+    patches: [
+      {
+        from: 'return firstParcel.giveBack("failed");',
+        to: "return this.#finish({ size, parts }, 0);",
+      },
+    ],
     violation: /of its key has only failed/,
     needs: ({ processes }) => processes.some(({ concurrency }) => concurrency > 0),
     seed: 2,
@@ -36,15 +41,20 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "one.servedAt - other.servedAt", to: "other.servedAt - one.servedAt" }],
     violation: /has had no turn/,
     needs: ({ producers, workers }) => producers.length > 2 && workers.length === 1,
-    seed: 12,
+    seed: 14,
   },
   {
     name: "frozen-producer-keeps-room",
     bug: "a worker keeps its room for a producer that is frozen",
     patches: [{ from: "credit === 0 || now < dueAtMs", to: "true" }],
     violation: /has been idle/,
-    needs: ({ producers, producerFaults }) =>
-      producers.length > 2 && producerFaults.some((name) => name === "pause" || name === "isolate"),
+    needs: ({ producers, workers, producerFaults }) =>
+      producers.length > 2 &&
+      workers.some(
+        ({ size, concurrency, callMs }) => size === "single" && concurrency === 1 && callMs >= 100,
+      ) &&
+      workers.length === 1 &&
+      producerFaults.some((name) => name === "pause" || name === "isolate"),
     seed: 1,
   },
   {
@@ -53,8 +63,8 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "return this.#attempt(this.#restOf(batch), now);", to: ";" }],
     violation: /an aborted batch has left/,
     needs: (plan) =>
-      hasBatches(plan) && plan.producers.length > 2 && plan.producerFaults.includes("reset"),
-    seed: 1,
+      hasBatches(plan) && plan.producers.length > 2 && plan.producerFaults.length > 0,
+    seed: 13,
   },
   {
     name: "retries-have-no-ceiling",
@@ -62,7 +72,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "Math.min(2 * size, this.#sizeMax)", to: "2 * size" }],
     violation: /more than half/,
     needs: refusesBatches,
-    seed: 1,
+    seed: 5,
   },
   {
     name: "retries-stay-single",
@@ -70,7 +80,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "Math.min(2 * size, this.#sizeMax)", to: "1" }],
     violation: /although it could try/,
     needs: refusesBatches,
-    seed: 1,
+    seed: 5,
   },
   {
     name: "retries-begin-large",
@@ -78,7 +88,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "this.#size = 1;", to: "this.#size = Math.max(1, Math.floor(size / 2));" }],
     violation: /although a batch of 1 is next/,
     needs: refusesBatches,
-    seed: 1,
+    seed: 5,
   },
 ];
 

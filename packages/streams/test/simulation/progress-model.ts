@@ -162,10 +162,10 @@ export class ProgressModel {
       if (neglect === undefined || at - neglect.since < turnGraceMs) continue;
       if (!this.#isJudged(sender, member)) continue;
       for (const other of served) {
-        const turns = (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / this.#roomMs(member));
+        const turns =
+          (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / this.#roomMs(member));
         neglect.turns.set(other, turns);
         this.#sim.count("turnsAhead");
-        (globalThis as any).T = Math.max((globalThis as any).T ?? 0, turns / member.concurrency); //TMP
         if (turns > turnsAheadMax * member.concurrency)
           this.#sim.violation(
             `${nameOf(sender)} has had no turn in ${this.#group} for ${Math.round(now - neglect.since)} ms, while ${nameOf(other)} has had ${Math.ceil(turns)} more at ${nameOf(member)}`,
@@ -177,7 +177,9 @@ export class ProgressModel {
   /** For how many milliseconds of work a worker may grant credit at once. */
   #roomMs({ process, worker }: Member): number {
     const { regions, conditions } = this.#sim;
-    const distancesMs = worker.producers.map(({ peer }) => regions.roundTripMs(peer, process.node.peer));
+    const distancesMs = worker.producers.map(({ peer }) =>
+      regions.roundTripMs(peer, process.node.peer),
+    );
     return 2 * (Math.max(0, ...distancesMs) + 2 * conditions.latencyMsMax) + aheadMs;
   }
 
@@ -192,7 +194,8 @@ export class ProgressModel {
       if (members.some((one) => this.#isJudged(sender, one)) && this.#readyLanes(sender) > 0) {
         try {
           client ??= await process.node.diagnostics.inspect(process.node.peer);
-          const { groups } = (await client.read(StreamsSection)).produced[producer.definition.id] ?? {};
+          const { groups } =
+            (await client.read(StreamsSection)).produced[producer.definition.id] ?? {};
           held = groups?.find(({ name }) => name === this.#group)?.members ?? {};
         } catch (error) {
           if (!process.isClosing) throw error;
@@ -216,7 +219,6 @@ export class ProgressModel {
     const isIdle = hasItem && !isRationed && member.calls.size < member.concurrency;
     relation.idleSince = isIdle ? (relation.idleSince ?? now) : undefined;
     const idleMs = Math.round(now - (relation.idleSince ?? now));
-    (globalThis as any).I = Math.max((globalThis as any).I ?? 0, idleMs); //TMP
     if (idleMs > idleMsMax)
       this.#sim.violation(
         `${nameOf(member)} has been idle in ${this.#group} for ${idleMs} ms, while ${nameOf(sender)} has items for it`,

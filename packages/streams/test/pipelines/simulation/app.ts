@@ -67,7 +67,8 @@ export class App implements Program {
     };
     const onGap = ({ count }: StreamGap): void => {
       // A worker cannot know what a restarted producer still had. A sole source never restarts.
-      if (count === undefined && (input > 0 || this.#plan.sources > 1)) this.#sim.count("gapsOfUnknownSize");
+      if (count === undefined && (input > 0 || this.#plan.sources > 1))
+        this.#sim.count("gapsOfUnknownSize");
       else this.#reportsLoss(`${group} has a gap of ${count} items`);
     };
     new JudgedWorker(this.#sim, process, {
@@ -89,7 +90,11 @@ export class App implements Program {
   }
 
   /** Makes a call that sends copies. They count for the models of progress if no backpressure delays them. */
-  queue(producer: Producer<Copy>, copies: readonly Copy[], send: () => Promise<void>): Promise<void> {
+  queue(
+    producer: Producer<Copy>,
+    copies: readonly Copy[],
+    send: () => Promise<void>,
+  ): Promise<void> {
     const { incarnation, sequence } = producer.position;
     const sending = send();
     for (const copy of copies.slice(0, producer.position.sequence - sequence))

@@ -87,7 +87,8 @@ export class BatchModel {
     const running = [...this.#running.values()].flat().filter((entry) => this.#isHeld(entry));
     const busyLanes = new Set(running.map(({ lane }) => lane));
     for (const { id, lane } of entries)
-      if (busyLanes.has(lane)) this.#violation(`gets item ${id} while its key is in a running batch`);
+      if (busyLanes.has(lane))
+        this.#violation(`gets item ${id} while its key is in a running batch`);
   }
 
   /** True if an aborted batch has items left. The next call must have exactly those. */
@@ -118,7 +119,9 @@ export class BatchModel {
     // With several handlers, the other items may be behind a key that is being handled.
     const retries = suspects[0]?.retries;
     if (retries === undefined || this.#limits.concurrency > 1) return;
-    const left = [...this.#suspects.values()].filter((one) => this.#suspectOf(one)?.retries === retries);
+    const left = [...this.#suspects.values()].filter(
+      (one) => this.#suspectOf(one)?.retries === retries,
+    );
     const sizeMin = Math.min(retries.size, retries.sizeMax, left.length);
     if (entries.length < sizeMin) this.#violation(`${what}, although it could try ${sizeMin}`);
   }

@@ -126,7 +126,8 @@ export class PipelineModel {
         this.#sim.violation(`${what} before it has handled the previous item of that key`);
       earlier.add(entryOf(group, copy));
       const { sender, rejectedAt } = this.#sendOf(copy);
-      if (sender.node.peer !== run.origins[at]?.producer) this.#sim.violation(`${what} with the origin of another producer`);
+      if (sender.node.peer !== run.origins[at]?.producer)
+        this.#sim.violation(`${what} with the origin of another producer`);
       // An item may be on its way when its send rejects, but not to a later process, or after a later failure.
       if (rejectedAt !== undefined && rejectedAt < worker.startedAt)
         this.#sim.violation(`${what} in a new process, although its send had rejected`);

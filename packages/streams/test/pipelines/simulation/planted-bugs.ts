@@ -44,7 +44,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "batch-failure-counts",
     bug: "a failed batch counts as a failure of its items",
-    patches: [{ from: "if (retries === undefined) parcel.failWith(count, failedBatch);", to: 'parcel.giveBack("failed"); continue;' }],
+    patches: [
+      {
+        from: "if (retries === undefined) parcel.failWith(count, failedBatch);",
+        to: 'parcel.giveBack("failed"); continue;',
+      },
+    ],
     violation: /has not failed that often alone/,
     needs: ({ batchFailures }) => batchFailures > 0,
     seed: 6,
@@ -52,7 +57,9 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "slow-batch-is-given-back",
     bug: "the items of a batch that has failed slowly are given back for having waited",
-    patches: [{ from: "return [this.#fresh, this.#failedAlone].flatMap(", to: "return [this].flatMap(" }],
+    patches: [
+      { from: "return [this.#fresh, this.#failedAlone].flatMap(", to: "return [this].flatMap(" },
+    ],
     violation: /after a failed batch/,
     needs: ({ batchFailures }) => batchFailures > 0,
     seed: 11,
@@ -60,7 +67,10 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "failed-item-joins-fresh-ones",
     bug: "an item that has failed shares a batch with fresh items",
-    patches: [{ from: "parcel.failures > 0 ? this.#failedAlone : this.#fresh", to: "this.#fresh" }, { from: "return failures > 0", to: "return false" }],
+    patches: [
+      { from: "parcel.failures > 0 ? this.#failedAlone : this.#fresh", to: "this.#fresh" },
+      { from: "return failures > 0", to: "return false" },
+    ],
     violation: /share a batch with fresh ones/,
     needs: ({ hostility }) => hostility > 0,
     seed: 2,

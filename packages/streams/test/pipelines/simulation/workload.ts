@@ -15,7 +15,13 @@ const sendEveryMs = 250;
 export const pipelines: Workload<Plan> = {
   name: "pipelines",
   plan: planOf,
-  conditions: ({ faults, regions }) => ({ dataNodes: 0, faults, regions, faultEveryMs: 4_000, stormMs }),
+  conditions: ({ faults, regions }) => ({
+    dataNodes: 0,
+    faults,
+    regions,
+    faultEveryMs: 4_000,
+    stormMs,
+  }),
   plantedBugs,
   create: (sim, plan, dice) => new PipelinesRun(sim, plan, dice),
 };
@@ -70,7 +76,9 @@ class PipelinesRun implements WorkloadRun, Pipeline {
   async settle(): Promise<void> {
     const { sim, model } = this;
     await sim.expect("every stage has handled every item", () => model.outstanding === 0);
-    await sim.expect("all sends of the sources have ended", () => this.#sources.every(({ feeds }) => feeds === 0));
+    await sim.expect("all sends of the sources have ended", () =>
+      this.#sources.every(({ feeds }) => feeds === 0),
+    );
     await this.#closeSource();
   }
 
@@ -95,7 +103,9 @@ class PipelinesRun implements WorkloadRun, Pipeline {
       const source = { process, app, producer: app.produce(0), feeds: 0 };
       this.#sources[number] = source;
       if (this.sim.isStormy) this.#feedAll(source);
-      process.run(() => ({ ended: (isCrash) => void (isCrash && this.model.sourceCrashed(process)) }));
+      process.run(() => ({
+        ended: (isCrash) => void (isCrash && this.model.sourceCrashed(process)),
+      }));
     });
   }
 
@@ -110,7 +120,10 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     source.feeds++;
     while (this.sim.isStormy && process.isAlive) {
       const length = dice.pick([1, 1, 1, 2, 5]);
-      await this.#send(source, Array.from({ length }, () => this.model.nextItem(process, key)));
+      await this.#send(
+        source,
+        Array.from({ length }, () => this.model.nextItem(process, key)),
+      );
       // Half of the sends follow at once, so that they could overtake each other.
       if (dice.chance(0.5)) await sleep(clock, dice.between(1, pauseMsMax));
     }
