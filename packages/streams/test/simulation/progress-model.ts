@@ -5,8 +5,8 @@ import type { BatchRun, Producer, StreamWorker } from "@mosaik/streams";
 import { StreamsSection } from "@mosaik/streams/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 
-/** The longest time for which a handler is free while a producer has an item for it, in milliseconds. */
-const idleMsMax = 3_000;
+/** A handler is free for at most this many milliseconds and four round trips while a producer has an item for it. */
+const idleMsMax = 1_100;
 /** The turns of others count against a producer once it has waited for this many milliseconds. */
 const turnGraceMs = 3_000;
 /** How many turns one other producer may then have at a worker, for each of its handlers. */
@@ -161,9 +161,10 @@ export class ProgressModel {
       const neglect = sender.relations.get(member)?.neglect;
       if (neglect === undefined || at - neglect.since < turnGraceMs) continue;
       if (!this.#isJudged(sender, member)) continue;
+      const roomMs = 2 * this.#roundTripMs(member) + aheadMs;
       for (const other of served) {
         const turns =
-          (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / this.#roomMs(member));
+          (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / roomMs);
         neglect.turns.set(other, turns);
         this.#sim.count("turnsAhead");
         if (turns > turnsAheadMax * member.concurrency)
@@ -174,13 +175,13 @@ export class ProgressModel {
     }
   }
 
-  /** For how many milliseconds of work a worker may grant credit at once. */
-  #roomMs({ process, worker }: Member): number {
+  /** The longest round trip between a worker and its producers, in milliseconds. */
+  #roundTripMs({ process, worker }: Member): number {
     const { regions, conditions } = this.#sim;
     const distancesMs = worker.producers.map(({ peer }) =>
       regions.roundTripMs(peer, process.node.peer),
     );
-    return 2 * (Math.max(0, ...distancesMs) + 2 * conditions.latencyMsMax) + aheadMs;
+    return Math.max(0, ...distancesMs) + 2 * conditions.latencyMsMax;
   }
 
   /** Asks the diagnostics of a producer how many items each worker holds, as long as it has ready items. */
@@ -219,7 +220,7 @@ export class ProgressModel {
     const isIdle = hasItem && !isRationed && member.calls.size < member.concurrency;
     relation.idleSince = isIdle ? (relation.idleSince ?? now) : undefined;
     const idleMs = Math.round(now - (relation.idleSince ?? now));
-    if (idleMs > idleMsMax)
+    if (idleMs > idleMsMax + 4 * this.#roundTripMs(member))
       this.#sim.violation(
         `${nameOf(member)} has been idle in ${this.#group} for ${idleMs} ms, while ${nameOf(sender)} has items for it`,
       );
