@@ -45,17 +45,15 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
   },
   {
     name: "frozen-producer-keeps-room",
-    bug: "a worker keeps its room for a producer that is frozen",
-    patches: [{ from: "credit === 0 || now < dueAtMs", to: "true" }],
+    bug: "a worker grants no more credit until a frozen producer has used its own",
+    patches: [
+      { from: "credit === 0 || now < dueAtMs", to: "true" },
+      { from: "left -= Math.min(credit, share);", to: "if (credit > 0) return;" },
+    ],
     violation: /has been idle/,
-    needs: ({ producers, workers, producerFaults }) =>
-      producers.length > 2 &&
-      workers.some(
-        ({ size, concurrency, callMs }) => size === "single" && concurrency === 1 && callMs >= 100,
-      ) &&
-      workers.length === 1 &&
-      producerFaults.some((name) => name === "pause" || name === "isolate"),
-    seed: 1,
+    needs: ({ producers, producerFaults }) =>
+      producers.length > 3 && producerFaults.some((name) => name === "pause" || name === "isolate"),
+    seed: 13,
   },
   {
     name: "aborted-batch-is-given-back",

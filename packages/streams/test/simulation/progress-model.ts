@@ -31,7 +31,7 @@ export interface KeyedItem {
 /** One run of a producer. */
 interface Sender {
   readonly process: Process;
-  readonly producer: Pick<Producer<never>, "definition" | "position" | "consumers">;
+  readonly producer: Pick<Producer<never>, "position"> & { readonly definition: { readonly id: string } };
   /** The lane of each item that is in the group's queue and has not been handled, by its id. */
   readonly unfinished: Map<number, number>;
   readonly pausedUntil: Map<number, number>;
