@@ -53,7 +53,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     violation: /has been idle/,
     needs: ({ producers, producerFaults }) =>
       producers.length > 3 && producerFaults.some((name) => name === "pause" || name === "isolate"),
-    seed: 13,
+    seed: 14,
   },
   {
     name: "aborted-batch-is-given-back",

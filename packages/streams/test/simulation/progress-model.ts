@@ -31,7 +31,9 @@ export interface KeyedItem {
 /** One run of a producer. */
 interface Sender {
   readonly process: Process;
-  readonly producer: Pick<Producer<never>, "position"> & { readonly definition: { readonly id: string } };
+  readonly producer: Pick<Producer<never>, "position"> & {
+    readonly definition: { readonly id: string };
+  };
   /** The lane of each item that is in the group's queue and has not been handled, by its id. */
   readonly unfinished: Map<number, number>;
   readonly pausedUntil: Map<number, number>;
@@ -163,8 +165,7 @@ export class ProgressModel {
       if (!this.#isJudged(sender, member)) continue;
       const roomMs = 2 * this.#roundTripMs(member) + aheadMs;
       for (const other of served) {
-        const turns =
-          (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / roomMs);
+        const turns = (neglect.turns.get(other) ?? 0) + Math.min(1, (now - at) / roomMs);
         neglect.turns.set(other, turns);
         this.#sim.count("turnsAhead");
         if (turns > turnsAheadMax * member.concurrency)

@@ -52,7 +52,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /has not failed that often alone/,
     needs: ({ batchFailures }) => batchFailures > 0,
-    seed: 6,
+    seed: 7,
   },
   {
     name: "slow-batch-is-given-back",
@@ -62,7 +62,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /after a failed batch/,
     needs: ({ batchFailures }) => batchFailures > 0,
-    seed: 11,
+    seed: 15,
   },
   {
     name: "failed-item-joins-fresh-ones",
@@ -73,6 +73,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     ],
     violation: /share a batch with fresh ones/,
     needs: ({ hostility }) => hostility > 0,
-    seed: 2,
+    seed: 10,
   },
 ];
