@@ -69,7 +69,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "an item that has failed shares a batch with fresh items",
     patches: [
       { from: "parcel.failures > 0 ? this.#failedAlone : this.#fresh", to: "this.#fresh" },
-      { from: "return failures > 0", to: "return false" },
+      { from: "? this.#failedAlone.shift()", to: "? this.#fresh.shift()" },
     ],
     violation: /share a batch with fresh ones/,
     needs: ({ hostility }) => hostility > 0,
