@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the item of a rejected send stays in the queues of the required groups",
     patches: [{ from: "for (const withdraw of this.#queued.values()) withdraw();", to: "" }],
     violation: /its send had rejected/,
-    seed: 3,
+    seed: 13,
   },
   {
     name: "abort-ends-the-stage",
@@ -32,7 +32,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       },
     ],
     violation: /would end the process/,
-    seed: 2,
+    seed: 4,
   },
   {
     name: "close-ignores-progress",
