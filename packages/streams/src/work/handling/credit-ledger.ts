@@ -25,7 +25,7 @@ export interface CreditAccount {
   /** A counter value that says how recently it had a turn. */
   servedAt: number;
   /** What `servedAt` was when a handler last began one of its items. */
-  begunAt: number;
+  usedAt: number;
   /** When it should have used its credit if it waits, in milliseconds of the monotonic clock. */
   dueAtMs: number;
 }
@@ -123,7 +123,7 @@ export class CreditLedger<Account extends CreditAccount> {
 
   /** Records that a handler has begun an item of a producer. */
   useTurn(account: Account): void {
-    account.begunAt = account.servedAt;
+    account.usedAt = account.servedAt;
   }
 
   /**
@@ -131,7 +131,7 @@ export class CreditLedger<Account extends CreditAccount> {
    * producers would go first each time that a handler stalls and the waiting items go back.
    */
   restoreTurn(account: Account): void {
-    account.servedAt = account.begunAt;
+    account.servedAt = account.usedAt;
   }
 
   /** How many items the member has, if its running batches count as full ones. */

@@ -6,8 +6,8 @@ import { CreditLedger, type HandlerLoad } from "./credit-ledger.ts";
 import { HandlerTimes } from "./handler-times.ts";
 import type { Parcel } from "./parcel.ts";
 import type { ParcelQueue } from "./parcel-queue.ts";
+import { type GroupSource, ProducerAccount } from "./producer-account.ts";
 import { measureRoom, noRoom, type Room } from "./room.ts";
-import { type GroupSource, Settlements } from "./settlements.ts";
 import type { WorkSettings } from "./work-options.ts";
 
 /**
@@ -21,8 +21,8 @@ export class FlowControl {
   readonly #settings: WorkSettings;
   readonly #queue: ParcelQueue;
   readonly #load: () => HandlerLoad;
-  readonly #producers = new Map<RawSource, Settlements>();
-  readonly #ledger = new CreditLedger<Settlements>();
+  readonly #producers = new Map<RawSource, ProducerAccount>();
+  readonly #ledger = new CreditLedger<ProducerAccount>();
   readonly #endOfTurn: OncePerTurn;
   /** Starts a review that no message and no handler may start. */
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
@@ -41,20 +41,20 @@ export class FlowControl {
     this.#endOfTurn = new OncePerTurn(init.clock, () => this.#review());
   }
 
-  get producers(): Iterable<Settlements> {
+  get producers(): Iterable<ProducerAccount> {
     return this.#producers.values();
   }
 
   add(source: GroupSource): void {
     const { concurrency, batchSize } = this.#settings;
-    const producer = new Settlements(source, concurrency * batchSize, this.#onNews);
+    const producer = new ProducerAccount(source, concurrency * batchSize, this.#onNews);
     this.#producers.set(source, producer);
     this.#ledger.add(producer);
     this.reviewSoon();
   }
 
   /** Forgets a producer whose subscription has ended, and returns it if it was known. */
-  remove(source: RawSource): Settlements | undefined {
+  remove(source: RawSource): ProducerAccount | undefined {
     const producer = this.#producers.get(source);
     if (producer === undefined) return undefined;
     producer.isOver = true;
@@ -65,14 +65,14 @@ export class FlowControl {
   }
 
   /** Records that items have arrived, and returns their producer if it is known. */
-  receive(source: RawSource, count: number, now: number): Settlements | undefined {
+  receive(source: RawSource, count: number, now: number): ProducerAccount | undefined {
     const producer = this.#producers.get(source);
     if (producer !== undefined) this.#ledger.receive(producer, count, now);
     return producer;
   }
 
   /** Records that a handler is about to begin items of a producer. */
-  useTurn(producer: Settlements): void {
+  useTurn(producer: ProducerAccount): void {
     this.#ledger.useTurn(producer);
   }
 
@@ -80,9 +80,9 @@ export class FlowControl {
    * True if the rest of a parcel should go back. It was sized for a handler that has since become slow, and
    * would keep the other producers from their turns.
    */
-  holdsUpOthers({ settlements, arrivedAtMs, length, failedBatch }: Parcel, now: number): boolean {
+  holdsUpOthers({ account, arrivedAtMs, length, failedBatch }: Parcel, now: number): boolean {
     if (now < arrivedAtMs + prefetchWaitMs || failedBatch !== undefined) return false;
-    return this.#ledger.isAnotherWaiting(settlements) && length >= this.#measure().parcelMax;
+    return this.#ledger.isAnotherWaiting(account) && length >= this.#measure().parcelMax;
   }
 
   setWaiting(source: RawSource, isWaiting: boolean): void {
@@ -107,7 +107,7 @@ export class FlowControl {
     this.reviewSoon();
   }
 
-  readonly #onNews = (producer: Settlements, settledItems: number): void => {
+  readonly #onNews = (producer: ProducerAccount, settledItems: number): void => {
     this.#ledger.settle(producer, settledItems);
     this.reviewSoon();
   };
@@ -152,7 +152,7 @@ export class FlowControl {
     if (waitedMs >= prefetchWaitMs + room.waitMs) this.times.markOverdue();
     for (const parcel of this.#queue.removeWaiting()) {
       parcel.giveBack("not-begun");
-      this.#ledger.restoreTurn(parcel.settlements);
+      this.#ledger.restoreTurn(parcel.account);
     }
   }
 

@@ -4,7 +4,7 @@ import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
 import type { FailedBatch } from "./failed-batch.ts";
 import type { Parcel } from "./parcel.ts";
-import type { Settlements } from "./settlements.ts";
+import type { ProducerAccount } from "./producer-account.ts";
 import type { ItemOrigin } from "./work-options.ts";
 
 /**
@@ -51,8 +51,8 @@ export class HandlerBatch<Item> {
   }
 
   /** Returns its first parcel from this producer, if it has one. */
-  parcelOf(producer: Settlements): Parcel | undefined {
-    return this.parts.find(({ parcel }) => parcel.settlements === producer)?.parcel;
+  parcelOf(producer: ProducerAccount): Parcel | undefined {
+    return this.parts.find(({ parcel }) => parcel.account === producer)?.parcel;
   }
 
   /** The highest attempt of any of its items. */
@@ -84,7 +84,7 @@ export class HandlerBatch<Item> {
   origins(): ItemOrigin[] {
     const origins: ItemOrigin[] = [];
     for (const { parcel, count } of this.parts) {
-      const { peer: producer, incarnation } = parcel.settlements.source;
+      const { peer: producer, incarnation } = parcel.account.source;
       for (let index = 0; index < count; index++)
         origins.push({ producer, incarnation, sequence: parcel.sequenceAt(index) });
     }
@@ -95,7 +95,7 @@ export class HandlerBatch<Item> {
   traceContexts(): TraceContext[] {
     const contexts: TraceContext[] = [];
     for (const { parcel, count } of this.parts) {
-      if (!parcel.settlements.source.traces) continue;
+      if (!parcel.account.source.traces) continue;
       for (let index = 0; index < count; index++) {
         const context = traceOfTraced(parcel.bytesAt(index));
         if (context !== undefined) contexts.push(context);
@@ -105,7 +105,7 @@ export class HandlerBatch<Item> {
   }
 
   #decode(parcel: Parcel, index: number): Item {
-    const { traces, version } = parcel.settlements.source;
+    const { traces, version } = parcel.account.source;
     const received = parcel.bytesAt(index);
     const bytes = traces ? itemOfTraced(received) : received;
     // A decoded item may share memory with its bytes, which are read again if a batch of several does not succeed.

@@ -25,7 +25,7 @@ import { HandlerBatch } from "./handler-batch.ts";
 import type { HandlerRun, PrepareCall } from "./handler-run.ts";
 import { Parcel } from "./parcel.ts";
 import { ParcelQueue } from "./parcel-queue.ts";
-import type { GroupSource, Settlements } from "./settlements.ts";
+import type { GroupSource, ProducerAccount } from "./producer-account.ts";
 import type { StreamWorkOptions, WorkSettings } from "./work-options.ts";
 
 /** The outcome of an attempt. It is `aborted` if it does not count, because one of the producers was lost. */
@@ -143,12 +143,12 @@ export class HandlerPool<Item> implements MemberListener {
   onAssignment(source: RawSource, assignment: Assignment): void {
     const { items, lengths, failures: counts } = assignment;
     const arrivedAtMs = this.#context.clock.monotonic();
-    const settlements = this.#flow.receive(source, items.length, arrivedAtMs);
-    if (settlements === undefined) return;
+    const account = this.#flow.receive(source, items.length, arrivedAtMs);
+    if (account === undefined) return;
     for (let [index, at] = [0, 0]; at < items.length; index++) {
       const end = at + (lengths?.[index] ?? 1);
       const failures = counts?.[index] ?? 0;
-      this.#queue.add(new Parcel({ settlements, assignment, arrivedAtMs, at, end, failures }));
+      this.#queue.add(new Parcel({ account, assignment, arrivedAtMs, at, end, failures }));
       at = end;
     }
     this.#nextStart.schedule();
@@ -159,8 +159,8 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   onRecall(source: RawSource): void {
-    const isRecalled = ({ settlements, failedBatch }: Parcel): boolean =>
-      settlements.source === source && failedBatch !== undefined;
+    const isRecalled = ({ account, failedBatch }: Parcel): boolean =>
+      account.source === source && failedBatch !== undefined;
     for (const parcel of this.#queue.removeWhere(isRecalled)) parcel.giveBack("not-begun");
   }
 
@@ -181,7 +181,7 @@ export class HandlerPool<Item> implements MemberListener {
     if (producer === undefined) return;
     // Other members will get these items, and then later items with the same keys, so none of them
     // may start here.
-    this.#queue.removeWhere(({ settlements }) => settlements === producer);
+    this.#queue.removeWhere(({ account }) => account === producer);
     for (const [run, batch] of [...this.#running]) this.#abort(run, batch, producer);
   }
 
@@ -194,7 +194,7 @@ export class HandlerPool<Item> implements MemberListener {
    * Aborts a handler if it has items of a lost producer, and reports it if it outlasts the time for which
    * their keys are sure to be held.
    */
-  #abort(run: HandlerRun, batch: HandlerBatch<Item>, producer: Settlements): void {
+  #abort(run: HandlerRun, batch: HandlerBatch<Item>, producer: ProducerAccount): void {
     const parcel = batch.parcelOf(producer);
     if (parcel === undefined || run.isAborted) return;
     if (this.#definition.partitionBy !== undefined && !this.#hasLeft) {
@@ -252,7 +252,7 @@ export class HandlerPool<Item> implements MemberListener {
       const parcel = this.#queue.take(failedBatch, failures > 0);
       if (parcel === undefined) break;
       parcel.begin(now);
-      this.#flow.useTurn(parcel.settlements);
+      this.#flow.useTurn(parcel.account);
       this.#add(batch, parcel, parcel.alikeLength);
     }
     return batch;
@@ -387,7 +387,7 @@ export class HandlerPool<Item> implements MemberListener {
     const failedBatch = retries ?? new FailedBatch<Parcel>();
     failedBatch.recordFailure(size);
     for (const { parcel, count } of parts) {
-      if (parcel.settlements.isOver) continue; // a listener of the run's signal may have closed the node
+      if (parcel.account.isOver) continue; // a listener of the run's signal may have closed the node
       if (retries === undefined) parcel.failWith(count, failedBatch);
       this.#queue.putBack(parcel);
     }
@@ -397,7 +397,7 @@ export class HandlerPool<Item> implements MemberListener {
   #restOf({ size, parts, retries }: HandlerBatch<Item>): HandlerBatch<Item> {
     const rest = new HandlerBatch(this.#definition, size, retries);
     for (const { parcel, count } of parts)
-      if (!parcel.settlements.isOver) this.#add(rest, parcel, count);
+      if (!parcel.account.isOver) this.#add(rest, parcel, count);
     return rest;
   }
 
@@ -419,5 +419,5 @@ export class HandlerPool<Item> implements MemberListener {
 
 /** Names the next item of a parcel in a warning. */
 function factsOf(parcel: Parcel): Record<string, unknown> {
-  return { producer: parcel.settlements.source.peer, sequence: parcel.sequenceAt(0) };
+  return { producer: parcel.account.source.peer, sequence: parcel.sequenceAt(0) };
 }

@@ -60,8 +60,8 @@ class RunOfItem extends HandlerRun implements ItemRun {
   constructor(batch: HandlerBatch<unknown>) {
     super(batch);
     const { firstParcel } = batch;
-    this.producer = firstParcel.settlements.source.peer;
-    this.incarnation = firstParcel.settlements.source.incarnation;
+    this.producer = firstParcel.account.source.peer;
+    this.incarnation = firstParcel.account.source.incarnation;
     this.sequence = firstParcel.sequenceAt(0);
   }
 }

@@ -5,11 +5,11 @@ import type { ReturnedParcel } from "../../wire.ts";
 import type { Linked } from "../linked-list.ts";
 import type { Assignment } from "./assignments.ts";
 import type { FailedBatch } from "./failed-batch.ts";
-import type { Settlements } from "./settlements.ts";
+import type { ProducerAccount } from "./producer-account.ts";
 
 /** Items with the same key, which a member finishes in order or gives back. */
 export class Parcel implements Linked<Parcel> {
-  readonly settlements: Settlements;
+  readonly account: ProducerAccount;
   readonly arrivedAtMs: number;
   /** These two links belong to the `ParcelQueue` in which the parcel waits. */
   before: Parcel | undefined;
@@ -25,14 +25,14 @@ export class Parcel implements Linked<Parcel> {
   #isBegun = false;
 
   constructor(init: {
-    readonly settlements: Settlements;
+    readonly account: ProducerAccount;
     readonly assignment: Assignment;
     readonly arrivedAtMs: number;
     readonly at: number;
     readonly end: number;
     readonly failures: number;
   }) {
-    this.settlements = init.settlements;
+    this.account = init.account;
     this.arrivedAtMs = init.arrivedAtMs;
     this.#assignment = init.assignment;
     this.#at = init.at;
@@ -78,7 +78,7 @@ export class Parcel implements Linked<Parcel> {
   /** Called when it joins a batch. If it has waited long, its producer is told, or it would take the handler for stuck. */
   begin(now: number): void {
     if (!this.#isBegun && now - this.arrivedAtMs > prefetchWaitMs)
-      this.settlements.begin(this.#assignment.firstId + this.#at);
+      this.account.begin(this.#assignment.firstId + this.#at);
     this.#isBegun = true;
   }
 
@@ -86,7 +86,7 @@ export class Parcel implements Linked<Parcel> {
   finish(count: number): void {
     const id = this.#assignment.firstId + this.#at;
     this.#failures = 0;
-    this.settlements.finish(id, count, this.#remove(count));
+    this.account.finish(id, count, this.#remove(count));
   }
 
   /** Records that the next `count` items were in a batch that has failed. */
@@ -98,7 +98,7 @@ export class Parcel implements Linked<Parcel> {
   /** Gives back all items that are left. */
   giveBack(reason: ReturnedParcel["reason"]): void {
     const id = this.#assignment.firstId + this.#at;
-    this.settlements.giveBack({ id, reason }, this.length, this.#remove(this.length));
+    this.account.giveBack({ id, reason }, this.length, this.#remove(this.length));
   }
 
   /** Removes the next `count` items, and returns their flow-control cost. */

@@ -11,17 +11,17 @@ export interface GroupSource extends RawSource {
   settle(message: Settle, cost: number): void;
 }
 
-/** Collects what a member has to tell one producer in its next report. */
-export class Settlements implements CreditAccount {
+/** What a member knows of one producer: its credit, and what the next report has to tell it. */
+export class ProducerAccount implements CreditAccount {
   readonly source: GroupSource;
   /** True once the subscription has ended: the producer has taken all items back. */
   isOver = false;
   held = 0;
   credit: number;
   servedAt = 0;
-  begunAt = 0;
+  usedAt = 0;
   dueAtMs = 0;
-  readonly #onNews: (settlements: Settlements, settledItems: number) => void;
+  readonly #onNews: (account: ProducerAccount, settledItems: number) => void;
   readonly #done: number[] = [];
   readonly #returned: ReturnedParcel[] = [];
   readonly #begun: number[] = [];
@@ -31,7 +31,7 @@ export class Settlements implements CreditAccount {
   constructor(
     source: GroupSource,
     credit: number,
-    onNews: (settlements: Settlements, settledItems: number) => void,
+    onNews: (account: ProducerAccount, settledItems: number) => void,
   ) {
     this.source = source;
     this.credit = credit;
