@@ -300,6 +300,12 @@ export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 export const failuresBeforeProblem = 5;
 
 /**
+ * From how many lost members on an item shares no batch with the items of other producers. Two crashes may be
+ * unrelated, and must not cost a call of the handler for each producer.
+ */
+export const lossesBeforeOwnBatch = 3;
+
+/**
  * The longest time for which an item waits after it has taken down yet another member, in milliseconds. Its own
  * producer puts it behind the other keys, but only this pause gives a restarted member time for other producers.
  */

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
-import { assignedItemsMax, batchSizeMax } from "./config.ts";
+import { assignedItemsMax, batchSizeMax, lossesBeforeOwnBatch } from "./config.ts";
 import { type StreamMessage, StreamProtocol } from "./wire.ts";
 
 const { message } = StreamProtocol;
@@ -27,6 +27,7 @@ describe("a message of the streams protocol", () => {
       kind: "assign",
       sequences: Array(assignedItemsMax + batchSizeMax).fill(Number.MAX_SAFE_INTEGER),
       lengths: Array(assignedItemsMax).fill(batchSizeMax),
+      losses: Array(assignedItemsMax).fill(lossesBeforeOwnBatch),
       failures: Array(assignedItemsMax).fill(Number.MAX_SAFE_INTEGER),
     };
     expect(message.decode(message.encode(value))).toEqual({ ok: true, value });

@@ -151,6 +151,8 @@ const Assign = v.object({
   lengths: v.optional(counts(assignedItemsMax)),
   /** How often handlers have thrown on the first item of each parcel. Default: 0 each. */
   failures: v.optional(counts(assignedItemsMax)),
+  /** How many members were lost with the first item of each parcel, up to 3. Default: 0 each. */
+  losses: v.optional(counts(assignedItemsMax)),
 });
 
 /** The rest of a parcel that a member gives back, from the item with this id on. */

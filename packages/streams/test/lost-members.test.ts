@@ -171,3 +171,23 @@ it("the items of other producers get away from an item that keeps crashing the w
     await startWorker();
     await cluster.until(() => done.size === 3, 20_000 + fatalItemPauseMs);
   }));
+
+it("after three crashes, an item shares no batch with the items of other producers", () =>
+  inCluster(async (cluster) => {
+    for (const item of [1, 2]) {
+      const { streams } = await cluster.node();
+      await streams.produce(Count, { requiredGroups: [group] }).send(item, { until: "queued" });
+    }
+    for (let crashes = 0; crashes < 3; crashes++) {
+      const { node, worker } = await slowWorker(cluster);
+      await cluster.until(() => worker.totals.items === 2);
+      cluster.kill(node);
+    }
+    // Both items arrive while the handler is busy with an item of the worker's own node.
+    const { streams } = await cluster.node();
+    await streams.produce(Count, { requiredGroups: [group] }).send(0, { until: "queued" });
+    const batches: number[][] = [];
+    streams.workBatches(Count, group, (items) => cluster.sleep(500 + batches.push(items)));
+    await cluster.until(() => batches.flat().length === 3);
+    expect(batches.toSorted()).toEqual([[0], [1], [2]]);
+  }));

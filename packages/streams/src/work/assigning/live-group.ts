@@ -182,6 +182,8 @@ export class LiveGroup implements MemberOwner {
   /** Adds a member. {@link share} sends it the first items. */
   join(joining: JoiningMember): MemberStream {
     const member = new MemberStream(joining, this, this.#init.context.clock);
+    // Producers that send at the same moment would otherwise all choose the same member, time after time.
+    member.servedAt = -this.#init.context.random.next();
     this.members.add(member);
     this.queue.addMember(member);
     this.circuits.add(member);

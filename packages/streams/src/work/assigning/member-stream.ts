@@ -2,7 +2,12 @@ import type { PeerInfo } from "@mosaik/discovery";
 import type { Clock } from "@mosaik/primitives";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import { frameHeaderBytes, itemCost } from "@mosaik/transport/internal";
-import { assignedItemsMax, groupReviewMs, stuckMemberMs } from "../../config.ts";
+import {
+  assignedItemsMax,
+  groupReviewMs,
+  lossesBeforeOwnBatch,
+  stuckMemberMs,
+} from "../../config.ts";
 import { joinBytes } from "../../join-bytes.ts";
 import { createPace, type Pace, type PaceLimits } from "../../producer/egress.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../../wire.ts";
@@ -253,6 +258,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       }
       parcels.lengths.push(length);
       parcels.failures.push(first.failures);
+      parcels.losses.push(Math.min(first.losses, lossesBeforeOwnBatch));
       this.#parcels++;
     }
     if (parcels.sequences.length === 0) return false;
@@ -262,7 +268,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   #send(parcels: OutgoingParcels): void {
     const { link } = this.#member;
-    const { sequences, lengths, failures } = parcels;
+    const { sequences, lengths, failures, losses } = parcels;
     this.#bytes += parcels.bytes - sequences.length * frameHeaderBytes;
     this.#egress?.spend(parcels.bytes);
     const highest = Math.max(this.#highestTried, ...sequences);
@@ -276,6 +282,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       sequences,
       ...(lengths.length < sequences.length && { lengths }),
       ...(failures.some((count) => count > 0) && { failures }),
+      ...(losses.some((count) => count > 0) && { losses }),
     });
     for (const frames of parcels.parts()) link.sendData(frames);
     if (link.full) this.#unsentFrom = this.#sent - sequences.length;
@@ -422,6 +429,7 @@ class OutgoingParcels {
   readonly sequences: number[] = [];
   readonly lengths: number[] = [];
   readonly failures: number[] = [];
+  readonly losses: number[] = [];
   /** Adjacent frames are one range, so that they are copied at once. */
   readonly #ranges: { readonly frames: Uint8Array; readonly from: number; to: number }[] = [];
   /** Size of all frames. */

@@ -141,14 +141,15 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   onAssignment(source: RawSource, assignment: Assignment): void {
-    const { items, lengths, failures: counts } = assignment;
+    const { items, lengths } = assignment;
     const arrivedAtMs = this.#context.clock.monotonic();
     const account = this.#flow.receive(source, items.length, arrivedAtMs);
     if (account === undefined) return;
     for (let [index, at] = [0, 0]; at < items.length; index++) {
       const end = at + (lengths?.[index] ?? 1);
-      const failures = counts?.[index] ?? 0;
-      this.#queue.add(new Parcel({ account, assignment, arrivedAtMs, at, end, failures }));
+      const failures = assignment.failures?.[index] ?? 0;
+      const losses = assignment.losses?.[index] ?? 0;
+      this.#queue.add(new Parcel({ account, assignment, arrivedAtMs, at, end, failures, losses }));
       at = end;
     }
     this.#nextStart.schedule();
@@ -245,11 +246,11 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   /** Fills a batch from a queued parcel, and from the others that may share a batch with it. */
-  #takeBatch({ failedBatch, failures }: Parcel, now: number): HandlerBatch<Item> {
+  #takeBatch({ failedBatch, cohort }: Parcel, now: number): HandlerBatch<Item> {
     const sizeMax = failedBatch?.size ?? this.#settings.batchSize;
     const batch = new HandlerBatch(this.#definition, sizeMax, failedBatch);
     while (!batch.isFull) {
-      const parcel = this.#queue.take(failedBatch, failures > 0);
+      const parcel = this.#queue.take(cohort);
       if (parcel === undefined) break;
       parcel.begin(now);
       this.#flow.useTurn(parcel.account);

@@ -1,14 +1,13 @@
 import { LinkedList } from "../linked-list.ts";
-import type { FailedBatch } from "./failed-batch.ts";
-import type { Parcel } from "./parcel.ts";
+import { FailedBatch } from "./failed-batch.ts";
+import type { Cohort, Parcel } from "./parcel.ts";
 
 /**
- * The parcels that wait for a handler. It decides which go first, and which may share a batch:
+ * The parcels that wait for a handler. It finds those of the same {@link Cohort} in constant time each.
  *
- * 1. The items of a failed batch go first, and share batches only with each other.
- * 2. Parcels that have been begun go next, and share batches with fresh parcels.
- * 3. The others go in the order of their arrival. An item that has failed alone may be bad, so it must not spoil
- *    a batch of fresh items. It does share a batch with its like, because after an outage that may be all items.
+ * 1. The items of failed batches go first.
+ * 2. Parcels that have been begun go next.
+ * 3. The others go in the order of their arrival.
  *
  * Only the third kind counts as waiting. If the items of a batch that fails slowly were given back for
  * having waited, they would form the same batch again.
@@ -18,6 +17,9 @@ export class ParcelQueue {
   readonly #begun = new LinkedList<Parcel>();
   readonly #fresh = new LinkedList<Parcel>();
   readonly #failedAlone = new LinkedList<Parcel>();
+  /** The parcels with which several members have been lost. */
+  readonly #suspects = new LinkedList<Parcel>();
+  readonly #waiting = [this.#fresh, this.#failedAlone, this.#suspects];
 
   /** The parcel with which the next batch begins. */
   get next(): Parcel | undefined {
@@ -31,14 +33,15 @@ export class ParcelQueue {
   }
 
   get #oldestWaiting(): Parcel | undefined {
-    const [fresh, failed] = [this.#fresh.first, this.#failedAlone.first];
-    if (fresh === undefined || failed === undefined) return fresh ?? failed;
-    return failed.arrivedAtMs < fresh.arrivedAtMs ? failed : fresh;
+    return older(older(this.#fresh.first, this.#failedAlone.first), this.#suspects.first);
   }
 
   /** Adds a parcel that has just arrived. */
   add(parcel: Parcel): void {
-    (parcel.failures > 0 ? this.#failedAlone : this.#fresh).append(parcel);
+    const { cohort } = parcel;
+    if (cohort === "fresh") this.#fresh.append(parcel);
+    else if (cohort === "failed-alone") this.#failedAlone.append(parcel);
+    else this.#suspects.append(parcel);
   }
 
   /** Adds a parcel that has been in a batch, and has items left. */
@@ -48,29 +51,34 @@ export class ParcelQueue {
     (failedBatch?.parcels ?? this.#begun).append(parcel);
   }
 
-  /** Removes and returns the next parcel of a failed batch, or else the next that has or has not failed alone. */
-  take(failedBatch: FailedBatch<Parcel> | undefined, hasFailedAlone: boolean): Parcel | undefined {
-    if (failedBatch === undefined)
-      return hasFailedAlone
-        ? this.#failedAlone.shift()
-        : (this.#begun.shift() ?? this.#fresh.shift());
-    const parcel = failedBatch.parcels.shift();
-    if (failedBatch.parcels.first === undefined) this.#failedBatches.delete(failedBatch);
+  /** Removes and returns the next parcel of a cohort. */
+  take(cohort: Cohort): Parcel | undefined {
+    if (cohort === "fresh") return this.#begun.shift() ?? this.#fresh.shift();
+    if (cohort === "failed-alone") return this.#failedAlone.shift();
+    if (!(cohort instanceof FailedBatch))
+      return this.#suspects.first?.account === cohort ? this.#suspects.shift() : undefined;
+    const parcel = cohort.parcels.shift();
+    if (cohort.parcels.first === undefined) this.#failedBatches.delete(cohort);
     return parcel;
   }
 
   /** Removes and returns the parcels that have not been begun. */
   removeWaiting(): Parcel[] {
-    return [this.#fresh, this.#failedAlone].flatMap((parcels) => parcels.removeWhere(() => true));
+    return this.#waiting.flatMap((parcels) => parcels.removeWhere(() => true));
   }
 
   /** Removes and returns the parcels that match. */
   removeWhere(matches: (parcel: Parcel) => boolean): Parcel[] {
     const retried = [...this.#failedBatches].map(({ parcels }) => parcels);
-    const lists = [...retried, this.#begun, this.#fresh, this.#failedAlone];
+    const lists = [...retried, this.#begun, ...this.#waiting];
     const removed = lists.flatMap((parcels) => parcels.removeWhere(matches));
     for (const failedBatch of this.#failedBatches)
       if (failedBatch.parcels.first === undefined) this.#failedBatches.delete(failedBatch);
     return removed;
   }
+}
+
+function older(one: Parcel | undefined, other: Parcel | undefined): Parcel | undefined {
+  if (one === undefined || other === undefined) return one ?? other;
+  return other.arrivedAtMs < one.arrivedAtMs ? other : one;
 }

@@ -1,11 +1,22 @@
 import { invariant } from "@mosaik/primitives/internal";
 import { itemCost } from "@mosaik/transport/internal";
-import { prefetchWaitMs } from "../../config.ts";
+import { lossesBeforeOwnBatch, prefetchWaitMs } from "../../config.ts";
 import type { ReturnedParcel } from "../../wire.ts";
 import type { Linked } from "../linked-list.ts";
 import type { Assignment } from "./assignments.ts";
 import type { FailedBatch } from "./failed-batch.ts";
 import type { ProducerAccount } from "./producer-account.ts";
+
+/**
+ * The parcels whose next items may share a batch.
+ *
+ * - The items of a failed batch are tried again only with each other.
+ * - An item that has failed alone may be bad, so it must not spoil a batch of fresh items. It does share a batch
+ *   with its like, because after an outage that may be all items.
+ * - An item that may crash its member stays among the items of its own producer, which is the only one that can
+ *   set it apart from them.
+ */
+export type Cohort = "fresh" | "failed-alone" | FailedBatch<Parcel> | ProducerAccount;
 
 /** Items with the same key, which a member finishes in order or gives back. */
 export class Parcel implements Linked<Parcel> {
@@ -22,6 +33,7 @@ export class Parcel implements Linked<Parcel> {
   #failedBatchEnd = 0;
   #failedBatch: FailedBatch<Parcel> | undefined;
   #failures: number;
+  readonly #losses: number;
   #isBegun = false;
 
   constructor(init: {
@@ -31,6 +43,7 @@ export class Parcel implements Linked<Parcel> {
     readonly at: number;
     readonly end: number;
     readonly failures: number;
+    readonly losses: number;
   }) {
     this.account = init.account;
     this.arrivedAtMs = init.arrivedAtMs;
@@ -38,6 +51,7 @@ export class Parcel implements Linked<Parcel> {
     this.#at = init.at;
     this.#end = init.end;
     this.#failures = init.failures;
+    this.#losses = init.losses;
   }
 
   /** The number of items that are left. */
@@ -53,6 +67,12 @@ export class Parcel implements Linked<Parcel> {
   /** The batch that has failed with the next item in it, if there is one. */
   get failedBatch(): FailedBatch<Parcel> | undefined {
     return this.#at < this.#failedBatchEnd ? this.#failedBatch : undefined;
+  }
+
+  get cohort(): Cohort {
+    if (this.#isBegun) return this.failedBatch ?? "fresh";
+    if (this.#losses >= lossesBeforeOwnBatch) return this.account;
+    return this.#failures > 0 ? "failed-alone" : "fresh";
   }
 
   /** How many of the next items may be in one batch. The items behind those that have failed are fresh. */

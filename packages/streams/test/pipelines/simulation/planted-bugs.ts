@@ -57,9 +57,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "slow-batch-is-given-back",
     bug: "the items of a batch that has failed slowly are given back for having waited",
-    patches: [
-      { from: "return [this.#fresh, this.#failedAlone].flatMap(", to: "return [this].flatMap(" },
-    ],
+    patches: [{ from: "return this.#waiting.flatMap(", to: "return [this].flatMap(" }],
     violation: /after a failed batch/,
     needs: ({ batchFailures }) => batchFailures > 0,
     seed: 15,
@@ -68,8 +66,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     name: "failed-item-joins-fresh-ones",
     bug: "an item that has failed shares a batch with fresh items",
     patches: [
-      { from: "parcel.failures > 0 ? this.#failedAlone : this.#fresh", to: "this.#fresh" },
-      { from: "? this.#failedAlone.shift()", to: "? this.#fresh.shift()" },
+      { from: 'return this.#failures > 0 ? "failed-alone" : "fresh";', to: 'return "fresh";' },
     ],
     violation: /share a batch with fresh ones/,
     needs: ({ hostility }) => hostility > 0,
