@@ -23,6 +23,7 @@ export {
   type SchemaOption,
 } from "./error.ts";
 export type { ErrorCode, ErrorDetail } from "./error-codes.ts";
+export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./handler-errors.ts";
 export {
   type Digest,
   decodeId,

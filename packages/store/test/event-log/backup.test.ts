@@ -1,9 +1,9 @@
 import { discovery } from "@mosaik/discovery";
 import { downloadSnapshot, groups, uploadSnapshot } from "@mosaik/groups";
+import { PermanentError } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { dataNode } from "../../src/server/data-node/service.ts";
-import { PermanentError } from "../../src/work/jobs/failure.ts";
 import { all } from "../clients.ts";
 import { inCluster } from "../cluster.ts";
 import { append, numbers, untilDone } from "./setup.ts";

@@ -1,3 +1,4 @@
+import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { requestTimeoutMs } from "../../src/config.ts";
@@ -5,7 +6,6 @@ import { call } from "../../src/engine/operation.ts";
 import { defineMap } from "../../src/index.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
 import type { EventGap, EventRun } from "../../src/work/event-log/index.ts";
-import { PermanentError } from "../../src/work/jobs/index.ts";
 import { setQueueMode } from "../../src/work/jobs/queue/operations/transitions/managing.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";

@@ -1,3 +1,4 @@
+import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
@@ -8,7 +9,6 @@ import {
   type EventRun,
 } from "../../src/work/event-log/index.ts";
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
-import { PermanentError } from "../../src/work/jobs/index.ts";
 import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collect, hang } from "../jobs/setup.ts";

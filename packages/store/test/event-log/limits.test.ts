@@ -1,3 +1,4 @@
+import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { budgets } from "../../src/config.ts";
@@ -9,7 +10,7 @@ import { groupRef } from "../../src/work/event-log/group-names.ts";
 import { defineEventLog, type EventLog, type EventRun } from "../../src/work/event-log/index.ts";
 import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
-import { defineQueue, PermanentError } from "../../src/work/jobs/index.ts";
+import { defineQueue } from "../../src/work/jobs/index.ts";
 import { registerWorker } from "../../src/work/jobs/queue/operations/transitions/registering.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { hang } from "../jobs/setup.ts";

@@ -1,5 +1,7 @@
 // What the recorded log contains. Only `pnpm record-log` runs it, so a change to a client never fails the replay.
+
 import assert from "node:assert/strict";
+import { PermanentError } from "@mosaik/primitives";
 import { z } from "zod";
 import type { KeyspaceCommand } from "../../src/engine/commands.ts";
 import { createCollection, inventoryCollection } from "../../src/engine/common-operations.ts";
@@ -29,12 +31,7 @@ import { groupRef } from "../../src/work/event-log/group-names.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { createGroup } from "../../src/work/event-log/operations/group-operations.ts";
 import { recordEvents } from "../../src/work/event-log/operations/log-operations.ts";
-import {
-  defineQueue,
-  defineSignal,
-  failureNoticeSchema,
-  PermanentError,
-} from "../../src/work/jobs/index.ts";
+import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/work/jobs/index.ts";
 import { sweepSchedules } from "../../src/work/jobs/schedule/firing-operations.ts";
 import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";
 import { receiptsName, storeReceipt } from "../../src/work/outbox/receipt-operations.ts";

@@ -1,4 +1,4 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, PermanentError } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
@@ -13,7 +13,6 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { workerBackoff } from "../jobs/config.ts";
-import { PermanentError } from "../jobs/failure.ts";
 import { idempotencyKeyOf } from "../jobs/idempotency-key.ts";
 import { encodeJobId } from "../jobs/queue/job-format.ts";
 import type { EventFacts } from "../jobs/queue/operations/records/feed-record.ts";

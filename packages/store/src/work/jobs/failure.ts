@@ -1,35 +1,5 @@
-import { checkOptions, type OptionNames, summarizeValue } from "@mosaik/primitives/internal";
+import { isError, summarizeValue } from "@mosaik/primitives/internal";
 import { queueLimits } from "./queue/operations/limits.ts";
-import { checkDueTime } from "./queue/settings.ts";
-
-/**
- * Throw this error from a handler or a step if retrying cannot help. A handler that throws it makes
- * its job a dead letter at once, and a step that throws it fails without further attempts.
- *
- * @example
- * ```ts
- * mails.work(async ({ to }) => {
- *   if (!to.includes("@")) throw new PermanentError(`${to} is not an email address`);
- *   await sendMail(to);
- * });
- * ```
- */
-export class PermanentError extends Error {
-  /** Identifies the class across threads, even after a minifier has renamed it. */
-  static override readonly name: string = "PermanentError";
-  override name = "PermanentError";
-}
-
-/** Whether a thrown value is a {@link PermanentError}, which may come from another copy of this package. */
-export function isPermanent(thrown: unknown): boolean {
-  try {
-    return (
-      thrown instanceof PermanentError || (isError(thrown) && thrown.name === "PermanentError")
-    );
-  } catch {
-    return false; // a proxy or a getter that throws
-  }
-}
 
 /** The thread of a handler has ended in the middle of a run. */
 export class ThreadCrash extends Error {}
@@ -43,102 +13,11 @@ export function isThreadCrash(thrown: unknown): boolean {
   }
 }
 
-/** Options of {@link RetryLaterError}. Pass either `delayMs` or `at`. */
-export interface RetryLaterOptions extends ErrorOptions {
-  /** How long the job waits before its next attempt, in milliseconds. */
-  readonly delayMs?: number | undefined;
-  /** When the job may run again, by the clocks of the data nodes. */
-  readonly at?: Date | undefined;
-  /**
-   * If true, no job of the queue starts until then, on any worker. Jobs that workers already have
-   * continue. `queue.resume()` ends the pause early. Default: false.
-   */
-  readonly pauseQueue?: boolean | undefined;
-}
-
-const retryLaterOptions: OptionNames<RetryLaterOptions> = {
-  delayMs: true,
-  at: true,
-  pauseQueue: "boolean",
-  cause: true,
-};
-
 /**
- * How many times a job or a step may be postponed for free. After that, a {@link RetryLaterError} costs an attempt, so
+ * How many times a job or a step may be postponed for free. After that, a `RetryLaterError` costs an attempt, so
  * that the job still ends. A job that is told to wait for a minute each time reaches the limit after 16 hours.
  */
 export const postponementsMax = 1_000;
-
-/**
- * Throw this error from a handler or a step that was told to wait, for example by an HTTP 429. It
- * runs again at the time that you name. This costs no attempt, and the job keeps its place in the
- * queue. After 1,000 postponements, each further one counts as a failed attempt, so a job that is
- * postponed again and again still ends.
- *
- * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs`
- * or a valid `at`.
- * @example
- * ```ts
- * const hooks = await node.open(defineQueue("hooks", { schema: z.url() }));
- * hooks.work(async (url, { signal }) => {
- *   const response = await fetch(url, { method: "POST", signal });
- *   if (response.status !== 429) return response.status;
- *   const seconds = Number(response.headers.get("retry-after")) || 60;
- *   throw new RetryLaterError("too many requests", { delayMs: seconds * 1_000 });
- * });
- * ```
- */
-export class RetryLaterError extends Error {
-  /** Identifies the class across threads, even after a minifier has renamed it. */
-  static override readonly name: string = "RetryLaterError";
-  override name = "RetryLaterError";
-  /** The requested delay in milliseconds, or `undefined` if `at` was given. */
-  readonly delayMs: number | undefined;
-  /** The requested time, or `undefined` if `delayMs` was given. */
-  readonly at: Date | undefined;
-  /** Whether the whole queue waits. */
-  readonly pauseQueue: boolean;
-
-  constructor(message: string, options: RetryLaterOptions) {
-    super(message, options);
-    checkOptions("RetryLaterError", options, retryLaterOptions);
-    if (options?.delayMs === undefined && options?.at === undefined) {
-      throw new TypeError("a RetryLaterError needs delayMs or at");
-    }
-    checkDueTime(options);
-    this.delayMs = options.delayMs;
-    this.at = options.at;
-    this.pauseQueue = options.pauseQueue ?? false;
-  }
-}
-
-/** What a {@link RetryLaterError} asks for. */
-export interface Postponement {
-  /** How long to wait from now, in whole milliseconds. */
-  readonly delayMs: number;
-  readonly pausesQueue: boolean;
-}
-
-/**
- * What a thrown {@link RetryLaterError} asks for; `undefined` for anything else. The error may come from another copy of
- * this package.
- */
-export function requestedPostponement(thrown: unknown, wallMs: number): Postponement | undefined {
-  try {
-    const isRetryLater =
-      thrown instanceof RetryLaterError || (isError(thrown) && thrown.name === "RetryLaterError");
-    if (!isRetryLater) return undefined;
-    const { delayMs, at, pauseQueue } = thrown as RetryLaterError; // only its name says so, and so the result is checked
-    const ms = Math.ceil(delayMs ?? Number(at) - wallMs);
-    if (Number.isNaN(ms)) return undefined;
-    return {
-      delayMs: Math.min(Math.max(0, ms), queueLimits.durationMs),
-      pausesQueue: pauseQueue === true,
-    };
-  } catch {
-    return undefined; // a proxy or a getter that throws
-  }
-}
 
 /** The most errors that are described, among a thrown error, its causes and the members of an `AggregateError`. */
 const errorsMax = 8;
@@ -186,11 +65,6 @@ export function thrownMessage(error: unknown): string {
 export function firstLine(description: string): string {
   const end = description.indexOf("\n");
   return end < 0 ? description : description.slice(0, end);
-}
-
-/** Also true for an error from another realm, such as a context of `node:vm` or a test of jest. */
-export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === "[object Error]";
 }
 
 /** Cuts a description to a length. A long message leaves up to half of it to the first frames of the stack. */

@@ -16,7 +16,6 @@ export {
   type QueueDefinition,
   type QueueOptions,
 } from "./define-queue.ts";
-export { PermanentError, RetryLaterError, type RetryLaterOptions } from "./failure.ts";
 export type {
   JobScheduleOptions,
   JobsPageOptions,

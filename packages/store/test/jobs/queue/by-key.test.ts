@@ -1,7 +1,8 @@
+import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { call } from "../../../src/engine/operation.ts";
 import { queueLimits } from "../../../src/internal.ts";
-import { type JobFilter, PermanentError, type Queue } from "../../../src/work/jobs/index.ts";
+import type { JobFilter, Queue } from "../../../src/work/jobs/index.ts";
 import { sourceOf } from "../../../src/work/jobs/queue/job-filter.ts";
 import { readJobIds } from "../../../src/work/jobs/queue/operations/reads/listing.ts";
 import { lowerLimits } from "../../lower-limits.ts";

@@ -1,3 +1,4 @@
+import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
@@ -5,7 +6,6 @@ import {
   defineQueue,
   defineSignal,
   type JobRun,
-  PermanentError,
   type Queue,
 } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";

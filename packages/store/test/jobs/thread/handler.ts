@@ -1,6 +1,5 @@
 import { threadId } from "node:worker_threads";
-import { MosaikError } from "@mosaik/primitives";
-import { PermanentError, RetryLaterError } from "../../../src/work/jobs/failure.ts";
+import { MosaikError, PermanentError, RetryLaterError } from "@mosaik/primitives";
 import type { JobRun } from "../../../src/work/jobs/worker/worker-api.ts";
 
 class CardDeclined extends PermanentError {

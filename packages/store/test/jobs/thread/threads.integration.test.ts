@@ -6,19 +6,14 @@ import { pathToFileURL } from "node:url";
 import { discovery } from "@mosaik/discovery";
 import { groups } from "@mosaik/groups";
 import { memoryStorage } from "@mosaik/groups/memory";
-import { isMosaikError, silentLogger } from "@mosaik/primitives";
+import { isMosaikError, RetryLaterError, silentLogger } from "@mosaik/primitives";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
 import { dataNode } from "../../../src/server/data-node/service.ts";
 import { keyspaceClient } from "../../../src/services.ts";
-import {
-  defineQueue,
-  type JobWorker,
-  type QueueOptions,
-  RetryLaterError,
-} from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobWorker, type QueueOptions } from "../../../src/work/jobs/index.ts";
 import type { Task } from "./handler.ts";
 
 const handler = new URL("./handler.ts", import.meta.url);

@@ -1,5 +1,5 @@
+import { RetryLaterError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
-import { RetryLaterError } from "../../../src/work/jobs/index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 const later = (delayMs: number, pauseQueue = false) =>

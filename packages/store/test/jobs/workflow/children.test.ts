@@ -1,13 +1,8 @@
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, PermanentError } from "@mosaik/primitives";
 import { expect, it, onTestFinished } from "vitest";
 import { z } from "zod";
 import { budgets } from "../../../src/config.ts";
-import {
-  defineQueue,
-  type JobRun,
-  PermanentError,
-  type Queue,
-} from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
 import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../../cluster.ts";
 import { lowerLimits } from "../../lower-limits.ts";

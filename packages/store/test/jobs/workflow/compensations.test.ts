@@ -1,10 +1,10 @@
+import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import {
   defineQueue,
   defineSignal,
   type JobRun,
-  PermanentError,
   type Queue,
 } from "../../../src/work/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";

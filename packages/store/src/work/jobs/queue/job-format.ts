@@ -1,5 +1,6 @@
 import { type Codec, MosaikError, type Schema } from "@mosaik/primitives";
 import {
+  checkDueTime,
   checkInteger,
   checkType,
   clampedDate,
@@ -17,7 +18,7 @@ import { queueLimits } from "./operations/limits.ts";
 import type { StoredJob } from "./operations/reads/reading.ts";
 import { isCompensating, mustRestart } from "./operations/records/job-record.ts";
 import type { AddReceipt, NewJob } from "./operations/transitions/adding.ts";
-import { checkDueTime, readDeadlineMs, readSettings } from "./settings.ts";
+import { readDeadlineMs, readSettings } from "./settings.ts";
 import { UnsendableResult, unstoredResultError } from "./unstored-result.ts";
 
 /** The names of the {@link JobOptions} that every way of adding a job accepts. */

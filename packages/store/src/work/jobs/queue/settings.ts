@@ -1,7 +1,6 @@
 import type { Random } from "@mosaik/primitives";
 import {
   backoffMs,
-  checkDate,
   checkDuration,
   checkInteger,
   checkOptions,
@@ -77,25 +76,6 @@ export function retryDelayMs(
   // If the first delay is longer than the default limit, the user meant it, so it is not capped.
   const longestMs = settings.maxBackoffMs ?? Math.max(firstMs, defaultMaxMs);
   return Math.ceil(backoffMs({ firstMs, longestMs, jitter: retryJitter }, failures, random));
-}
-
-/**
- * @throws `TypeError` or `RangeError` if both `delayMs` and `at` are given, or if either is
- * invalid.
- */
-export function checkDueTime({ delayMs, at }: Pick<JobOptions, "delayMs" | "at">): void {
-  if (delayMs !== undefined) {
-    checkDuration(
-      "delayMs",
-      delayMs,
-      'pass a time as at, such as at: new Date("9999-01-01") for never',
-    );
-    if (!Number.isFinite(delayMs))
-      throw new RangeError(`delayMs must be a finite number, got ${delayMs}`);
-  }
-  if (at === undefined) return;
-  checkDate("at", at);
-  if (delayMs !== undefined) throw new TypeError("a job takes delayMs or at, but not both");
 }
 
 /** Replaces `Infinity`, which cannot be stored, with a limit that is never reached. */

@@ -1,5 +1,4 @@
-import { type ErrorCode, MosaikError } from "@mosaik/primitives";
-import { PermanentError, RetryLaterError } from "../failure.ts";
+import { type ErrorCode, MosaikError, PermanentError, RetryLaterError } from "@mosaik/primitives";
 
 /** What a handler has thrown, as its thread sends it. A structured clone would lose the name and the fields of an error. */
 export type SentValue =

@@ -1,8 +1,7 @@
-import { MosaikError } from "@mosaik/primitives";
+import { MosaikError, RetryLaterError } from "@mosaik/primitives";
 import { backoffMs, inspectable, onAbort, sleep } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { threadBackoff } from "../config.ts";
-import { RetryLaterError } from "../failure.ts";
 import { ThreadFailed } from "../problems.ts";
 import { UnsendableResult } from "../queue/unstored-result.ts";
 import { restoreThrown } from "./sent-errors.ts";

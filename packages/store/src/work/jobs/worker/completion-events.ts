@@ -1,6 +1,5 @@
-import { MosaikError } from "@mosaik/primitives";
+import { MosaikError, PermanentError } from "@mosaik/primitives";
 import { tookNoSignalText } from "../../../engine/stored-texts.ts";
-import { PermanentError } from "../failure.ts";
 import { decodeJobId } from "../queue/job-format.ts";
 import type { Report } from "../queue/operations/transitions/completing.ts";
 import type { Leftovers } from "../workflow/operations/leftovers.ts";

@@ -1,6 +1,7 @@
 import type { Random } from "@mosaik/primitives";
+import type { Postponement } from "@mosaik/primitives/internal";
 import { compensationAttemptsMin, retryDefaults } from "../config.ts";
-import { type Postponement, postponementsMax } from "../failure.ts";
+import { postponementsMax } from "../failure.ts";
 import type { JobSettings } from "../queue/operations/records/job-record.ts";
 import type { JobAssignment } from "../queue/operations/records/mailbox.ts";
 import { retryDelayMs } from "../queue/settings.ts";

@@ -1,6 +1,6 @@
-import { summarizeValue } from "@mosaik/primitives/internal";
+import { isError, summarizeValue } from "@mosaik/primitives/internal";
 import type { Key } from "../../../engine/table.ts";
-import { describeFailure, isError } from "../failure.ts";
+import { describeFailure } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import {
   bytesOfLine,

@@ -1,5 +1,13 @@
 import { isMosaikError, MosaikError, type Span, type Timer } from "@mosaik/primitives";
-import { checkType, detached, inspectable, interrupt } from "@mosaik/primitives/internal";
+import {
+  checkType,
+  detached,
+  inspectable,
+  interrupt,
+  isPermanent,
+  type Postponement,
+  requestedPostponement,
+} from "@mosaik/primitives/internal";
 import { callAs, currentCaller, RunScope } from "../../../client/run-scope.ts";
 import {
   runTransaction,
@@ -9,13 +17,7 @@ import {
 import { call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { retryDefaults } from "../config.ts";
-import {
-  describeFailure,
-  isPermanent,
-  isThreadCrash,
-  type Postponement,
-  requestedPostponement,
-} from "../failure.ts";
+import { describeFailure, isThreadCrash } from "../failure.ts";
 import { withIdempotencyKey } from "../idempotency-key.ts";
 import { queueMetrics } from "../metrics.ts";
 import { decodeJobId } from "../queue/job-format.ts";

@@ -1,9 +1,9 @@
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { Key } from "../../../engine/table.ts";
 import { interruptedStepLosses, interruptedStepMs } from "../config.ts";
-import { firstLine, PermanentError, RetryLaterError } from "../failure.ts";
+import { firstLine } from "../failure.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";
 import { undoPrefix } from "./define-signal.ts";

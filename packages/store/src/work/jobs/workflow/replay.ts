@@ -1,7 +1,7 @@
 import { type Clock, MosaikError, type Timer } from "@mosaik/primitives";
-import { ignoreRejectionsWith, OncePerTurn } from "@mosaik/primitives/internal";
+import { ignoreRejectionsWith, isPermanent, OncePerTurn } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
-import { describeFailure, firstLine, isPermanent } from "../failure.ts";
+import { describeFailure, firstLine } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { JobRun } from "../worker/worker-api.ts";
 import type { Children } from "./children.ts";

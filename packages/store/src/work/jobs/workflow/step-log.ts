@@ -1,4 +1,4 @@
-import type { Timer } from "@mosaik/primitives";
+import { PermanentError, type Timer } from "@mosaik/primitives";
 import {
   backoffMs,
   ignoreRejectionsWith,
@@ -12,7 +12,6 @@ import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { workerBackoff } from "../config.ts";
-import { PermanentError } from "../failure.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";

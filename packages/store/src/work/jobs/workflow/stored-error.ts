@@ -1,7 +1,6 @@
 import type { Logger } from "@mosaik/primitives";
-import { decodeUtf8, encodeUtf8, summarizeValue } from "@mosaik/primitives/internal";
+import { decodeUtf8, encodeUtf8, isError, summarizeValue } from "@mosaik/primitives/internal";
 import { storedErrorLimits } from "../config.ts";
-import { isError } from "../failure.ts";
 
 /** An error as plain data. */
 interface StoredError {

@@ -1,5 +1,5 @@
 import { inspect } from "node:util";
-import type { LogFacts } from "@mosaik/primitives";
+import { type LogFacts, PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import {
   type Dice,
@@ -14,8 +14,6 @@ import {
   failureNoticeSchema,
   type JobRun,
   type JobWorker,
-  PermanentError,
-  RetryLaterError,
 } from "../../../../src/work/jobs/index.ts";
 import {
   type Journal,

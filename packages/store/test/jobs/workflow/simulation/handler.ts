@@ -1,4 +1,4 @@
-import { type Clock, isMosaikError, type Random } from "@mosaik/primitives";
+import { type Clock, isMosaikError, PermanentError, type Random } from "@mosaik/primitives";
 import { randomInteger, sleep } from "@mosaik/primitives/internal";
 import { z } from "zod";
 import {
@@ -6,7 +6,6 @@ import {
   defineQueue,
   defineSignal,
   type JobRun,
-  PermanentError,
   type Step,
 } from "../../../../src/work/jobs/index.ts";
 import type { Journal } from "./journal.ts";

@@ -1,12 +1,8 @@
 // More failing steps than the workers can cache, and the model of what that must not cost.
+import { RetryLaterError } from "@mosaik/primitives";
 import type { Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
-import {
-  defineQueue,
-  type JobStatus,
-  type JobWorker,
-  RetryLaterError,
-} from "../../../../src/work/jobs/index.ts";
+import { defineQueue, type JobStatus, type JobWorker } from "../../../../src/work/jobs/index.ts";
 import { insist } from "../../simulation/expectations.ts";
 import { lossesMax } from "./model.ts";
 

@@ -1,7 +1,8 @@
-import { equalBytes, inspectable } from "@mosaik/primitives/internal";
+import { PermanentError } from "@mosaik/primitives";
+import { equalBytes, inspectable, isPermanent } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
 import { retryDefaults } from "../../config.ts";
-import { describeFailure, isPermanent, PermanentError, postponementsMax } from "../../failure.ts";
+import { describeFailure, postponementsMax } from "../../failure.ts";
 import { queueMetrics } from "../../metrics.ts";
 import { retryDelayMs } from "../../queue/settings.ts";
 import { StepValues } from "../define-signal.ts";

@@ -1,4 +1,4 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, PermanentError } from "@mosaik/primitives";
 import { inSpan } from "@mosaik/primitives/internal";
 import { callAs, currentCaller } from "../../../../client/run-scope.ts";
 import {
@@ -8,7 +8,6 @@ import {
 } from "../../../../client/transaction/transaction.ts";
 import { call } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import { PermanentError } from "../../failure.ts";
 import { jobIdAttribute, stepSpan } from "../../spans.ts";
 import { commitStep } from "../operations/step-operations.ts";
 import { hasOnlyBegun, type SeenRecord } from "../outcomes.ts";

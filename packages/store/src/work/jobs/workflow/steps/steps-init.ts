@@ -1,9 +1,9 @@
 import type { MeterScope, Span } from "@mosaik/primitives";
+import type { Postponement } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../../client/client.ts";
 import type { RunScope } from "../../../../client/run-scope.ts";
 import type { CollectionRef } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import type { Postponement } from "../../failure.ts";
 import type { JobSettings } from "../../queue/operations/records/job-record.ts";
 import type { StepLog } from "../step-log.ts";
 

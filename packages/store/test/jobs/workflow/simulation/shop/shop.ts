@@ -1,16 +1,9 @@
 // The application: three releases of one workflow, written as people write it.
-import { type Clock, isMosaikError } from "@mosaik/primitives";
+import { type Clock, isMosaikError, PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { defineMap } from "@mosaik/store";
-import {
-  defineQueue,
-  defineSignal,
-  type JobRun,
-  PermanentError,
-  RetryLaterError,
-  type Step,
-} from "@mosaik/store/jobs";
+import { defineQueue, defineSignal, type JobRun, type Step } from "@mosaik/store/jobs";
 import { z } from "zod";
 import type { Books, Effect, Receipt } from "./books.ts";
 import { markPaid } from "./invoices.ts";
