@@ -282,9 +282,12 @@ export const workCloseTimeoutMsDefault = 30_000;
  */
 export const redeliveryPauseMs = 1_000;
 
+/** The shortest wait after a `RetryLaterError`, in milliseconds. A time in the past would otherwise cause a busy loop. */
+export const postponedMsMin = 100;
+
 /**
- * How long an aborted handler of a consumer group can count on keeping its key, in milliseconds. It
- * equals the default lease of a job. A handler that runs for longer is reported.
+ * How long an aborted handler of a consumer group can count on keeping its key, in milliseconds. A
+ * handler that runs for longer is reported.
  */
 export const abortedHandlerMs = 4_000;
 

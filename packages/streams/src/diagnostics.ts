@@ -84,6 +84,8 @@ const produced = v.object({
         required: v.boolean(),
         /** The items that the producer has dropped from the group's queue. */
         lost: count,
+        /** The items that its workers have passed to `onDeadLetter`. Default: 0. */
+        deadLetters: v.optional(count),
         waitingItems: count,
         waitingBytes: count,
         unacknowledged: count,
@@ -254,6 +256,12 @@ export const streamsMetrics = {
   groupLost: defineMetric("mosaik_stream_group_items_lost_total", {
     kind: "counter",
     help: "Items that this producer has dropped before the consumer group STREAM#GROUP had handled them.",
+    unit: "items",
+    label: "group",
+  }),
+  groupDeadLetters: defineMetric("mosaik_stream_group_dead_letters_total", {
+    kind: "counter",
+    help: "Items of this producer that workers of the consumer group STREAM#GROUP have passed to onDeadLetter.",
     unit: "items",
     label: "group",
   }),

@@ -173,6 +173,8 @@ const Settle = v.object({
   parcelMax: count(1),
   /** The acknowledged items, as pairs of a first id and a number of items. */
   done: v.optional(counts(2 * settledMax)),
+  /** How many of the acknowledged items were set aside as dead letters. Default: 0. */
+  deadLetters: v.optional(count(1)),
   returned: v.optional(v.pipe(v.array(ReturnedParcel), v.maxLength(settledMax))),
   /** The ids of items that have waited long for a handler, and have now been begun. */
   begun: v.optional(counts(settledMax)),

@@ -1,4 +1,5 @@
 import { discovery } from "@mosaik/discovery";
+import { PermanentError } from "@mosaik/primitives";
 import { diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
@@ -91,6 +92,20 @@ it(
       await cluster.until(() => problems().length === 0, 5_000);
     }),
 );
+
+it("the dead letters of a group are counted apart from its losses", () =>
+  inCluster(async (cluster) => {
+    const { stage, producer, stopWorker, send, report, metric } = await startStage(cluster);
+    await stopWorker();
+    await send(3);
+    const handler = (order: number) => {
+      if (order > 0) throw new PermanentError("an unknown account");
+    };
+    stage.streams.work(Orders, "ledger", handler, { onDeadLetter: () => {} });
+    await producer.flush();
+    expect((await report())?.groups).toMatchObject([{ lost: 0, deadLetters: 2 }]);
+    expect(await metric("group_dead_letters_total")).toEqual({ "orders#ledger": 2 });
+  }));
 
 it.each(["disconnect", "drop-oldest"] as const)(
   "slow workers that lose items under the policy %s are reported until the producer closes",

@@ -10,6 +10,8 @@ export interface ConsumerGroup {
   readonly waitingBytes: number;
   /** Items that the producers have dropped from its queues. */
   readonly lost: number;
+  /** Items that its workers have set aside. */
+  readonly deadLetters: number;
   /** The number of producers that require it. */
   readonly requiredBy: number;
 }
@@ -20,13 +22,15 @@ export function consumerGroupsOf({
 }: Pick<ObservedStream, "producers">): ConsumerGroup[] {
   const found = new Map<string, ConsumerGroup>();
   for (const { groups = [] } of producers) {
-    for (const { name, members, waitingItems, waitingBytes, lost, required } of groups) {
+    for (const group of groups) {
+      const { name, members, waitingItems, waitingBytes, lost, deadLetters = 0, required } = group;
       const known = found.get(name) ?? {
         name,
         members: new Map(),
         waitingItems: 0,
         waitingBytes: 0,
         lost: 0,
+        deadLetters: 0,
         requiredBy: 0,
       };
       const sums = new Map(known.members);
@@ -39,6 +43,7 @@ export function consumerGroupsOf({
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
         lost: known.lost + lost,
+        deadLetters: known.deadLetters + deadLetters,
         requiredBy: known.requiredBy + Number(required),
       });
     }

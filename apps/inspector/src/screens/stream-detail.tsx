@@ -162,6 +162,7 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
       `${formatCount(waitingItems)} items, ${formatBytes(waitingBytes)}`,
   },
   countColumn("lost", "Lost", ({ lost }) => lost),
+  countColumn("deadLetters", "Dead letters", ({ deadLetters }) => deadLetters),
   countColumn("required", "Required by producers", ({ requiredBy }) => requiredBy),
 ];
 

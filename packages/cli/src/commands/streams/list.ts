@@ -89,6 +89,8 @@ interface SubscriptionRow {
   readonly unacknowledged?: number;
   /** Whether the producer requires the group. Only the row of the group itself has this. */
   readonly required?: boolean;
+  /** The items that the workers of the group have set aside, if there are any. */
+  readonly deadLetters?: number;
   /** The consumer's filter, and how many items it has left out. */
   readonly filter?: string;
   readonly lag?: string;
@@ -164,7 +166,8 @@ function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
 
 /** Items wait for a group and not for one of its workers, so a group has a row even without workers. */
 function groupRows({ peer, groups = [] }: ObservedProducer): SubscriptionRow[] {
-  return groups.map(({ name, required, members, unacknowledged, lost, waitingItems }) => {
+  return groups.map((group) => {
+    const { name, required, members, unacknowledged, lost, deadLetters, waitingItems } = group;
     const nodes = Object.keys(members).length;
     return {
       producer: peer,
@@ -174,6 +177,7 @@ function groupRows({ peer, groups = [] }: ObservedProducer): SubscriptionRow[] {
       required,
       unacknowledged,
       dropped: lost,
+      ...(deadLetters !== undefined && { deadLetters }),
       waitingItems,
     };
   });
@@ -204,6 +208,7 @@ const optionalTitles: ReadonlySet<string> = new Set([
   "FILTER",
   "LAG",
   "FILTERED",
+  "DEAD LETTERS",
 ]);
 
 const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
@@ -222,6 +227,7 @@ const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
   },
   { title: "FILTERED", of: ({ filtered }) => formatCount(filtered), align: "right" },
   { title: "DROPPED", of: ({ dropped }) => formatCount(dropped), align: "right" },
+  { title: "DEAD LETTERS", of: ({ deadLetters }) => formatCount(deadLetters), align: "right" },
   { title: "WAITING", of: ({ waitingItems }) => formatCount(waitingItems), align: "right" },
   { title: "SINCE", of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
 ];

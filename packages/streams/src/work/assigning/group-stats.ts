@@ -7,18 +7,32 @@ export class GroupStats implements Disposable {
   readonly waiting: Gauge;
   readonly #meter: MeterScope;
   readonly #lostCounter: Counter;
+  readonly #deadLetterCounter: Counter;
   #lost = 0;
+  #deadLetters = 0;
 
   constructor({ meter }: ServiceContext, stream: string, group: string) {
     const label = `${stream}#${group}`;
     this.#meter = meter.scope();
     this.waiting = this.#meter.gauge(streamsMetrics.groupWaiting, label);
     this.#lostCounter = this.#meter.counter(streamsMetrics.groupLost, label);
+    this.#deadLetterCounter = this.#meter.counter(streamsMetrics.groupDeadLetters, label);
   }
 
   /** The number of items that the group has lost. */
   get lost(): number {
     return this.#lost;
+  }
+
+  /** The number of items that its members have set aside. */
+  get deadLetters(): number {
+    return this.#deadLetters;
+  }
+
+  countDeadLetters(items: number): void {
+    // A member may claim any number, and the diagnostics only carry safe integers.
+    this.#deadLetters = Math.min(this.#deadLetters + items, Number.MAX_SAFE_INTEGER);
+    this.#deadLetterCounter.add(items);
   }
 
   countLost(items: number): void {

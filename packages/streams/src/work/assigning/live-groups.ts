@@ -101,6 +101,7 @@ export class LiveGroups {
         name,
         required: isRequired,
         lost: stats.lost,
+        ...(stats.deadLetters > 0 && { deadLetters: stats.deadLetters }),
         waitingItems,
         waitingBytes,
         unacknowledged,

@@ -11,6 +11,7 @@ import {
 import { joinBytes } from "../../join-bytes.ts";
 import { createPace, type Pace, type PaceLimits } from "../../producer/egress.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../../wire.ts";
+import type { GroupStats } from "./group-stats.ts";
 import type { MemberCircuits } from "./member-circuits.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";
 
@@ -25,6 +26,7 @@ export interface MemberOwner {
   readonly name: string;
   readonly queue: WorkQueue;
   readonly circuits: MemberCircuits<MemberStream>;
+  readonly stats: Pick<GroupStats, "countDeadLetters">;
   /** True if the member may only get the parcels that its circuit admits. */
   avoids(member: MemberStream): boolean;
   /** True if the member would get a parcel now, if it had room. */
@@ -359,6 +361,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       const end = first + (done[at + 1] ?? 0);
       for (let id = first; id < end; id++) if (!this.#finish(id, now)) return false;
     }
+    if (report.deadLetters !== undefined) this.#owner.stats.countDeadLetters(report.deadLetters);
     let firstFailures = 0;
     for (const { id, reason } of returned.toReversed()) {
       const failed = reason === "failed" ? this.#firstOfParcel(id) : undefined;

@@ -19,6 +19,8 @@ export class HandlerBatch<Item> {
   items: Item[] = [];
   /** When its handler was called, in milliseconds of the monotonic clock. */
   startedAtMs = 0;
+  /** The error for which its only item is being passed to `onDeadLetter`, if it is. */
+  permanentError: Error | undefined;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #sizeMax: number;
   #size = 0;
@@ -80,6 +82,11 @@ export class HandlerBatch<Item> {
     this.#attempt = Math.max(this.#attempt, parcel.failures + 1);
   }
 
+  /** Returns the first item as it was sent, whatever the handler has done to it. */
+  readFirstAgain(): Item {
+    return this.#decode(this.firstParcel, 0);
+  }
+
   /** Returns where each item comes from. */
   origins(): ItemOrigin[] {
     const origins: ItemOrigin[] = [];
@@ -108,8 +115,8 @@ export class HandlerBatch<Item> {
     const { traces, version } = parcel.account.source;
     const received = parcel.bytesAt(index);
     const bytes = traces ? itemOfTraced(received) : received;
-    // A decoded item may share memory with its bytes, which are read again if a batch of several does not succeed.
-    return decodeItem(this.#definition, this.#sizeMax > 1 ? bytes.slice() : bytes, version);
+    // A decoded item may share memory with its bytes, which are read again unless the handler succeeds.
+    return decodeItem(this.#definition, bytes.slice(), version);
   }
 }
 

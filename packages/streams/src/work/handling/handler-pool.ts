@@ -1,19 +1,20 @@
-import { isMosaikError, type Logger, type Span, type SpanDescription } from "@mosaik/primitives";
+import { isMosaikError, type Span, type SpanDescription, type Timer } from "@mosaik/primitives";
 import {
   type AsyncVariable,
   createAsyncVariable,
   detached,
   inSpan,
+  invariant,
+  isPermanent,
   isPromise,
   messagingSpan,
   microtasks,
   OncePerTurn,
+  requestedPostponement,
   waitAtMost,
-  workerCircuit,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { FailureWatch } from "@mosaik/transport/internal";
-import { abortedHandlerMs, handlerTurnMs, workWarningIntervalMs } from "../../config.ts";
+import { abortedHandlerMs, handlerTurnMs, postponedMsMin } from "../../config.ts";
 import type { MemberListener } from "../../consumer/incoming-stream.ts";
 import type { RawSource } from "../../consumer/raw-source.ts";
 import type { StreamDefinition } from "../../define-stream.ts";
@@ -22,14 +23,22 @@ import type { HandlerLoad } from "./credit-ledger.ts";
 import { FailedBatch } from "./failed-batch.ts";
 import { FlowControl } from "./flow-control.ts";
 import { HandlerBatch } from "./handler-batch.ts";
-import type { HandlerRun, PrepareCall } from "./handler-run.ts";
+import {
+  deadLetterCall,
+  type HandlerRun,
+  type PrepareCall,
+  type PreparedCall,
+} from "./handler-run.ts";
 import { Parcel } from "./parcel.ts";
 import { ParcelQueue } from "./parcel-queue.ts";
-import type { GroupSource, ProducerAccount } from "./producer-account.ts";
+import type { GroupSource } from "./producer-account.ts";
 import type { StreamWorkOptions, WorkSettings } from "./work-options.ts";
+import { WorkerReporter } from "./worker-reporter.ts";
 
-/** The outcome of an attempt. It is `aborted` if it does not count, because one of the producers was lost. */
-type HandlerOutcome = "done" | "failed" | "aborted" | "not-begun";
+/** What a call has thrown, which may be any value. */
+interface Thrown {
+  readonly error: unknown;
+}
 
 /** The attempt whose handler has led to the running code. It is created late, because in Node 22 it slows down every promise. */
 let callers: AsyncVariable<HandlerRun> | undefined;
@@ -45,20 +54,22 @@ function callAs(run: HandlerRun, handle: () => unknown): unknown {
  * Each call of the handler gets a batch, which for `work()` has a single item.
  *
  * Invariants:
- * 1. An item is acknowledged only after the handler has returned for it.
+ * 1. An item is acknowledged only after the handler or `onDeadLetter` has returned for it.
  * 2. A parcel is either in the queue or in one running batch.
  * 3. A producer only learns of the failures of items that were alone in their batch.
+ *
+ * A method that may call the application takes the time of the monotonic clock, and returns the time afterwards.
+ * That saves reading the clock several times for each item.
  */
 export class HandlerPool<Item> implements MemberListener {
-  readonly counts = { completed: 0, failed: 0 };
   readonly #context: ServiceContext;
-  readonly #log: Logger;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #prepareCall: PrepareCall<Item>;
-  readonly #options: StreamWorkOptions;
+  readonly #options: StreamWorkOptions<Item>;
   readonly #settings: WorkSettings;
   readonly #span: SpanDescription;
-  readonly #failures: FailureWatch;
+  readonly #reporter: WorkerReporter;
+  /** The runs that occupy a handler. */
   readonly #running = new Map<HandlerRun, HandlerBatch<Item>>();
   /** The number of items in the running batches. */
   #runningItems = 0;
@@ -69,21 +80,17 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #nextTurn: OncePerTurn;
   /** When the first batch of this turn of the event loop began, in milliseconds of the monotonic clock. */
   #turnSinceMs: number | undefined;
-  /** When each warning was last logged, in milliseconds of the monotonic clock. */
-  readonly #warnedAtMs = new Map<string, number>();
   /** Set while the member is leaving: called when no handler runs any more. */
   #onIdle: (() => void) | undefined;
-  #hasLeft = false;
 
   constructor(init: {
     readonly context: ServiceContext;
     readonly definition: StreamDefinition<Item, never>;
     readonly prepareCall: PrepareCall<Item>;
-    readonly options: StreamWorkOptions;
+    readonly options: StreamWorkOptions<Item>;
     readonly settings: WorkSettings;
   }) {
     this.#context = init.context;
-    this.#log = init.context.log.child(init.definition.name);
     this.#definition = init.definition;
     this.#prepareCall = init.prepareCall;
     this.#options = init.options;
@@ -96,12 +103,11 @@ export class HandlerPool<Item> implements MemberListener {
       destination: init.definition.name,
       group: init.settings.group,
     });
-    this.#failures = new FailureWatch({
-      clock,
-      problems: init.context.diagnostics.problems(this.#log),
-      facts: { subject: `the consumer group ${init.settings.group} of ${init.definition.name}` },
-      threshold: workerCircuit.failures,
-    });
+    this.#reporter = new WorkerReporter(init.context, init.definition.name, init.settings.group);
+  }
+
+  get counts(): WorkerReporter["counts"] {
+    return this.#reporter.counts;
   }
 
   /** Whether the running code is a part of a handler that {@link leave} would wait for. */
@@ -119,20 +125,14 @@ export class HandlerPool<Item> implements MemberListener {
     this.#onIdle = idle.resolve;
     this.#flow.close();
     this.#giveBackAll();
-    if (this.#running.size > 0) {
-      await waitAtMost(this.#context.clock, withinMs, idle.promise);
-    }
-    if (this.#running.size > 0) {
-      const text =
-        "a worker closed while handlers were still running, so they are aborted and their items go to other members: end handlers sooner, or increase timeoutMs of node.close() or worker.close()";
-      this.#warn(text, { handlers: this.#running.size });
-    }
-    this.#hasLeft = true;
+    for (const run of this.#running.keys()) run.endWait();
+    if (this.#running.size > 0) await waitAtMost(this.#context.clock, withinMs, idle.promise);
+    if (this.#running.size > 0) this.#reporter.overtaken(this.#running.size);
     const running = [...this.#running.values()];
-    for (const run of this.#running.keys()) run.overdue?.cancel(); // the warning above has reported them
     for (const producer of this.#flow.producers)
       if (!running.some((batch) => batch.parcelOf(producer))) producer.stop();
     this.#flow.flush();
+    for (const run of [...this.#running.keys()]) run.overtake();
   }
 
   onSubscribed(source: RawSource): void {
@@ -169,12 +169,8 @@ export class HandlerPool<Item> implements MemberListener {
     const { onGap } = this.#options;
     if (onGap !== undefined) {
       const report = async () => detached(() => onGap({ producer, count }));
-      report().catch((error: unknown) => this.#log.error("`onGap` threw an error", { error }));
-    } else if (count !== undefined) {
-      const text =
-        "data loss: a consumer group will not get some items, because their producer no longer has them";
-      this.#warn(text, { producer, count });
-    }
+      report().catch((error: unknown) => this.#reporter.onGapFailed(error));
+    } else if (count !== undefined) this.#reporter.missed(producer, count);
   }
 
   onUnsubscribed(source: RawSource): void {
@@ -183,28 +179,21 @@ export class HandlerPool<Item> implements MemberListener {
     // Other members will get these items, and then later items with the same keys, so none of them
     // may start here.
     this.#queue.removeWhere(({ account }) => account === producer);
-    for (const [run, batch] of [...this.#running]) this.#abort(run, batch, producer);
+    for (const [run, batch] of [...this.#running]) {
+      const parcel = batch.parcelOf(producer);
+      if (parcel !== undefined) run.loseProducer(() => this.#watchAborted(parcel));
+    }
   }
 
   onClose(): void {
     this.#flow.close();
-    this.#failures[Symbol.dispose]();
+    this.#reporter[Symbol.dispose]();
   }
 
-  /**
-   * Aborts a handler if it has items of a lost producer, and reports it if it outlasts the time for which
-   * their keys are sure to be held.
-   */
-  #abort(run: HandlerRun, batch: HandlerBatch<Item>, producer: ProducerAccount): void {
-    const parcel = batch.parcelOf(producer);
-    if (parcel === undefined || run.isAborted) return;
-    if (this.#definition.partitionBy !== undefined && !this.#hasLeft) {
-      run.overdue = this.#context.clock.after(abortedHandlerMs, () => {
-        const text = `a handler is still running ${abortedHandlerMs / 1_000} seconds after it was aborted, so it may overlap with later items of its key and overwrite their results: end the handler when run.signal aborts`;
-        this.#warn(text, factsOf(parcel));
-      });
-    }
-    run.abort("the subscription has ended, so the item goes to another member of the group");
+  /** Reports an aborted handler if it outlasts the time for which its key is sure to be held. */
+  #watchAborted(parcel: Parcel): Timer | undefined {
+    if (this.#definition.partitionBy === undefined) return undefined;
+    return this.#context.clock.after(abortedHandlerMs, () => this.#reporter.ignoresAbort(parcel));
   }
 
   #load(): HandlerLoad {
@@ -263,43 +252,45 @@ export class HandlerPool<Item> implements MemberListener {
     try {
       batch.add(parcel, count);
     } catch (error) {
-      const text =
-        "this member cannot read an item, and leaves it to the others: use the same definition on all nodes";
-      this.#warn(text, { ...factsOf(parcel), error });
+      this.#reporter.unreadable(parcel, error);
       parcel.giveBack("unreadable");
     }
   }
 
-  /** Calls the handler, and settles the batch when it has ended. Returns the time at which the call has returned. */
+  /** Gives a batch to the handler. */
   #attempt(batch: HandlerBatch<Item>, now: number): number {
     if (batch.size === 0) return now; // its items were all unreadable, or of lost producers
-    const { clock } = this.#context;
-    const { run, call } = this.#prepareCall(batch);
-    this.#running.set(run, batch);
-    this.#runningItems += batch.size;
     batch.startedAtMs = now;
-    const span = this.#startSpan(batch);
-    const handle = () => callAs(run, call);
-    let outcome: HandlerOutcome | undefined;
-    try {
-      const result = detached(span === undefined ? handle : () => inSpan(span, handle));
-      if (isPromise(result)) {
-        void Promise.resolve(result).then(
-          () => this.#resume(run, batch, run.isAborted ? "aborted" : "done"),
-          (error: unknown) => this.#resume(run, batch, this.#fail(error, run, batch)),
-        );
-      } else outcome = run.isAborted ? "aborted" : "done";
-    } catch (error) {
-      outcome = this.#fail(error, run, batch);
-    }
-    const returnedAtMs = clock.monotonic();
-    this.#flow.times.recordBlocking(returnedAtMs - now);
-    return outcome === undefined ? returnedAtMs : this.#settle(run, batch, outcome, returnedAtMs);
+    return this.#call(this.#prepareCall(batch), batch, now);
   }
 
-  /** Settles a batch whose promise has ended, and gives its handler the next batch. */
-  #resume(run: HandlerRun, batch: HandlerBatch<Item>, outcome: HandlerOutcome): void {
-    this.#start(this.#settle(run, batch, outcome, this.#context.clock.monotonic()));
+  /** Calls the handler or `onDeadLetter`, and concludes the run when that call has ended. */
+  #call({ run, call }: PreparedCall, batch: HandlerBatch<Item>, now: number): number {
+    this.#running.set(run, batch);
+    this.#runningItems += batch.size;
+    const span = this.#startSpan(batch);
+    const handle = () => callAs(run, call);
+    let isPending = false;
+    let thrown: Thrown | undefined;
+    try {
+      const result = detached(span === undefined ? handle : () => inSpan(span, handle));
+      if (isPromise(result)) this.#await(result, run, batch);
+      isPending = isPromise(result);
+    } catch (error) {
+      thrown = { error };
+    }
+    const returnedAtMs = this.#context.clock.monotonic();
+    this.#flow.times.recordBlocking(returnedAtMs - now);
+    return isPending ? returnedAtMs : this.#conclude(run, batch, thrown, returnedAtMs);
+  }
+
+  /** Concludes a run when its call or its wait has ended, and gives its handler the next batch. */
+  #await(pending: PromiseLike<unknown>, run: HandlerRun, batch: HandlerBatch<Item>): void {
+    const { clock } = this.#context;
+    void Promise.resolve(pending).then(
+      () => this.#start(this.#conclude(run, batch, undefined, clock.monotonic())),
+      (error: unknown) => this.#start(this.#conclude(run, batch, { error }, clock.monotonic())),
+    );
   }
 
   /** Starts the span of an attempt. It continues the first trace among the items, and links to the others. */
@@ -314,63 +305,76 @@ export class HandlerPool<Item> implements MemberListener {
     return span;
   }
 
-  /** Reports that a handler has thrown, unless its items have already gone to another member. */
-  #fail(error: unknown, run: HandlerRun, batch: HandlerBatch<Item>): HandlerOutcome {
-    const { attempt, isAborted } = run;
-    if (isAborted) return "aborted";
-    // Otherwise each attempt could leave a send behind, which would go on beside the next attempt.
-    run.abort("the handler has thrown, so its work will be tried again");
-    // The shutdown has ended the handler, which says nothing about its items or its member.
-    if (this.#onIdle !== undefined && isMosaikError(error, "CLOSED")) return "not-begun";
-    this.counts.failed++;
-    if (batch.size > 1) {
-      const text =
-        "a handler threw an error on a batch, so its items will be tried in smaller batches: to skip a bad item, catch its kind of error only when the item is alone, or the whole batch is dropped";
-      this.#warn(text, { items: batch.size, error });
-      return "failed";
-    }
-    if (attempt === 1) this.#failures.fail(error);
-    else this.#failures.failAgain(error);
-    const text =
-      "a handler threw an error, so its item will be tried again, and later items of the same key wait for it: to skip a bad item, catch only the kind of error that it causes, and in a batch only when the item is alone";
-    this.#warn(text, { ...factsOf(batch.firstParcel), attempt, error });
-    return "failed";
-  }
-
-  /** Applies the outcome of an attempt to its parcels. Returns the time afterwards, as `#attempt` does. */
-  #settle(
+  /** Decides what happens to the items of a run whose call or wait has ended. */
+  #conclude(
     run: HandlerRun,
     batch: HandlerBatch<Item>,
-    outcome: HandlerOutcome,
+    thrown: Thrown | undefined,
     now: number,
   ): number {
-    run.overdue?.cancel();
-    this.#running.delete(run);
-    this.#runningItems -= batch.size;
-    if (outcome === "done") this.#flow.times.recordSuccess(now - batch.startedAtMs);
-    else this.#flow.times.recordFailure(now - batch.startedAtMs);
-    switch (outcome) {
-      case "done":
+    if (thrown !== undefined) run.abortLeftovers();
+    const { state } = run;
+    invariant(state !== "ended", "a run is concluded once");
+    switch (state) {
+      case "running":
+        if (thrown !== undefined) return this.#handleError(run, batch, thrown.error, now);
+        this.#release(run, batch);
         this.#finish(batch, now);
         return now;
-      case "failed":
-        this.#retry(batch);
+      case "postponed":
+      case "lost-producer":
+        this.#release(run, batch);
+        return this.#repeat(batch, now);
+      case "overtaken":
+        this.#release(run, batch); // its producers take the items back as the subscriptions end
         return now;
-      case "aborted":
-        // With new items, the batches of healthy producers could be aborted for ever by a few that keep crashing.
-        if (this.#onIdle === undefined) return this.#attempt(this.#restOf(batch), now);
-        break;
-      case "not-begun":
-        break;
     }
-    for (const { parcel } of batch.parts) parcel.giveBack("not-begun");
+  }
+
+  #handleError(run: HandlerRun, batch: HandlerBatch<Item>, error: unknown, now: number): number {
+    const { clock } = this.#context;
+    const isLeaving = this.#onIdle !== undefined;
+    const postponement = requestedPostponement(error, clock.now());
+    if (postponement !== undefined && !isLeaving) {
+      this.#await(run.postpone(clock, Math.max(postponement.delayMs, postponedMsMin)), run, batch);
+      return now;
+    }
+    this.#release(run, batch);
+    // The shutdown has ended the handler, which says nothing about its items or its member.
+    if (isLeaving && (postponement !== undefined || isMosaikError(error, "CLOSED")))
+      return this.#repeat(batch, now);
+    const { onDeadLetter } = this.#options;
+    const maySetAside = batch.size === 1 && batch.permanentError === undefined;
+    if (maySetAside && onDeadLetter !== undefined && isPermanent(error)) {
+      batch.permanentError = error;
+      return this.#call(deadLetterCall(onDeadLetter, batch, error), batch, now);
+    }
+    this.#flow.times.recordFailure(now - batch.startedAtMs);
+    this.#reporter.failed(batch, error);
+    this.#retry(batch);
     return now;
   }
 
+  /** Frees the handler of a run. */
+  #release(run: HandlerRun, batch: HandlerBatch<Item>): void {
+    run.end();
+    this.#running.delete(run);
+    this.#runningItems -= batch.size;
+  }
+
+  /** Acknowledges the items of a batch, and queues what is left of their parcels. */
   #finish(batch: HandlerBatch<Item>, now: number): void {
-    this.counts.completed += batch.size;
-    this.#failures.succeed();
-    batch.retries?.recordSuccess(batch.size);
+    const { size, retries, permanentError, startedAtMs } = batch;
+    if (permanentError === undefined) {
+      this.#flow.times.recordSuccess(now - startedAtMs);
+      this.#reporter.completed(size);
+      retries?.recordSuccess(size);
+    } else {
+      this.#flow.times.recordFailure(now - startedAtMs);
+      this.#reporter.setAside(batch, permanentError);
+      retries?.recordFailure(size);
+      batch.firstParcel.recordDeadLetter();
+    }
     for (const { parcel, count } of batch.parts) {
       parcel.finish(count);
       if (parcel.length === 0) continue;
@@ -388,37 +392,26 @@ export class HandlerPool<Item> implements MemberListener {
     const failedBatch = retries ?? new FailedBatch<Parcel>();
     failedBatch.recordFailure(size);
     for (const { parcel, count } of parts) {
-      if (parcel.account.isOver) continue; // a listener of the run's signal may have closed the node
       if (retries === undefined) parcel.failWith(count, failedBatch);
       this.#queue.putBack(parcel);
     }
   }
 
-  /** Returns a batch of the same items, without those of lost producers. */
-  #restOf({ size, parts, retries }: HandlerBatch<Item>): HandlerBatch<Item> {
+  /**
+   * Gives the handler the same items again, except those of lost producers, unless the member is leaving. With
+   * new items, the batches of healthy producers could be aborted for ever by a few that keep crashing.
+   */
+  #repeat({ size, parts, retries, startedAtMs }: HandlerBatch<Item>, now: number): number {
+    this.#flow.times.recordFailure(now - startedAtMs);
     const rest = new HandlerBatch(this.#definition, size, retries);
-    for (const { parcel, count } of parts)
-      if (!parcel.account.isOver) this.#add(rest, parcel, count);
-    return rest;
+    for (const { parcel, count } of parts) {
+      if (this.#onIdle !== undefined) parcel.giveBack("not-begun");
+      else if (!parcel.account.isOver) this.#add(rest, parcel, count);
+    }
+    return this.#attempt(rest, now);
   }
 
   #giveBackAll(): void {
     for (const parcel of this.#queue.removeWhere(() => true)) parcel.giveBack("not-begun");
   }
-
-  /**
-   * Logs a warning unless the same warning was logged recently. An outage of a database would
-   * otherwise log it for every item.
-   */
-  #warn(text: string, facts: Record<string, unknown>): void {
-    const now = this.#context.clock.monotonic();
-    if (now < (this.#warnedAtMs.get(text) ?? -Infinity) + workWarningIntervalMs) return;
-    this.#warnedAtMs.set(text, now);
-    this.#log.warn(text, { group: this.#settings.group, ...facts });
-  }
-}
-
-/** Names the next item of a parcel in a warning. */
-function factsOf(parcel: Parcel): Record<string, unknown> {
-  return { producer: parcel.account.source.peer, sequence: parcel.sequenceAt(0) };
 }

@@ -1,13 +1,23 @@
-import { MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { interrupt } from "@mosaik/primitives/internal";
+import { type Clock, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
+import { interrupt, invariant } from "@mosaik/primitives/internal";
 import type { HandlerBatch } from "./handler-batch.ts";
-import type { BatchHandler, BatchRun, ItemHandler, ItemOrigin, ItemRun } from "./work-options.ts";
+import type {
+  BatchHandler,
+  BatchRun,
+  DeadLetterHandler,
+  ItemHandler,
+  ItemOrigin,
+  ItemRun,
+} from "./work-options.ts";
 
-/** Prepares the call of a handler. Only the form of its arguments differs between `work()` and `workBatches()`. */
-export type PrepareCall<Item> = (batch: HandlerBatch<Item>) => {
+/** A call of the application that has not begun yet. */
+export interface PreparedCall {
   readonly run: HandlerRun;
   readonly call: () => unknown;
-};
+}
+
+/** Prepares the call of a handler. Only the form of its arguments differs between `work()` and `workBatches()`. */
+export type PrepareCall<Item> = (batch: HandlerBatch<Item>) => PreparedCall;
 
 /** Adapts the handler of `work()`. The cast holds because each of its batches has exactly one item. */
 export function itemCalls<Item>(handler: ItemHandler<Item>): PrepareCall<Item> {
@@ -25,11 +35,40 @@ export function batchCalls<Item>(handler: BatchHandler<Item>): PrepareCall<Item>
   };
 }
 
-/** One call of a handler. It does not keep its batch, because whatever the handler starts keeps the run in memory. */
+/** Prepares the call of `onDeadLetter` for a batch of one item, which the handler may have changed. */
+export function deadLetterCall<Item>(
+  onDeadLetter: DeadLetterHandler<Item>,
+  batch: HandlerBatch<Item>,
+  error: Error,
+): PreparedCall {
+  const run = new RunOfItem(batch);
+  return { run, call: () => onDeadLetter(batch.readFirstAgain(), error, run) };
+}
+
+/** The phases of a run. When its call or its wait ends, the phase decides what happens to its items. */
+type Phase =
+  /** The outcome of the call counts. */
+  | { readonly state: "running" }
+  /** The call has thrown a `RetryLaterError`, and the handler waits before it gets the same items again. */
+  | { readonly state: "postponed"; readonly timer: Timer; readonly endWait: () => void }
+  /** Other members get the items of one of its producers. `overdue` reports a call that does not end in time. */
+  | { readonly state: "lost-producer"; readonly overdue: Timer | undefined }
+  /** Its worker has closed without waiting for it any longer, and other members get all of its items. */
+  | { readonly state: "overtaken" }
+  | { readonly state: "ended" };
+
+const running: Phase = { state: "running" };
+const ended: Phase = { state: "ended" };
+
+/**
+ * One call of a handler. It does not keep its batch, because whatever the handler starts keeps the run in memory.
+ *
+ * Its signal only tells the application to stop, and decides nothing: a call that returns after an abort is
+ * acknowledged unless its phase has changed too.
+ */
 export abstract class HandlerRun {
   readonly attempt: number;
-  /** Reports an aborted handler that does not return in time. */
-  overdue: Timer | undefined;
+  #phase = running;
   /** Created on demand, because it costs more than everything else that is done for an item. */
   #controller: AbortController | undefined;
 
@@ -42,13 +81,56 @@ export abstract class HandlerRun {
     return this.#controller.signal;
   }
 
-  get isAborted(): boolean {
-    return this.#controller?.signal.aborted === true;
+  get state(): Phase["state"] {
+    return this.#phase.state;
   }
 
-  abort(message: string): void {
+  /** Ends what a call that has thrown has left running, which would otherwise go on beside the next attempt. */
+  abortLeftovers(): void {
+    this.#abort("the handler has thrown, so its work will be tried again");
+  }
+
+  /** Resolves after `ms`, or as soon as the run leaves this phase or {@link endWait} is called. */
+  postpone(clock: Clock, ms: number): Promise<void> {
+    invariant(this.#phase.state === "running", "only a call whose outcome counts is postponed");
+    return new Promise((endWait) => {
+      this.#phase = { state: "postponed", timer: clock.after(ms, endWait), endWait };
+    });
+  }
+
+  /** Ends the wait of a postponed run now. It does nothing in any other phase. */
+  endWait(): void {
+    if (this.#phase.state !== "postponed") return;
+    this.#phase.timer.cancel();
+    this.#phase.endWait();
+  }
+
+  /** Records the loss of one of its producers. `watch` may start a timer that runs until the call has ended. */
+  loseProducer(watch: () => Timer | undefined): void {
+    if (this.#phase.state !== "running") return this.endWait();
+    this.#phase = { state: "lost-producer", overdue: watch() };
+    this.#abort("the subscription has ended, so the item goes to another member of the group");
+  }
+
+  overtake(): void {
+    this.#enter({ state: "overtaken" });
+    this.#abort("the worker has closed, so the item goes to another member of the group");
+  }
+
+  end(): void {
+    this.#enter(ended);
+  }
+
+  #enter(next: Phase): void {
+    if (this.#phase.state === "lost-producer") this.#phase.overdue?.cancel();
+    this.endWait();
+    this.#phase = next;
+  }
+
+  #abort(message: string): void {
     this.#controller ??= new AbortController();
-    interrupt(this.#controller, new MosaikError("CLOSED", message));
+    if (!this.#controller.signal.aborted)
+      interrupt(this.#controller, new MosaikError("CLOSED", message));
   }
 }
 

@@ -25,6 +25,7 @@ export class ProducerAccount implements CreditAccount {
   readonly #done: number[] = [];
   readonly #returned: ReturnedParcel[] = [];
   readonly #begun: number[] = [];
+  #deadLetters = 0;
   #cost = 0;
   #hasStopped = false;
 
@@ -52,6 +53,11 @@ export class ProducerAccount implements CreditAccount {
     this.#added(count, cost);
   }
 
+  /** Says that one of the items that are acknowledged was set aside. */
+  countDeadLetter(): void {
+    this.#deadLetters++;
+  }
+
   /** Gives back the rest of a parcel, which has `count` items. */
   giveBack(parcel: ReturnedParcel, count: number, cost: number): void {
     this.#returned.push(parcel);
@@ -73,8 +79,6 @@ export class ProducerAccount implements CreditAccount {
   /** Sends what has been collected, and the producer's limit. */
   report(parcelMax: number): void {
     const limit = this.held + this.credit;
-    let cost = this.#cost;
-    this.#cost = 0;
     let isLast = false;
     while (!isLast) {
       // An item that is given back must not overtake the acknowledgement of the item before it.
@@ -87,8 +91,11 @@ export class ProducerAccount implements CreditAccount {
       if (returned.length > 0) message.returned = returned;
       if (begun.length > 0) message.begun = begun;
       if (this.#hasStopped && isLast) message.hasStopped = true;
+      if (this.#deadLetters > 0) message.deadLetters = this.#deadLetters;
+      const cost = this.#cost;
+      this.#cost = 0;
+      this.#deadLetters = 0;
       this.source.settle(message, cost);
-      cost = 0;
     }
   }
 

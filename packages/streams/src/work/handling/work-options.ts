@@ -27,8 +27,8 @@ export interface ItemOrigin {
 /** One attempt to handle an item of a consumer group. */
 export interface ItemRun extends ItemOrigin {
   /**
-   * 1 for the first attempt, plus one for each time that a handler has thrown on this item. Crashes
-   * and failed batches are not counted, so an item may be a redelivery even if this is 1.
+   * 1 for the first attempt, plus one for each time that a handler has thrown on this item. Crashes,
+   * postponements and failed batches are not counted, so an item may be a redelivery even if this is 1.
    */
   readonly attempt: number;
   /**
@@ -44,7 +44,8 @@ export interface ItemRun extends ItemOrigin {
 
 /**
  * Handles an item of a consumer group. The item is acknowledged when the handler returns or its
- * promise resolves. If the handler throws, the item is redelivered after a pause of one second.
+ * promise resolves. If the handler throws, the item is redelivered after a pause of one second, unless
+ * the error is a `PermanentError` or a `RetryLaterError`.
  */
 export type ItemHandler<Item> = (item: Item, run: ItemRun) => unknown;
 
@@ -74,8 +75,14 @@ export interface BatchRun {
  */
 export type BatchHandler<Item> = (items: Item[], run: BatchRun) => unknown;
 
+/**
+ * Keeps an item on which the handler has thrown a `PermanentError`, for example in a table of rejected rows.
+ * It gets the item as it was sent, that error, and a run with a fresh signal.
+ */
+export type DeadLetterHandler<Item> = (item: Item, error: Error, run: ItemRun) => unknown;
+
 /** Options of {@link Streams.work}. */
-export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own"> {
+export interface StreamWorkOptions<Item = unknown> extends Pick<ConsumeOptions, "peers" | "own"> {
   /**
    * How many items this member handles at a time, up to 65,536. Items with the same key are still
    * handled one at a time. Default: 1.
@@ -88,6 +95,13 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
    * Default: a warning is logged if `count` is known.
    */
   readonly onGap?: (gap: StreamGap) => void;
+  /**
+   * Called if the handler throws a `PermanentError` on an item that is alone. The item is acknowledged when this
+   * function returns, and later items of its key then go on. It occupies the handler's place meanwhile, and like
+   * the handler it may run twice for an item. If it throws, the item is tried again.
+   * Default: none, so the item is tried again like any other that fails, because a stream has nowhere to keep it.
+   */
+  readonly onDeadLetter?: DeadLetterHandler<Item>;
   /** Begins the graceful `close()` of the worker when it aborts, so running handlers may finish. */
   readonly signal?: AbortSignal | undefined;
   /** Advanced settings. */
@@ -101,7 +115,7 @@ export interface StreamWorkOptions extends Pick<ConsumeOptions, "peers" | "own">
 }
 
 /** Options of {@link Streams.workBatches}. */
-export interface StreamBatchOptions extends StreamWorkOptions {
+export interface StreamBatchOptions<Item = unknown> extends StreamWorkOptions<Item> {
   /** The maximum number of items in a batch, up to 2,048. Default: 100. */
   readonly size?: number;
   /**
@@ -121,6 +135,7 @@ export interface WorkSettings {
 const workOptions: OptionNames<StreamWorkOptions> = {
   concurrency: true,
   onGap: true,
+  onDeadLetter: true,
   peers: true,
   own: "boolean",
   signal: true,
@@ -141,7 +156,7 @@ export function workSettings(
   method: keyof typeof methods,
   group: string,
   handler: unknown,
-  options: StreamBatchOptions,
+  options: StreamBatchOptions<never>,
 ): WorkSettings {
   if (typeof group !== "string") {
     throw new TypeError(
@@ -152,9 +167,10 @@ export function workSettings(
   checkFunction(`the handler of ${method}()`, handler);
   const { optionNames, sizeDefault } = methods[method];
   checkOptions(`${method}()`, options, optionNames);
-  const { concurrency = 1, size = sizeDefault, tuning, onGap } = options;
+  const { concurrency = 1, size = sizeDefault, tuning, onGap, onDeadLetter } = options;
   checkOptions("tuning", tuning, { windowBytes: true });
   if (onGap !== undefined) checkFunction("onGap", onGap);
+  if (onDeadLetter !== undefined) checkFunction("onDeadLetter", onDeadLetter);
   checkInteger("concurrency", concurrency, 1, concurrencyMax);
   checkInteger("size", size, 1, batchSizeMax);
   return { group, concurrency, batchSize: size };

@@ -19,10 +19,12 @@ export interface WorkerTotals {
    * member of the group.
    */
   readonly gaps: number;
-  /** The number of items that this member has acknowledged. */
+  /** The number of items for which the handler has returned. */
   readonly completed: number;
-  /** How often the handler has thrown, on an item or on a batch. */
+  /** How often the handler has failed on an item or on a batch, which was then tried again. */
   readonly failed: number;
+  /** The number of items for which `onDeadLetter` has returned. */
+  readonly deadLetters: number;
 }
 
 /** A member of a consumer group, created by {@link Streams.work} or {@link Streams.workBatches}. */
