@@ -56,7 +56,7 @@ async function setUpFlow() {
   /** Lets the nodes learn of each other, and then passes orders through the pipeline. */
   const send = async (...accounts: string[]) => {
     await cluster.advance(2_000);
-    for (const account of accounts) await source.send(order(account));
+    for (const account of accounts) await source.send(order(account), { until: "queued" });
     await cluster.advanceUntil(source.flush(), { withinMs: 30_000 });
   };
   return { cluster, addNode, addMember, east, west, send, openLinks };

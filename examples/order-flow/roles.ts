@@ -23,7 +23,7 @@ export async function runSource(node: Node, zone: Zone): Promise<void> {
   console.log("ready");
   while (!node.closing.aborted) {
     const order = { account: `${prefix}/${sent % 8}`, nonce: sent, amount: randomInt(1, 10_000) };
-    await producer.send(order, { signal: node.closing });
+    await producer.send(order, { until: "queued", signal: node.closing });
     sent++;
     await sleep(100);
   }

@@ -47,7 +47,7 @@ const answers: Answers<Calls> = {
     const backlog = createItems(items, keys, 100);
     if (source === "stream") {
       const producer = sender.streams.produce(Items, { requiredGroups: ["workers"] });
-      for (const item of backlog) await producer.send(item);
+      for (const item of backlog) await producer.send(item, { until: "queued" });
       worker.streams.work(Items, "workers", handle, { concurrency });
     } else {
       const log = await worker.open(Events);

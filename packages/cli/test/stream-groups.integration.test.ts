@@ -26,7 +26,7 @@ test("the commands show the backlog and the losses of consumer groups", async ()
   await producer.when.subscribed({ atLeast: 2 });
   await archive.close();
   await expect.poll(() => producer.consumers.length, { timeout: 30_000 }).toBe(1);
-  for (let item = 0; item < 30; item++) await producer.send(item);
+  for (let item = 0; item < 30; item++) await producer.send(item, { until: "queued" });
   await expect.poll(() => handled, { timeout: 30_000 }).toBe(30);
 
   expect(await json("streams", "ls")).toMatchObject({

@@ -18,6 +18,7 @@ const withKeys = (keys: number) =>
 const OneKey = withKeys(1);
 
 const numbers = (length: number, from = 0) => Array.from({ length }, (_, at) => from + at);
+const queued = { until: "queued" } as const;
 const sorted = (rows: readonly number[]) => rows.toSorted((a, b) => a - b);
 const sizes = (batches: readonly number[][]) => batches.map((batch) => batch.length);
 const forever = () => new Promise<never>(() => {});
@@ -57,9 +58,9 @@ describe("a batch", () => {
     inCluster(async (cluster) => {
       const { producer, node } = await sourceOf(cluster, OneKey);
       const { batches, runs, worker } = await sinkOf(cluster, OneKey);
-      await producer.send(0);
+      await producer.send(0, queued);
       await cluster.within(100, producer.flush());
-      await producer.sendMany(numbers(250, 1));
+      await producer.sendMany(numbers(250, 1), queued);
       await producer.flush();
       expect(batches).toEqual([[0], numbers(100, 1), numbers(100, 101), numbers(50, 201)]);
       expect(runs.map(({ origins }) => origins)).toMatchObject(
@@ -79,7 +80,7 @@ describe("a batch", () => {
       const sinks = await Promise.all(
         numbers(workers).map(() => sinkOf(cluster, stream, () => cluster.sleep(200))),
       );
-      await producer.sendMany(numbers(500));
+      await producer.sendMany(numbers(500), queued);
       await producer.flush();
       expect(sinks.flatMap(({ batches }) => sizes(batches))).toEqual([100, 100, 100, 100, 100]);
     }),
@@ -88,7 +89,7 @@ describe("a batch", () => {
   it.each([2_000, batchSizeMax])("of %i items is filled by each key", (size) =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, withKeys(2));
-      await producer.sendMany(numbers(2 * size));
+      await producer.sendMany(numbers(2 * size), queued);
       const { batches } = await sinkOf(cluster, withKeys(2), forever, { size, concurrency: 2 });
       await cluster.until(() => batches.length === 2);
       expect(sizes(batches)).toEqual([size, size]);
@@ -102,7 +103,7 @@ describe("a batch", () => {
         size: 1_000,
         tuning: { windowBytes: 1_024 },
       });
-      await producer.sendMany(numbers(1_000, 1_000));
+      await producer.sendMany(numbers(1_000, 1_000), queued);
       await producer.flush();
       expect(Math.max(...sizes(batches))).toBeLessThanOrEqual(1_024 / 4);
     }));
@@ -113,7 +114,7 @@ describe("a batch", () => {
       const { batches, runs, worker } = await sinkOf(cluster, Unkeyed, () => cluster.sleep(400));
       await worker.when.subscribed({ atLeast: 2 });
       for (const row of numbers(7)) {
-        await sources[row % 2]?.producer.send(row);
+        await sources[row % 2]?.producer.send(row, queued);
         await cluster.sleep(50);
       }
       await cluster.until(() => batches.flat().length === 7);
@@ -135,11 +136,11 @@ describe("a batch", () => {
       });
       await sink.worker.when.subscribed({ atLeast: 2 });
       for (const [row, { producer }] of [healthy, lost, healthy].entries()) {
-        await producer.send(row);
+        await producer.send(row, queued);
         await cluster.sleep(50);
       }
       await cluster.until(() => sink.batches.length === 2);
-      await healthy.producer.send(3);
+      await healthy.producer.send(3, queued);
       cluster.kill(lost.node);
       await healthy.producer.flush();
       expect(sink.batches).toEqual([[0], [1, 2], [2], [3]]);
@@ -150,7 +151,7 @@ describe("a batch", () => {
   it("leaves out an unreadable item and the rest of its key, and nothing else", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, withKeys(2));
-      await producer.sendMany(numbers(8));
+      await producer.sendMany(numbers(8), queued);
       const Strict = defineStream("rows", { schema: v.pipe(v.number(), v.notValue(4)) });
       const strict = await sinkOf(cluster, Strict);
       const other = await sinkOf(cluster, withKeys(2));
@@ -166,7 +167,7 @@ describe("the items of a failed batch", () => {
   ])("are tried in batches that double after a passing error, with %s", (_, stream) =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, stream);
-      await producer.sendMany(numbers(100));
+      await producer.sendMany(numbers(100), queued);
       let calls = 0;
       const { batches, stored } = await sinkOf(cluster, stream, () => {
         if (calls++ === 0) throw new Error("connection reset");
@@ -180,7 +181,7 @@ describe("the items of a failed batch", () => {
   it("stay within half of the last batch that failed", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, OneKey);
-      await producer.sendMany(numbers(30));
+      await producer.sendMany(numbers(30), queued);
       const { batches, runs } = await sinkOf(cluster, OneKey, (rows) => {
         if (rows.length > 5) throw new Error("payload too large");
       });
@@ -192,7 +193,7 @@ describe("the items of a failed batch", () => {
   it("are tried again at once, and a bad item ends up alone and blocks only its key", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, withKeys(2));
-      await producer.sendMany(numbers(6));
+      await producer.sendMany(numbers(6), queued);
       const { batches, runs, lines, worker } = await sinkOf(cluster, withKeys(2), (rows) => {
         if (rows.includes(2)) throw new Error("numeric field overflow");
       });
@@ -211,7 +212,7 @@ describe("the items of a failed batch", () => {
   ])("are neither given back nor reported as stuck while they slowly %s alone", (_, fails, calls) =>
     inCluster(async (cluster) => {
       const { producer, lines } = await sourceOf(cluster, Unkeyed);
-      await producer.sendMany(numbers(10));
+      await producer.sendMany(numbers(10), queued);
       const { batches } = await sinkOf(cluster, Unkeyed, async (rows) => {
         await cluster.sleep(5_000);
         if (fails(rows)) throw new Error("timeout");
@@ -230,7 +231,7 @@ describe("the items of a failed batch", () => {
   ])("form batches again after an outage, apart from fresh items, with %s", (_, stream, expected) =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, stream);
-      await producer.sendMany(numbers(60));
+      await producer.sendMany(numbers(60), queued);
       let isDown = true;
       const { stored } = await sinkOf(cluster, stream, () => {
         if (isDown) throw new Error("connection refused");
@@ -247,7 +248,7 @@ describe("the items of a failed batch", () => {
     inCluster(async (cluster) => {
       const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
       const { producer } = await sourceOf(cluster, Bytes);
-      await producer.sendMany([Uint8Array.of(1), Uint8Array.of(2)]);
+      await producer.sendMany([Uint8Array.of(1), Uint8Array.of(2)], queued);
       const seen: number[] = [];
       const worker = (await cluster.node()).streams.workBatches(Bytes, "sink", (items) => {
         const taken = items.splice(0);
@@ -265,7 +266,7 @@ describe("the items of a failed batch", () => {
   it("go to another worker if theirs closes before it has tried them", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, withKeys(2));
-      await producer.sendMany(numbers(4));
+      await producer.sendMany(numbers(4), queued);
       const first = await sinkOf(cluster, withKeys(2), (rows) =>
         rows.length > 1 ? Promise.reject(new Error("deadlock")) : cluster.sleep(5_000),
       );
@@ -278,7 +279,7 @@ describe("the items of a failed batch", () => {
   it("go to a healthy worker once 16 of them have opened the circuit of theirs", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, Unkeyed);
-      await producer.sendMany(numbers(100));
+      await producer.sendMany(numbers(100), queued);
       const broken = await sinkOf(cluster, Unkeyed, async () => {
         await cluster.sleep(1_000);
         throw new Error("timeout");
@@ -292,7 +293,7 @@ describe("the items of a failed batch", () => {
   it("are not tried once their subscription has ended", () =>
     inCluster(async (cluster) => {
       const { producer, node } = await sourceOf(cluster, Unkeyed);
-      await producer.sendMany(numbers(3));
+      await producer.sendMany(numbers(3), queued);
       const { batches, stored } = await sinkOf(cluster, Unkeyed, (rows, { signal }) => {
         if (rows.length > 1) throw new Error("deadlock");
         return new Promise((resolve) => signal.addEventListener("abort", resolve));
@@ -313,7 +314,7 @@ describe("workers with batches", () => {
           sinkOf(cluster, withKeys(8), () => cluster.sleep(500), { size: 10, concurrency: 4 }),
         ),
       );
-      await producer.sendMany(numbers(80));
+      await producer.sendMany(numbers(80), queued);
       await cluster.within(900, producer.flush());
       for (const { batches } of sinks) expect(sizes(batches)).toEqual([10, 10, 10, 10]);
     }));
@@ -324,7 +325,7 @@ describe("workers with batches", () => {
       const { batches, node } = await sinkOf(cluster, Unkeyed);
       const single: number[] = [];
       await node.streams.work(Unkeyed, "sink", (row) => single.push(row)).when.subscribed();
-      await producer.sendMany(numbers(50));
+      await producer.sendMany(numbers(50), queued);
       await producer.flush();
       expect(single).not.toEqual([]);
       expect(sorted([...single, ...batches.flat()])).toEqual(numbers(50));
@@ -333,7 +334,7 @@ describe("workers with batches", () => {
   it("are stuck if a batch hangs, but not while their batches take turns at a slow next stage", () =>
     inCluster(async (cluster) => {
       const { producer, node, lines } = await sourceOf(cluster, withKeys(4));
-      await producer.sendMany(numbers(8));
+      await producer.sendMany(numbers(8), queued);
       const handler = ([key = 0]: number[]) =>
         key === 3 ? forever() : cluster.sleep(20_000 * (key + 1));
       const { stored } = await sinkOf(cluster, withKeys(4), handler, { size: 2, concurrency: 4 });
@@ -348,7 +349,7 @@ describe("workers with batches", () => {
       const Blocks = defineStream("blocks", { schema: v.number(), partitionBy: () => "main" });
       const [source, middle] = [await sourceOf(cluster, Blocks), await sourceOf(cluster, OneKey)];
       const { batches } = await sinkOf(cluster, OneKey);
-      await source.producer.sendMany(numbers(300));
+      await source.producer.sendMany(numbers(300), queued);
       middle.node.streams.workBatches(Blocks, "sink", (blocks, { signal }) =>
         middle.producer.sendMany(blocks, { until: "handled", signal }),
       );

@@ -6,6 +6,7 @@ import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Rows = defineStream("rows", { schema: v.number() });
 const numbers = (length: number) => Array.from({ length }, (_, at) => at);
+const queued = { until: "queued" } as const;
 const handled = { until: "handled", signal: new AbortController().signal } as const;
 
 /** Starts a producer, and a worker at each of these round trips from it. `calls` counts for each worker. */
@@ -38,7 +39,7 @@ describe("prefetching", () => {
   it.each([80, 150])("keeps eight handlers busy at a round trip of %i ms", { tags: "slow" }, (ms) =>
     inCluster(async (cluster) => {
       const { producer, calls } = await groupAt(cluster, [ms], () => cluster.sleep(5), 8);
-      await producer.sendMany(numbers(5_000));
+      await producer.sendMany(numbers(5_000), queued);
       await cluster.sleep(2_000);
       calls.fill(0);
       await cluster.sleep(1_000);
@@ -55,7 +56,7 @@ describe("prefetching", () => {
     (least, most) =>
       inCluster(async (cluster) => {
         const { producer } = await groupAt(cluster, [2]);
-        await producer.sendMany(numbers(6_000));
+        await producer.sendMany(numbers(6_000), queued);
         await cluster.sleep(5);
         cluster.memory.change({ latencyMs: [least, most] });
         await cluster.within(3_000, producer.flush());
@@ -65,7 +66,7 @@ describe("prefetching", () => {
   it("returns to full speed if the round trip rises from 20 to 100 ms", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { producer, calls } = await groupAt(cluster, [20], () => cluster.sleep(5), 8);
-      void producer.sendMany(numbers(25_000)).catch(() => {});
+      void producer.sendMany(numbers(25_000), queued).catch(() => {});
       await cluster.sleep(1_500);
       cluster.memory.change({ latencyMs: [50, 50] });
       await cluster.sleep(10_000);
@@ -80,7 +81,7 @@ describe("prefetching", () => {
       let begun = 0;
       const handler = () => (begun++ === 0 ? cluster.sleep(20_000) : undefined);
       const { producer } = await groupAt(cluster, [2], handler, 8);
-      await producer.sendMany(numbers(6_000));
+      await producer.sendMany(numbers(6_000), queued);
       await cluster.sleep(5);
       cluster.memory.change({ latencyMs: [75, 75] });
       await cluster.sleep(5_000);
@@ -107,7 +108,7 @@ describe("prefetching", () => {
       });
       // With a limited bandwidth, a pong arrives after the items in front of it, and waits for their handlers.
       cluster.memory.change({ bytesPerSecond: 100_000 });
-      await producer.sendMany(numbers(5_000));
+      await producer.sendMany(numbers(5_000), queued);
       await producer.flush();
       expect(Math.max(...turns)).toBeLessThanOrEqual(4); // one for the handler, and 54 ms of work
     }),
@@ -141,7 +142,7 @@ describe("among equally busy workers", () => {
 it("an idle distant worker gets an item before a busy near worker", () =>
   inCluster(async (cluster) => {
     const { producer, calls } = await groupAt(cluster, [150, 2], () => cluster.sleep(500), 8);
-    await producer.send(0);
+    await producer.send(0, queued);
     await cluster.sleep(100);
     expect(calls).toEqual([0, 1]);
     await producer.send(1, handled);

@@ -31,7 +31,7 @@ async function startStage(cluster: Cluster, options: ProduceOptions<number> = {}
       await producer.when.unsubscribed();
     },
     async send(count: number) {
-      for (let item = 0; item < count; item++) await producer.send(item);
+      for (let item = 0; item < count; item++) await producer.send(item, { until: "queued" });
     },
     problems: () => source.status.value.problems.map(({ name }) => name),
     report: async () => (await inspection.read(StreamsSection)).produced[Orders.id],

@@ -48,10 +48,33 @@ function sendHandled(producer: Producer<number>, item: number, stop = new AbortC
 }
 
 async function sendAll(producer: Producer<number>, count: number): Promise<void> {
-  for (const number of numbers(count)) await producer.send(number);
+  for (const number of numbers(count)) await producer.send(number, { until: "queued" });
 }
 
 describe("a required group", () => {
+  it("makes every send name `until`, except those of `trySend()` and `writable()`", () =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const producer = streams.produce(Entries, { requiredGroups: ["ledger"] });
+      await cluster.until(() => producer.online);
+      const { signal } = new AbortController();
+      for (const options of [undefined, {}, { signal }]) {
+        for (const send of [
+          () => producer.send(0, options),
+          () => producer.sendMany([0], options),
+          () => producer.sendMany([], options),
+        ]) {
+          await expect(send()).rejects.toThrow(TypeError);
+          await expect(send()).rejects.toThrow(/until: "handled".*until: "queued"/);
+        }
+      }
+      expect(producer.position.sequence).toBe(0);
+      await producer.send(0, { until: "queued" });
+      expect(producer.trySend(1)).toBe("sent");
+      await producer.writable().getWriter().write(2);
+      expect(producer.position.sequence).toBe(3);
+    }));
+
   it.each(["disconnect", "drop-oldest", "wait"] as const)(
     "makes its producer wait while it is full and has no worker, under the policy %s",
     (policy) =>
@@ -255,7 +278,9 @@ describe("a closing producer", () => {
       const { hub, producer, startWorker } = await rig(cluster);
       await sendAll(producer, 2);
       void producer.close();
-      await hub.streams.produce(Entries, { requiredGroups: ["ledger"] }).send(2);
+      await hub.streams
+        .produce(Entries, { requiredGroups: ["ledger"] })
+        .send(2, { until: "queued" });
       const { items, worker } = await startWorker();
       await cluster.until(() => items.length === 3);
       expect([items, worker.totals.gaps]).toEqual([[0, 1, 2], 0]);

@@ -11,6 +11,7 @@ const Blobs = defineStream("blobs", { codec: rawCodec });
 const alwaysOnline = { onlineWhen: { atLeast: 0 } };
 
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => index);
+const queued = { until: "queued" } as const;
 const errorOf = (call: Promise<void>) => call.catch((error: unknown) => error);
 
 /** A producer with one key and room for four items. `onAppend` runs while an item is appended. */
@@ -48,9 +49,13 @@ describe("a list", () => {
     inCluster(async (cluster) => {
       const { producer, drain } = await rig(cluster);
       const list = numbers(20);
-      const calls = [producer.sendMany(list), producer.send(20), producer.sendMany([21, 22])];
+      const calls = [
+        producer.sendMany(list, queued),
+        producer.send(20, queued),
+        producer.sendMany([21, 22], queued),
+      ];
       list.fill(-1);
-      await producer.sendMany([]);
+      await producer.sendMany([], queued);
       expect(producer.position.sequence).toBe(4);
       expect(await drain()).toEqual(numbers(23));
       await Promise.all(calls);
@@ -91,8 +96,12 @@ describe("a list", () => {
     inCluster(async (cluster) => {
       const { producer, hooks, drain } = await rig(cluster);
       hooks.onAppend = (item) =>
-        item === at && [producer.trySend(-1), producer.send(3), producer.sendMany([4, 5])];
-      await producer.sendMany([0, 1, 2]);
+        item === at && [
+          producer.trySend(-1),
+          producer.send(3, queued),
+          producer.sendMany([4, 5], queued),
+        ];
+      await producer.sendMany([0, 1, 2], queued);
       expect(await drain()).toEqual(numbers(6));
     }),
   );
@@ -103,15 +112,17 @@ describe("a list", () => {
       hooks.onAppend = () => {
         throw new Error("no key");
       };
-      await producer.sendMany(numbers(3));
+      await producer.sendMany(numbers(3), queued);
       expect(await drain()).toEqual(numbers(3));
     }));
 
   it("says how much was sent before an abort, and keeps the reason as the cause", () =>
     inCluster(async (cluster) => {
       const { producer, drain, stop } = await rig(cluster);
-      const begun = errorOf(producer.sendMany(numbers(9), { signal: stop.signal }));
-      const behind = errorOf(producer.sendMany([9], { signal: stop.signal }));
+      const begun = errorOf(
+        producer.sendMany(numbers(9), { until: "queued", signal: stop.signal }),
+      );
+      const behind = errorOf(producer.sendMany([9], { until: "queued", signal: stop.signal }));
       const cause = Object.freeze(new Error("the worker is closing"));
       interrupt(stop, cause);
       expect(await begun).toMatchObject({ code: "ABORTED", cause, data: { sent: 4 } });
@@ -124,7 +135,9 @@ describe("a list", () => {
     inCluster(async (cluster) => {
       const { producer, hooks, drain, stop } = await rig(cluster);
       hooks.onAppend = (item) => item === 1 && stop.abort();
-      const error = await errorOf(producer.sendMany(numbers(4), { signal: stop.signal }));
+      const error = await errorOf(
+        producer.sendMany(numbers(4), { until: "queued", signal: stop.signal }),
+      );
       expect(error).toHaveProperty("data.sent", 2);
       expect(await drain()).toEqual([0, 1]);
     }));
@@ -132,7 +145,7 @@ describe("a list", () => {
   it("says how much was sent before its producer closed, and `flush()` covers that part", () =>
     inCluster(async (cluster) => {
       const { producer, drain } = await rig(cluster);
-      const error = errorOf(producer.sendMany(numbers(9)));
+      const error = errorOf(producer.sendMany(numbers(9), queued));
       const ending = [producer.flush(), producer.close()];
       expect(await error).toMatchObject({ code: "CLOSED", data: { sent: 4 } });
       expect(await drain()).toEqual(numbers(4));
@@ -184,7 +197,7 @@ describe('a list that is sent until "handled"', () => {
       await cluster.sleep(2_500);
       stop.abort("enough");
       expect(await error).toBe("enough");
-      await producer.send(99);
+      await producer.send(99, queued);
       await producer.flush();
       expect(items).toEqual([0, 1, 99]);
     }));

@@ -14,7 +14,7 @@ export const ourStages: Stages = {
     const producer = node.streams.produce(First, { requiredGroups: ["middle"] });
     return {
       address: node.invite(),
-      send: (items) => producer.sendMany(items),
+      send: (items) => producer.sendMany(items, { until: "queued" }),
       settle: () => producer.flush(),
     };
   },

@@ -8,7 +8,7 @@ test("a required group without workers is reported on time, although the test ki
   const Orders = defineStream<number>("orders");
   const producer = source.streams.produce(Orders, { requiredGroups: ["ledger"] });
   await cluster.advance(600_000);
-  await producer.send(1);
+  await producer.send(1, { until: "queued" });
   await cluster.advance(31_000);
   expect(source.status.value.problems).toMatchObject([{ name: "stream.no-worker" }]);
   source.streams.work(Orders, "ledger", () => {});

@@ -25,11 +25,13 @@ type Handler = (run: { readonly signal: AbortSignal }) => Promise<void>;
 const starts: Record<string, (node: TestNode, handle: Handler, signal: AbortSignal) => unknown> = {
   item: (node, handle) => {
     node.streams.work(Items, "group", (_, run) => handle(run));
-    return node.streams.produce(Items, { requiredGroups: ["group"] }).send(1);
+    return node.streams.produce(Items, { requiredGroups: ["group"] }).send(1, { until: "queued" });
   },
   batch: (node, handle) => {
     node.streams.workBatches(Items, "group", (_, run) => handle(run));
-    return node.streams.produce(Items, { requiredGroups: ["group"] }).sendMany([1, 2]);
+    return node.streams
+      .produce(Items, { requiredGroups: ["group"] })
+      .sendMany([1, 2], { until: "queued" });
   },
   call: (node, handle) => {
     node.functions.serve(Wait, (_, call) => handle(call));

@@ -58,7 +58,7 @@ it("a job that must never start twice is not repeated after such a rejection", {
 it("a test cluster closes although a required group has items and no worker", async () => {
   const cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const node = await cluster.addNode();
-  await node.streams.produce(Raw, { requiredGroups: ["sink"] }).send(7);
+  await node.streams.produce(Raw, { requiredGroups: ["sink"] }).send(7, { until: "queued" });
   await cluster.advance(600_000);
   await expect(cluster.close()).resolves.toBeUndefined();
 });

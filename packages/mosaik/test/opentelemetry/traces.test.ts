@@ -583,9 +583,9 @@ describe("an item", () => {
     "continues its trace in a batch if it is the first with a trace, and is linked otherwise",
     traced(async ({ api, worker, span, ended }) => {
       const producer = api.streams.produce(Orders, { requiredGroups: ["shipping"] });
-      await producer.send("untraced");
-      await span("first", () => producer.send("a"));
-      await span("second", () => producer.sendMany(["b", "c"]));
+      await producer.send("untraced", { until: "queued" });
+      await span("first", () => producer.send("a", { until: "queued" }));
+      await span("second", () => producer.sendMany(["b", "c"], { until: "queued" }));
       worker.streams.workBatches(Orders, "shipping", () => {});
       await producer.flush();
       const sends = ended

@@ -99,7 +99,9 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
     const [source, worker] = [await cluster.addNode(), await cluster.addNode()];
     const attempts = stopwatch(worker);
     worker.streams.work(Orders, "ledger", attempts.failing(12));
-    await source.streams.produce(Orders, { requiredGroups: ["ledger"] }).send(1);
+    await source.streams
+      .produce(Orders, { requiredGroups: ["ledger"] })
+      .send(1, { until: "queued" });
     await cluster.advance(hourMs);
     attempts.expect(13, 30);
   });
@@ -109,7 +111,9 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
     const [source, lost] = [await cluster.addNode(), await cluster.addNode()];
     const Keyed = defineStream<number>("keyed", { partitionBy: String });
     lost.streams.work(Keyed, "ledger", () => lost.sleep(Number.POSITIVE_INFINITY));
-    await source.streams.produce(Keyed, { requiredGroups: ["ledger"] }).send(1);
+    await source.streams
+      .produce(Keyed, { requiredGroups: ["ledger"] })
+      .send(1, { until: "queued" });
     await cluster.advance(hourMs);
     const attempts = stopwatch(source);
     cluster.dataNodes[0]?.streams.work(Keyed, "ledger", attempts.failing(0));
@@ -122,7 +126,7 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
     await using cluster = await start();
     const source = await cluster.addNode();
     const producer = source.streams.produce(Orders, { requiredGroups: ["ledger"] });
-    await producer.send(1);
+    await producer.send(1, { until: "queued" });
     const closed = stopwatch(source);
     void producer.close().then(closed.record).catch(closed.record);
     await cluster.advance(hourMs);
@@ -164,7 +168,7 @@ describe.each(networks)("with %j, no skip passes over", (network) => {
       handled.record();
     };
     node.streams.work(Orders, "ledger", handle, { concurrency: 1 });
-    for (let order = 0; order < 60; order++) await producer.send(order);
+    for (let order = 0; order < 60; order++) await producer.send(order, { until: "queued" });
     await cluster.advance(hourMs);
     handled.expect(59, 120);
   });
