@@ -272,8 +272,8 @@ export const batchSizeDefault = 100;
 /** The largest `size` of `workBatches()`. One key must be able to fill a batch from one `assign` message. */
 export const batchSizeMax = 2_048;
 
-/** The default of `timeoutMs` of a worker's `close()`. */
-export const workCloseTimeoutMsDefault = 30_000;
+/** The default of `timeoutMs` of a worker's `close()`, as for the workers of jobs and event logs. */
+export const workCloseTimeoutMsDefault = 25_000;
 
 /**
  * How long an item waits after its handler has thrown, in milliseconds. If this is too short, a

@@ -541,6 +541,20 @@ describe("a worker", () => {
     }),
   );
 
+  it.each([
+    [24_000, 1],
+    [26_000, 0],
+  ])("gives a handler of %d ms 25 seconds by default", (handlerMs, done) =>
+    inCluster(async (cluster) => {
+      const { streams } = await cluster.node();
+      const worker = streams.work(Count, group, () => cluster.sleep(handlerMs));
+      await streams.produce(Count).send(0);
+      await cluster.sleep(100);
+      await cluster.within(25_001, worker.close());
+      expect(worker.totals).toMatchObject({ items: 1, completed: done });
+    }),
+  );
+
   it.runIf(hasAsyncContext).each(["worker", "node"] as const)(
     "completes the item of a handler that closes its own %s",
     (what) =>

@@ -35,6 +35,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Lease of a worker", time(jobs.workerLeaseMsDefault), "leaseMs"],
     ["Lost runs that make a dead letter", count(queueLimits.losses)],
     ["Time until a declined job is a dead letter", time(queueLimits.declinedMs)],
+    [
+      "Wait of a closing worker for its running handlers",
+      time(jobs.closeTimeoutMsDefault),
+      "timeoutMs",
+    ],
     ["Highest concurrency of a worker", count(queueLimits.concurrency)],
     ["Characters in an id", count(queueLimits.idLength)],
     ["Characters in a key", count(queueLimits.keyLength)],
@@ -124,6 +129,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Consumer groups of a producer", count(streams.groupsMax)],
     ["Items in a batch of `workBatches`", count(streams.batchSizeDefault), "size"],
     ["Largest `size` of such a batch", count(streams.batchSizeMax)],
+    [
+      "Wait of a closing worker for its running handlers",
+      time(streams.workCloseTimeoutMsDefault),
+      "timeoutMs",
+    ],
     ["Hold on the keys of a group's lost member", time(streams.lostKeysHoldMs)],
   ],
   Groups: [

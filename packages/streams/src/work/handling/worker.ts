@@ -99,7 +99,7 @@ export class StreamWorker {
    * ```
    */
   async close(options?: {
-    /** How long running handlers may take to finish, in milliseconds. It may be 0 or `Infinity`. Default: 30,000. */
+    /** How long running handlers may take to finish, in milliseconds. It may be 0 or `Infinity`. Default: 25,000. */
     readonly timeoutMs?: number | undefined;
   }): Promise<void> {
     checkOptions("close()", options, { timeoutMs: true });
