@@ -163,11 +163,6 @@ export const labels: Readonly<Record<string, string>> = {
   meanWaitMs: "Mean time from the send to the handler's start (ms)",
   p99WaitMs: "p99 time from the send to the handler's start (ms)",
   meanDoneMs: "Mean time from the send to the handler's end (ms)",
-  handledCpuUs: 'CPU time of all stages per item, until "handled" (µs)',
-  plainCpuUs: "CPU time of all stages per item, with plain sends (µs)",
-  handledCpuRatio: 'CPU time until "handled" ÷ with plain sends',
-  handledItemsPerSecond: 'Items per second, until "handled"',
-  plainItemsPerSecond: "Items per second, with plain sends",
 
   // discovery
   joinedMaxMs: "Longest time until a new node has found its peers (ms)",

@@ -9,11 +9,10 @@ import { Crew } from "./crew.ts";
 import { figuresOf } from "./figures.ts";
 import { measure, plans } from "./measure.ts";
 import { orderedCases } from "./ordered/bench.ts";
-import { pipelineCase } from "./pipeline.ts";
 import { sharedCases } from "./shared/bench.ts";
 import { type SideName, sideNames } from "./side.ts";
 
-const groupCases = [pipelineCase, ...orderedCases, ...sharedCases];
+const groupCases = [...orderedCases, ...sharedCases];
 
 /** The cases of one hop, of three stages, and of many producers. */
 export const streamCases: readonly { readonly name: string }[] = [...benchCases, ...groupCases];
