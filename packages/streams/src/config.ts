@@ -120,13 +120,13 @@ export const itemBytesMax = 4 * 1024 * 1024;
  * an item of 64 KiB, the usual size of a file's chunks. A larger item gets its own buffer, which
  * costs more to allocate than to fill.
  */
-export const batchBytes = 65 * 1024;
+export const packBytes = 65 * 1024;
 
 /**
  * The size of the buffer that a producer with little traffic holds on to, so that a thousand such
  * producers take 8 MB. A producer switches to full-size buffers at {@link lightTurnBytes}.
  */
-export const smallBatchBytes = 8 * 1024;
+export const smallPackBytes = 8 * 1024;
 /**
  * A producer that sends fewer bytes than this in a turn of the event loop counts as having little
  * traffic.
@@ -152,7 +152,7 @@ export const queueMemory = {
  * How many bytes of free send buffers a node keeps for each buffer size. This is about 4 MiB, which
  * is what a producer fills in one turn of the event loop.
  */
-export const freeBufferBytesMax: number = 64 * batchBytes;
+export const freeBufferBytesMax: number = 64 * packBytes;
 
 /**
  * The number of items that a producer accepts in one turn of the event loop. It then counts as full
@@ -457,6 +457,6 @@ export const filterLimits = {
 export const egressBurstMs = 50;
 /**
  * The bytes that one consumer gets before it is the next consumer's turn, if they share a limit.
- * This is a few items, or part of a batch.
+ * This is a few items, or part of a pack.
  */
 export const egressChunkBytes = 16 * 1024;

@@ -5,12 +5,12 @@ import { sampleLimits } from "./config.ts";
 import type { StreamDefinition } from "./define-stream.ts";
 import type { SampledItem, StreamSampleSection } from "./diagnostics.ts";
 import { itemOfTraced } from "./item-trace.ts";
-import type { EncodedBatch } from "./producer/outgoing-queue.ts";
+import type { EncodedPack } from "./producer/outgoing-queue.ts";
 
 /**
  * Samples the items that a producer or consumer handles, for diagnostics. It is inactive until
  * someone reads the samples, and again ten seconds after the last read. While inactive, it costs
- * one boolean check per batch.
+ * one boolean check per pack.
  */
 export class Sampler {
   /** True while samples are taken. Check it before calling {@link take}. */
@@ -29,12 +29,12 @@ export class Sampler {
   }
 
   /**
-   * Counts a batch and samples its first item, within the rate limit. `traces` is true if the items
+   * Counts a pack and samples its first item, within the rate limit. `traces` is true if the items
    * have trace contexts.
    */
   take(
     from: PeerId | undefined,
-    { frames, items }: EncodedBatch,
+    { frames, items }: EncodedPack,
     sequence: number,
     traces: boolean,
   ): void {

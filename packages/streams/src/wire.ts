@@ -290,7 +290,7 @@ export type Subscribe = v.InferOutput<typeof Subscribe>;
 
 /**
  * The maximum size of a message. The largest messages are `subscribe` with a catalog entry and a
- * filter, and the runs of a batch, which has at most 16,640 items.
+ * filter, and the runs of a pack, which has at most 16,640 items.
  */
 const messageBytesMax = 64 * 1024;
 

@@ -155,7 +155,7 @@ describe('a send until "handled"', () => {
       expect(producer.position.sequence).toBe(0);
     }));
 
-  it("withdraws its item from the batch, the queue or the wait for room when it aborts", () =>
+  it("withdraws its item from the pack, the queue or the wait for room when it aborts", () =>
     inCluster(async (cluster) => {
       const { producer, startWorker, losses } = await rig(cluster, { lag: { maxItems: 4 } });
       await producer.when.online();

@@ -189,7 +189,7 @@ describe("a consumer that chooses", () => {
     }));
 });
 
-it("a filter gets the right items after the only other filter has ended in the middle of a batch", () =>
+it("a filter gets the right items after the only other filter has ended in the middle of a pack", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node();
     const producer = node.streams.produce(Quotes);
@@ -198,7 +198,7 @@ it("a filter gets the right items after the only other filter has ended in the m
     await producer.when.subscribed({ atLeast: 2 });
     const send = (...numbers: number[]) => numbers.map((number) => producer.trySend(quote(number)));
 
-    // The producer learns of the end after these items, but before it ends their batch.
+    // The producer learns of the end after these items, but before it ends their pack.
     void first.close();
     send(0, 1);
     await cluster.until(() => producer.consumers.length === 1);

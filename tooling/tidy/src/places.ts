@@ -72,7 +72,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/work/handling/handler-times.ts": [],
   "packages/streams/src/work/handling/parcel-queue.ts": [],
   "packages/streams/src/work/handling/room.ts": [],
-  "packages/streams/src/producer/batch-writer.ts": ["@mosaik/transport"],
+  "packages/streams/src/producer/pack-writer.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/send-budget.ts": [],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/outgoing-queue.ts": [],

@@ -78,7 +78,7 @@ export interface InitialState<Item> {
   readonly sequence: number;
 }
 
-/** The items of one batch or state that have not been taken yet, or a gap. */
+/** The items of one pack or state that have not been taken yet, or a gap. */
 interface InboxEntry {
   source: RawSource;
   /** `undefined` if the entry is a gap. */
@@ -157,7 +157,7 @@ export class Inbox<Item> implements RawListener {
     return new Map(this.#position);
   }
 
-  onBatch(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
+  onPack(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
     const { traces } = source;
     this.#entries.push({ source, frames, traces, items, offset: 0, sequence });
     this.reader.wake();

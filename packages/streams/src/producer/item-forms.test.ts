@@ -23,11 +23,8 @@ const framed = (items: readonly Uint8Array[]) => ({
 });
 
 it("items lose their trace contexts when they get an earlier version", () => {
-  const batch = framed([
-    withTrace(encoded({ id: 1 }), trace),
-    withTrace(encoded({ id: 2 }), trace),
-  ]);
-  const earlier = forms.translate(batch, 1);
+  const pack = framed([withTrace(encoded({ id: 1 }), trace), withTrace(encoded({ id: 2 }), trace)]);
+  const earlier = forms.translate(pack, 1);
   expect(splitFrames(earlier.frames)).toEqual([encoded({ number: 1 }), encoded({ number: 2 })]);
-  expect(forms.translate(batch, 1)).toBe(earlier);
+  expect(forms.translate(pack, 1)).toBe(earlier);
 });

@@ -1,16 +1,16 @@
 import { type Translation, translateFrames } from "../define-stream.ts";
 import { itemOfTraced } from "../item-trace.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import type { EncodedPack } from "./outgoing-queue.ts";
 
-/** Converts a producer's batches for consumers that get its items in an earlier version. */
+/** Converts a producer's packs for consumers that get its items in an earlier version. */
 export class ItemForms {
   readonly #translation: Translation;
   readonly #hasTraces: boolean;
   /**
-   * The last batch, and its translations by version. Many consumers may need the same translation.
+   * The last pack, and its translations by version. Many consumers may need the same translation.
    */
-  #batch: EncodedBatch | undefined;
-  readonly #translated = new Map<number, EncodedBatch>();
+  #pack: EncodedPack | undefined;
+  readonly #translated = new Map<number, EncodedPack>();
 
   /**
    * @param hasTraces - True if the producer's items have trace contexts. See `item-trace.ts`.
@@ -20,18 +20,18 @@ export class ItemForms {
     this.#hasTraces = hasTraces;
   }
 
-  /** Converts a batch to a version, and removes its trace contexts. */
-  translate(batch: EncodedBatch, version: number): EncodedBatch {
-    if (batch !== this.#batch) this.#translated.clear();
-    this.#batch = batch;
+  /** Converts a pack to a version, and removes its trace contexts. */
+  translate(pack: EncodedPack, version: number): EncodedPack {
+    if (pack !== this.#pack) this.#translated.clear();
+    this.#pack = pack;
     const known = this.#translated.get(version);
     if (known !== undefined) return known;
     const translate = (item: Uint8Array): Uint8Array => {
       const plain = this.#hasTraces ? itemOfTraced(item) : item;
       return this.#translation.translate(plain, version);
     };
-    const frames = translateFrames({ translate }, batch.frames, version);
-    const translated = { frames, items: batch.items };
+    const frames = translateFrames({ translate }, pack.frames, version);
+    const translated = { frames, items: pack.items };
     this.#translated.set(version, translated);
     return translated;
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { batchBytes } from "../config.ts";
+import { packBytes } from "../config.ts";
 import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
 import type { LaggingConsumer, LagPolicy } from "./outgoing-queue.ts";
 
@@ -48,11 +48,11 @@ describe("the space of a producer", () => {
     }
   });
 
-  it("is one more batch for a consumer that runs out of items, within half of its own queue", () => {
-    expect(space(consumer(100), starving(10))).toEqual({ itemsLeft: 40, bytesLeft: batchBytes });
+  it("is one more pack for a consumer that runs out of items, within half of its own queue", () => {
+    expect(space(consumer(100), starving(10))).toEqual({ itemsLeft: 40, bytesLeft: packBytes });
     expect(hasSpace(space(consumer(100), starving(50)))).toBe(false);
     const latest = withPolicy("latest", { isStarving: true });
-    expect(space(consumer(100), latest(100))).toEqual({ ...unlimited, bytesLeft: batchBytes });
+    expect(space(consumer(100), latest(100))).toEqual({ ...unlimited, bytesLeft: packBytes });
   });
 
   it("is half of the queues of those that read, if only stuck ones are behind", () => {

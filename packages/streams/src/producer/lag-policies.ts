@@ -1,9 +1,9 @@
 // The lag policies: when a producer waits for its consumers, and which of them it leaves behind.
-import { batchBytes } from "../config.ts";
+import { packBytes } from "../config.ts";
 import type { LaggingConsumer, QueueSpace, Space } from "./outgoing-queue.ts";
 
 const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
-export const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
+export const onePack: Space = { itemsLeft: Infinity, bytesLeft: packBytes };
 
 /**
  * Returns the space that a producer may fill before it must wait. If `waits` is false, the producer
@@ -13,7 +13,7 @@ export const oneBatch: Space = { itemsLeft: Infinity, bytesLeft: batchBytes };
  *   delayed by the producer's own bandwidth limit.
  * - It fills the queue of a consumer with `disconnect` halfway.
  * - It uses the other half only for the sake of another consumer. If that consumer is about to run
- *   out of items, the producer adds one batch at a time. If that consumer is reading while the slow
+ *   out of items, the producer adds one pack at a time. If that consumer is reading while the slow
  *   one is stuck, there is no such restraint.
  *
  * An empty queue alone does not prove that a consumer is faster, because every consumer starts with
@@ -37,7 +37,7 @@ export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean):
     const space = queue.policy === "latest" ? limit : least(limit, firstHalf(queue));
     if (!hasSpace(space)) continue;
     if (hasRead && hasSpace(ofReaders)) return least(space, ofReaders);
-    if (queue.isStarving) return least(space, oneBatch);
+    if (queue.isStarving) return least(space, onePack);
   }
   return ofAll;
 }

@@ -7,7 +7,7 @@ import {
   framesCost,
   itemCost,
 } from "@mosaik/transport/internal";
-import { batchBytes, initialStateCostMax, type StreamsEnvironment } from "../config.ts";
+import { packBytes, initialStateCostMax, type StreamsEnvironment } from "../config.ts";
 import {
   decodeItem,
   encodeValidItem,
@@ -19,7 +19,7 @@ import {
 } from "../define-stream.ts";
 import { itemOfTraced, withTrace } from "../item-trace.ts";
 import { joinBytes } from "../join-bytes.ts";
-import type { EncodedBatch, Lag } from "./outgoing-queue.ts";
+import type { EncodedPack, Lag } from "./outgoing-queue.ts";
 import type { ProduceOptions } from "./produce-options.ts";
 import { Selection, type SelectionRequest } from "./selection.ts";
 import { SendQueue } from "./send-queue.ts";
@@ -27,7 +27,7 @@ import { SendQueue } from "./send-queue.ts";
 /** What a new subscription gets before the live items, in the form that its consumer reads. */
 export interface StreamBacklog {
   readonly kind: "recent" | "state";
-  readonly batches: readonly EncodedBatch[];
+  readonly packs: readonly EncodedPack[];
   /** The number of recent items that it covers, including those that a filter leaves out. */
   readonly items: number;
   /** How many of these items the consumer's selection has selected. */
@@ -81,9 +81,9 @@ export class LateJoiners {
     return this.#recent?.position ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Adds the producer's next batch to the recent items. */
-  push({ frames, items }: EncodedBatch): void {
-    // A copy, because a small batch would otherwise keep a whole send buffer in memory.
+  /** Adds the producer's next pack to the recent items. */
+  push({ frames, items }: EncodedPack): void {
+    // A copy, because a small pack would otherwise keep a whole send buffer in memory.
     this.#recent?.push({ frames: new Uint8Array(frames), items });
     this.#recent?.trim();
   }
@@ -91,23 +91,23 @@ export class LateJoiners {
   /** Returns the recent items from a sequence on, which must not be before {@link oldest}. */
   recentFrom(sequence: number, { peer, version, choice }: LateJoiner): StreamBacklog | undefined {
     if (this.#recent === undefined) return undefined;
-    const waiting = this.#recent.batchesFrom(sequence);
-    const items = waiting.reduce((sum, batch) => sum + batch.items, 0);
-    const all = { kind: "recent", batches: waiting, items, selected: items } as const;
+    const waiting = this.#recent.packsFrom(sequence);
+    const items = waiting.reduce((sum, pack) => sum + pack.items, 0);
+    const all = { kind: "recent", packs: waiting, items, selected: items } as const;
     if (choice === undefined && version === this.definition.version) {
-      this.#environment.backlogs.charge(peer, waiting.length * itemCost(0)); // batches are only shared
+      this.#environment.backlogs.charge(peer, waiting.length * itemCost(0)); // packs are only shared
       return all;
     }
     let cost = 0;
-    for (const batch of all.batches) cost += framesCost(batch.frames, batch.items);
+    for (const pack of all.packs) cost += framesCost(pack.frames, pack.items);
     this.#environment.backlogs.charge(peer, cost);
-    if (choice !== undefined) return { ...all, ...this.#select(all.batches, choice) };
+    if (choice !== undefined) return { ...all, ...this.#select(all.packs, choice) };
     const translate = (item: Uint8Array) => this.#translation.translate(this.#bare(item), version);
-    const batches = all.batches.map((batch) => ({
-      frames: translateFrames({ translate }, batch.frames, version),
-      items: batch.items,
+    const packs = all.packs.map((pack) => ({
+      frames: translateFrames({ translate }, pack.frames, version),
+      items: pack.items,
     }));
-    return { ...all, batches };
+    return { ...all, packs };
   }
 
   /**
@@ -116,11 +116,11 @@ export class LateJoiners {
    * @throws Whatever the function throws, `INVALID_VALUE` or `TOO_LARGE`.
    */
   takeState({ peer, version, choice }: LateJoiner): StreamBacklog {
-    const batches: EncodedBatch[] = [];
+    const packs: EncodedPack[] = [];
     let frames: Uint8Array[] = [];
     let [cost, bytes] = [0, 0];
-    const endBatch = (): void => {
-      if (frames.length > 0) batches.push({ frames: joinBytes(frames), items: frames.length });
+    const endPack = (): void => {
+      if (frames.length > 0) packs.push({ frames: joinBytes(frames), items: frames.length });
       [frames, bytes] = [[], 0];
     };
     const add = (item: unknown): void => {
@@ -134,7 +134,7 @@ export class LateJoiners {
       if (choice?.matches?.(valid) === false) return;
       frames.push(frame(frameKinds.data, encoded));
       bytes += itemCost(encoded.byteLength);
-      if (bytes >= batchBytes) endBatch();
+      if (bytes >= packBytes) endPack();
     };
     try {
       detached(() => {
@@ -142,33 +142,33 @@ export class LateJoiners {
       });
     } finally {
       // Even a function that fails at once has done work that is not visible here.
-      this.#environment.backlogs.charge(peer, Math.max(cost, batchBytes));
+      this.#environment.backlogs.charge(peer, Math.max(cost, packBytes));
     }
-    endBatch();
-    return { kind: "state", batches, items: 0, selected: 0 };
+    endPack();
+    return { kind: "state", packs, items: 0, selected: 0 };
   }
 
   /** Evaluates a consumer's filter and key on recent items, as its selection does on live items. */
   #select(
-    all: readonly EncodedBatch[],
+    all: readonly EncodedPack[],
     choice: SelectionRequest,
-  ): Pick<StreamBacklog, "batches" | "selected"> {
+  ): Pick<StreamBacklog, "packs" | "selected"> {
     // An item that cannot be decoded is sent, so that the consumer reports it as a gap.
     const matches = (item: unknown) => item === undecodable || (choice.matches?.(item) ?? true);
     const selection = new Selection({ ...choice, matches, number: 0 });
     selection.users = 1;
-    const batches = all.flatMap((batch) => {
+    const packs = all.flatMap((pack) => {
       let offset = 0;
-      for (const bytes of splitFrames(batch.frames)) {
+      for (const bytes of splitFrames(pack.frames)) {
         const item = this.#decode(bytes);
         const length = frameHeaderBytes + bytes.byteLength;
         selection.matches(item);
         selection.add(item, offset, length);
         offset += length;
       }
-      return selection.takeBatch(batch) ?? [];
+      return selection.takePack(pack) ?? [];
     });
-    return { batches, selected: selection.state.selected };
+    return { packs, selected: selection.state.selected };
   }
 
   #decode(item: Uint8Array): unknown {

@@ -4,7 +4,7 @@ import { frame, frameKinds, itemCost } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { NewestQueue } from "./newest-queue.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import type { EncodedPack } from "./outgoing-queue.ts";
 import { readSelectionRequest, Selections } from "./selection.ts";
 
 const lag = { policy: "latest", maxItems: 1_000, maxBytes: 1e6 } as const;
@@ -23,12 +23,12 @@ function selectedBy(key: string | undefined) {
   const request = readSelectionRequest({ lag: { policy: "latest", ...(key && { key }) } });
   if (request === undefined) throw new Error("not selected");
   const selection = selections.join(request);
-  return (quotes: readonly Quote[]): EncodedBatch => {
+  return (quotes: readonly Quote[]): EncodedPack => {
     for (const quote of quotes) {
       if (selections.matches(quote)) selections.add(quote, 2);
     }
     const all = { frames: concatBytes(...quotes.map(encode)), items: quotes.length };
-    return selections.takeBatches(all).get(selection) ?? { frames: new Uint8Array(), items: 0 };
+    return selections.takePacks(all).get(selection) ?? { frames: new Uint8Array(), items: 0 };
   };
 }
 

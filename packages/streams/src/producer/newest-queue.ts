@@ -1,12 +1,6 @@
 import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/internal";
 import { joinBytes } from "../join-bytes.ts";
-import type {
-  EncodedBatch,
-  Lag,
-  NewestItem,
-  OutgoingQueue,
-  TakenFrames,
-} from "./outgoing-queue.ts";
+import type { EncodedPack, Lag, NewestItem, OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
 
 /** An item that waits, with its position since the queue was created. */
 interface WaitingItem {
@@ -103,7 +97,7 @@ export class NewestQueue implements OutgoingQueue {
     return this.#waiting.size > 1 && (this.itemsLeft < 0 || this.bytesLeft < 0);
   }
 
-  push({ selected }: EncodedBatch): void {
+  push({ selected }: EncodedPack): void {
     const { before = [], after = 0, newest = [] } = selected ?? {};
     for (const item of newest) this.#add(item);
     const skipped = before.reduce((sum, each) => sum + each, after);
@@ -177,7 +171,7 @@ export class NewestQueue implements OutgoingQueue {
     this.#waitingBytes += frame.byteLength;
   }
 
-  /** Adds an item to the runs of a batch, see `TakenFrames`. */
+  /** Adds an item to the runs of a pack, see `TakenFrames`. */
   #tell({ before, skipped }: WaitingItem, runs: number[]): void {
     const filtered = skipped - this.#toldSkipped;
     const dropped = before - this.#told - filtered;

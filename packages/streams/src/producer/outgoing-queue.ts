@@ -1,10 +1,10 @@
 import type { SharedBuffer } from "@mosaik/primitives/internal";
 
 /**
- * Encoded items, framed and stored back to back. All consumers share the bytes, which do not change
- * while one of them holds the buffer.
+ * A pack: encoded items, framed and stored back to back. All consumers share the bytes, which do
+ * not change while one of them holds the buffer.
  */
-export interface EncodedBatch {
+export interface EncodedPack {
   readonly frames: Uint8Array;
   readonly items: number;
   /** The buffer that holds the frames, if it is reused. */
@@ -13,7 +13,7 @@ export interface EncodedBatch {
   readonly selected?: SelectedItems;
 }
 
-/** Positions of the selected items of a batch among all items. */
+/** Positions of the selected items of a pack among all items. */
 export interface SelectedItems {
   /**
    * How many items a filter left out before each selected item, and after the last selected item.
@@ -21,18 +21,18 @@ export interface SelectedItems {
   readonly before: readonly number[];
   readonly after: number;
   /**
-   * The newest selected item of each key, if only those items are wanted. The batch then has no
+   * The newest selected item of each key, if only those items are wanted. The pack then has no
    * frames.
    */
   readonly newest?: readonly NewestItem[];
 }
 
-/** The newest item of its key in a batch. */
+/** The newest item of its key in a pack. */
 export interface NewestItem {
   readonly key: unknown;
   readonly frame: Uint8Array;
   /**
-   * The number of selected items before this item in the batch, and the number of items before it
+   * The number of selected items before this item in the pack, and the number of items before it
    * that the filter left out.
    */
   readonly index: number;
@@ -104,8 +104,8 @@ export interface OutgoingQueue extends QueueSpace {
   readonly isOverLimit: boolean;
   /** True if there is an item and credit for it. */
   readonly ready: boolean;
-  /** Adds a batch at the end. */
-  push(batch: EncodedBatch): void;
+  /** Adds a pack at the end. */
+  push(pack: EncodedPack): void;
   /**
    * Takes the next frames to send. It takes at most `bytesMax` bytes, but always at least one item.
    */

@@ -5,14 +5,14 @@ import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../confi
 import { readField } from "../field-path.ts";
 import { formatFilter, readFilter } from "../filter.ts";
 import type { SelectionState, Subscribe } from "../wire.ts";
-import type { EncodedBatch, NewestItem } from "./outgoing-queue.ts";
+import type { EncodedPack, NewestItem } from "./outgoing-queue.ts";
 
 /**
  * The items that some of a producer's consumers want: the items that match their filter, or the
  * newest item of each key. Consumers with the same request share a selection, so it is evaluated
  * only once.
  *
- * Invariant: every item is in exactly one batch of a selection, either as an item or in a count of
+ * Invariant: every item is in exactly one pack of a selection, either as an item or in a count of
  * skipped items.
  */
 export class Selection {
@@ -28,7 +28,7 @@ export class Selection {
   #selected = 0;
   readonly #matches: ((item: unknown) => boolean) | undefined;
   readonly #keyOf: ((item: unknown) => unknown) | undefined;
-  /** Offset and length of the frame of each selected item in the producer's current batch. */
+  /** Offset and length of the frame of each selected item in the producer's current pack. */
   #frames: number[] = [];
   /** How many items were skipped before each selected item, and after the last selected item. */
   #before: number[] = [];
@@ -75,8 +75,8 @@ export class Selection {
     if (this.#keyOf !== undefined) this.#keys.push(this.#keyOf(item));
   }
 
-  /** Takes what was selected of the producer's current batch. `undefined` if there was no item at all. */
-  takeBatch(all: EncodedBatch | undefined): EncodedBatch | undefined {
+  /** Takes what was selected of the producer's current pack. `undefined` if there was no item at all. */
+  takePack(all: EncodedPack | undefined): EncodedPack | undefined {
     const [frames, before, after, keys] = [this.#frames, this.#before, this.#skipped, this.#keys];
     if (before.length === 0 && after === 0) return undefined;
     this.#frames = [];
@@ -92,14 +92,14 @@ export class Selection {
   }
 }
 
-const none: EncodedBatch = { frames: new Uint8Array(0), items: 0 };
+const none: EncodedPack = { frames: new Uint8Array(0), items: 0 };
 
 /**
  * Returns the newest item of each key, in order. Each item is copied, so that an item that waits
- * for long does not keep its whole batch in memory.
+ * for long does not keep its whole pack in memory.
  */
 function newestOf(
-  all: EncodedBatch | undefined,
+  all: EncodedPack | undefined,
   frames: readonly number[],
   before: readonly number[],
   keys: readonly unknown[],
@@ -120,7 +120,7 @@ function newestOf(
 }
 
 /** Copies frames that are not adjacent. */
-function copyFrames(all: EncodedBatch, frames: readonly number[]): Uint8Array {
+function copyFrames(all: EncodedPack, frames: readonly number[]): Uint8Array {
   let bytes = 0;
   for (let index = 1; index < frames.length; index += 2) bytes += frames[index] ?? 0;
   const copy = new Uint8Array(bytes);
@@ -187,7 +187,7 @@ export class Selections {
   readonly #lost = new Map<Selection, { readonly peer: PeerId; readonly timer: Timer }>();
   #lastNumber = 0;
   #all: readonly Selection[] = [];
-  /** Bytes of the items in the producer's current batch. */
+  /** Bytes of the items in the producer's current pack. */
   #bytes = 0;
 
   /**
@@ -222,10 +222,10 @@ export class Selections {
     return true;
   }
 
-  /** The selection for a consumer. The producer's current batch must be empty. */
+  /** The selection for a consumer. The producer's current pack must be empty. */
   join(request: SelectionRequest): Selection {
-    // The producer calls `takeBatches` only while there is a selection, so the count is stale if the
-    // last selection has ended in the middle of a batch.
+    // The producer calls `takePacks` only while there is a selection, so the count is stale if the
+    // last selection has ended in the middle of a pack.
     this.#bytes = 0;
     let selection = this.#byRequest.get(request.id);
     if (selection === undefined) {
@@ -283,7 +283,7 @@ export class Selections {
 
   /**
    * Adds the producer's next item, after {@link matches}. `bytes` is its size, if it is written to
-   * the batch.
+   * the pack.
    */
   add(item: unknown, bytes?: number): void {
     const length = bytes === undefined ? 0 : frameHeaderBytes + bytes;
@@ -292,17 +292,17 @@ export class Selections {
   }
 
   /**
-   * Ends the producer's current batch, and takes the items that each selection has selected from
+   * Ends the producer's current pack, and takes the items that each selection has selected from
    * it.
    */
-  takeBatches(all: EncodedBatch | undefined): ReadonlyMap<Selection, EncodedBatch> {
+  takePacks(all: EncodedPack | undefined): ReadonlyMap<Selection, EncodedPack> {
     this.#bytes = 0;
-    const batches = new Map<Selection, EncodedBatch>();
+    const packs = new Map<Selection, EncodedPack>();
     for (const selection of this.#all) {
-      const batch = selection.takeBatch(all);
-      if (batch !== undefined) batches.set(selection, batch);
+      const pack = selection.takePack(all);
+      if (pack !== undefined) packs.set(selection, pack);
     }
-    return batches;
+    return packs;
   }
 }
 

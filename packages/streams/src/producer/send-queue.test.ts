@@ -14,8 +14,8 @@ import { SendQueue } from "./send-queue.ts";
 
 const unlimited: Lag = { policy: "wait", maxItems: 1e9, maxBytes: 1e9 };
 
-/** A batch of items, each `size` bytes, that contain their own number. */
-function batch(first: number, count: number, size = 4): { frames: Uint8Array; items: number } {
+/** A pack of items, each `size` bytes, that contain their own number. */
+function pack(first: number, count: number, size = 4): { frames: Uint8Array; items: number } {
   const items = Array.from({ length: count }, (_, index) => {
     const payload = new Uint8Array(Math.max(4, size));
     new DataView(payload.buffer).setUint32(0, first + index);
@@ -38,18 +38,18 @@ function queueOf(lag: Partial<Lag>, windowBytes = 1e6, sequence = 0): SendQueue 
 }
 
 describe("a send queue", () => {
-  it("returns a whole batch without copying while there is credit", () => {
+  it("returns a whole pack without copying while there is credit", () => {
     const queue = queueOf({});
-    const items = batch(0, 100);
+    const items = pack(0, 100);
     queue.push(items);
     expect(queue.take()?.frames).toBe(items.frames);
     expect([queue.items, queue.bytes, queue.position]).toEqual([100, 400, 100]);
     expect(queue.take()).toBeUndefined();
   });
 
-  it("splits a batch where credit ends, and continues there", () => {
+  it("splits a pack where credit ends, and continues there", () => {
     const queue = queueOf({}, 10 * itemCost(4));
-    queue.push(batch(0, 25));
+    queue.push(pack(0, 25));
     expect(numbers(queue.take()?.frames ?? new Uint8Array())).toEqual([...Array(10).keys()]);
     expect(queue.take()).toBeUndefined();
     expect(queue.addCredit(3 * itemCost(4))).toBe(true);
@@ -58,8 +58,8 @@ describe("a send queue", () => {
 
   it("sends an item larger than the window once little is outstanding", () => {
     const queue = queueOf({}, 1024);
-    queue.push(batch(0, 1, 900));
-    queue.push(batch(1, 1, 5000));
+    queue.push(pack(0, 1, 900));
+    queue.push(pack(1, 1, 5000));
     expect(queue.take()).toBeDefined();
     expect(queue.take()).toBeUndefined();
     queue.addCredit(itemCost(900));
@@ -68,11 +68,11 @@ describe("a send queue", () => {
 
   it("drops the oldest items and returns their number before the next one", () => {
     const queue = queueOf({ policy: "drop-oldest", maxItems: 5 }, 1024);
-    queue.push(batch(0, 28)); // 1,024 bytes of credit: 28 items of 36
+    queue.push(pack(0, 28)); // 1,024 bytes of credit: 28 items of 36
     expect(queue.take()?.gap).toBe(0);
-    queue.push(batch(28, 12));
+    queue.push(pack(28, 12));
     queue.trim();
-    queue.push(batch(40, 3));
+    queue.push(pack(40, 3));
     queue.trim();
     expect(queue.take()).toBeUndefined(); // the gap waits for the item behind it
     queue.addCredit(28 * itemCost(4));
@@ -85,20 +85,20 @@ describe("a send queue", () => {
 
   it("is over its limits with too many items or too many bytes", () => {
     const byItems = queueOf({ policy: "disconnect", maxItems: 5 });
-    byItems.push(batch(0, 5));
+    byItems.push(pack(0, 5));
     expect(byItems.isOverLimit).toBe(false);
-    byItems.push(batch(5, 1));
+    byItems.push(pack(5, 1));
     expect(byItems.isOverLimit).toBe(true);
     const byBytes = queueOf({ policy: "disconnect", maxBytes: 79 });
-    byBytes.push(batch(0, 9));
+    byBytes.push(pack(0, 9));
     expect(byBytes.isOverLimit).toBe(false);
-    byBytes.push(batch(9, 1));
+    byBytes.push(pack(9, 1));
     expect(byBytes.isOverLimit).toBe(true);
   });
 
   it("keeps the one item that is larger than all its limits", () => {
     const queue = queueOf({ maxBytes: 10 });
-    queue.push(batch(0, 1, 100));
+    queue.push(pack(0, 1, 100));
     queue.trim();
     expect([queue.isOverLimit, hasSpace(queue), queue.empty]).toEqual([false, false, false]);
   });
@@ -123,7 +123,7 @@ describe("a send queue", () => {
         let outstanding = 0;
         for (const { kind, items } of steps) {
           if (kind === "push") {
-            queue.push(batch(pushed, items));
+            queue.push(pack(pushed, items));
             pushed += items;
             if (limits.policy === "drop-oldest") queue.trim();
             const within = queue.itemsLeft >= 0 && queue.bytesLeft >= 0;
@@ -156,13 +156,13 @@ describe("a send queue", () => {
 
 it("a queue of selected items says where items were left out", () => {
   const queue = queueOf({ policy: "drop-oldest", maxItems: 3 });
-  queue.push({ ...batch(0, 0), selected: { before: [], after: 4 } });
-  queue.push({ ...batch(0, 3), selected: { before: [1, 0, 2], after: 5 } });
+  queue.push({ ...pack(0, 0), selected: { before: [], after: 4 } });
+  queue.push({ ...pack(0, 3), selected: { before: [1, 0, 2], after: 5 } });
   expect([queue.position, queue.filtered]).toEqual([4, 4]);
   expect(queue.take()?.runs).toEqual([5, 0, 2, 2, 0, 1]);
   expect([queue.position, queue.filtered, queue.items]).toEqual([15, 12, 3]);
-  queue.push({ ...batch(3, 4), selected: { before: [0, 3, 0, 0], after: 0 } });
-  queue.push({ ...batch(0, 0), selected: { before: [], after: 2 } });
+  queue.push({ ...pack(3, 4), selected: { before: [0, 3, 0, 0], after: 0 } });
+  queue.push({ ...pack(0, 0), selected: { before: [], after: 2 } });
   queue.trim();
   expect([queue.dropped, queue.take()?.runs]).toEqual([1, [8, 1, 3]]);
   expect([queue.position, queue.takeSkipped(), queue.takeSkipped()]).toEqual([24, 2, 0]);

@@ -7,7 +7,7 @@ import {
   SendCredit,
 } from "@mosaik/transport/internal";
 import type {
-  EncodedBatch,
+  EncodedPack,
   Lag,
   LagPolicy,
   OutgoingQueue,
@@ -24,15 +24,15 @@ import type {
  * 2. Items leave only while there is credit for them.
  * 3. After {@link SendQueue.trim} the queue is within the lag limits, or holds a single item.
  * 4. Items are dropped only at the head. Their number is sent before the item that follows them.
- * 5. The cost is constant per batch; frames are read one by one only if a batch must be split.
+ * 5. The cost is constant per pack; frames are read one by one only if a pack must be split.
  */
 export class SendQueue implements OutgoingQueue {
   readonly #lag: Lag;
   readonly #credit: SendCredit;
-  /** Waiting batches, from index `#head` on. */
-  #batches: (EncodedBatch | undefined)[] = [];
+  /** Waiting packs, from index `#head` on. */
+  #packs: (EncodedPack | undefined)[] = [];
   #head = 0;
-  /** Part of the first batch that was sent or dropped. */
+  /** Part of the first pack that was sent or dropped. */
   #goneBytes = 0;
   #goneItems = 0;
   #waitingItems = 0;
@@ -84,21 +84,21 @@ export class SendQueue implements OutgoingQueue {
   }
 
   /** Returns the waiting items from a sequence number on. No filter may apply to the queue. */
-  batchesFrom(sequence: number): EncodedBatch[] {
-    const batches: EncodedBatch[] = [];
+  packsFrom(sequence: number): EncodedPack[] {
+    const packs: EncodedPack[] = [];
     let unwanted = this.#goneItems + Math.max(0, sequence - this.#position);
-    for (const batch of this.#batches.filter((each) => each !== undefined)) {
-      const { frames, items } = batch;
-      if (unwanted === 0) batches.push(batch);
+    for (const pack of this.#packs.filter((each) => each !== undefined)) {
+      const { frames, items } = pack;
+      if (unwanted === 0) packs.push(pack);
       else if (unwanted < items) {
         let at = 0;
         for (let item = 0; item < unwanted; item++)
           at += frameHeaderBytes + frameLength(frames, at);
-        batches.push({ frames: frames.subarray(at), items: items - unwanted });
+        packs.push({ frames: frames.subarray(at), items: items - unwanted });
       }
       unwanted = Math.max(0, unwanted - items);
     }
-    return batches;
+    return packs;
   }
 
   get position(): number {
@@ -110,9 +110,9 @@ export class SendQueue implements OutgoingQueue {
   }
 
   get ready(): boolean {
-    const batch = this.#batches[this.#head];
-    if (batch === undefined) return false;
-    return this.#credit.allowsOne(itemCost(frameLength(batch.frames, this.#goneBytes)));
+    const pack = this.#packs[this.#head];
+    if (pack === undefined) return false;
+    return this.#credit.allowsOne(itemCost(frameLength(pack.frames, this.#goneBytes)));
   }
 
   get itemsLeft(): number {
@@ -134,13 +134,13 @@ export class SendQueue implements OutgoingQueue {
     return this.#waitingItems > 1 && (this.itemsLeft < 0 || this.bytesLeft < 0);
   }
 
-  /** Adds a batch at the end, and holds its buffer until all of it was taken or dropped. */
-  push(batch: EncodedBatch): void {
-    if (batch.items === 0) return this.#pushSkipped(batch);
-    batch.buffer?.hold();
-    this.#batches.push(batch);
-    this.#waitingItems += batch.items;
-    this.#waitingBytes += batch.frames.byteLength;
+  /** Adds a pack at the end, and holds its buffer until all of it was taken or dropped. */
+  push(pack: EncodedPack): void {
+    if (pack.items === 0) return this.#pushSkipped(pack);
+    pack.buffer?.hold();
+    this.#packs.push(pack);
+    this.#waitingItems += pack.items;
+    this.#waitingBytes += pack.frames.byteLength;
   }
 
   /**
@@ -149,10 +149,10 @@ export class SendQueue implements OutgoingQueue {
    * needed.
    */
   take(bytesMax: number = Number.POSITIVE_INFINITY): TakenFrames | undefined {
-    const batch = this.#batches[this.#head];
-    if (batch === undefined) return undefined;
-    const frames = this.#goneBytes === 0 ? batch.frames : batch.frames.subarray(this.#goneBytes);
-    const items = batch.items - this.#goneItems;
+    const pack = this.#packs[this.#head];
+    if (pack === undefined) return undefined;
+    const frames = this.#goneBytes === 0 ? pack.frames : pack.frames.subarray(this.#goneBytes);
+    const items = pack.items - this.#goneItems;
     const cost = framesCost(frames, items);
     const isAllowed = frames.byteLength <= bytesMax && this.#credit.allows(cost);
     if (isAllowed) return this.#takeHead(frames, items, cost);
@@ -174,9 +174,9 @@ export class SendQueue implements OutgoingQueue {
 
   trim(): void {
     while (this.isOverLimit) {
-      const batch = this.#batches[this.#head];
-      if (batch === undefined) return;
-      const bytes = frameHeaderBytes + frameLength(batch.frames, this.#goneBytes);
+      const pack = this.#packs[this.#head];
+      if (pack === undefined) return;
+      const bytes = frameHeaderBytes + frameLength(pack.frames, this.#goneBytes);
       this.#gap++;
       this.#dropped++;
       this.#advance(bytes, 1);
@@ -184,7 +184,7 @@ export class SendQueue implements OutgoingQueue {
   }
 
   #takeHead(frames: Uint8Array, items: number, cost: number): TakenFrames {
-    const head = this.#batches[this.#head];
+    const head = this.#packs[this.#head];
     const buffer = head?.buffer;
     buffer?.hold();
     const gap = this.#gap;
@@ -200,12 +200,12 @@ export class SendQueue implements OutgoingQueue {
   }
 
   /** Adds items that the filter left out, behind the waiting items. */
-  #pushSkipped(batch: EncodedBatch): void {
-    const after = batch.selected?.after ?? 0;
-    const last = this.#batches[this.#batches.length - 1];
+  #pushSkipped(pack: EncodedPack): void {
+    const after = pack.selected?.after ?? 0;
+    const last = this.#packs[this.#packs.length - 1];
     if (last === undefined) return this.#skip(after);
     const selected = { before: [], ...last.selected, after: after + (last.selected?.after ?? 0) };
-    this.#batches[this.#batches.length - 1] = { ...last, selected };
+    this.#packs[this.#packs.length - 1] = { ...last, selected };
   }
 
   /** Counts filtered items once all items before them have left the queue. */
@@ -215,7 +215,7 @@ export class SendQueue implements OutgoingQueue {
     this.#skipped += items;
   }
 
-  /** The runs of the first items of a batch, see {@link TakenFrames}. */
+  /** The runs of the first items of a pack, see {@link TakenFrames}. */
   #takeRuns(selected: SelectedItems | undefined, items: number): readonly number[] | undefined {
     const runs: number[] = [];
     let run = { filtered: this.#skipped, dropped: this.#gap, taken: 0 };
@@ -243,17 +243,17 @@ export class SendQueue implements OutgoingQueue {
     this.#waitingBytes -= bytes;
     this.#goneBytes += bytes;
     this.#goneItems += items;
-    const batch = this.#batches[this.#head];
-    const selected = batch?.selected;
+    const pack = this.#packs[this.#head];
+    const selected = pack?.selected;
     if (selected !== undefined) this.#skip(sum(selected.before, this.#goneItems - items, items));
-    if (this.#goneItems < (batch?.items ?? 0)) return;
+    if (this.#goneItems < (pack?.items ?? 0)) return;
     if (selected !== undefined) this.#skip(selected.after);
-    batch?.buffer?.release();
-    this.#batches[this.#head++] = undefined;
+    pack?.buffer?.release();
+    this.#packs[this.#head++] = undefined;
     this.#goneBytes = 0;
     this.#goneItems = 0;
-    if (this.#head > 32 && this.#head * 2 > this.#batches.length) {
-      this.#batches = this.#batches.slice(this.#head);
+    if (this.#head > 32 && this.#head * 2 > this.#packs.length) {
+      this.#packs = this.#packs.slice(this.#head);
       this.#head = 0;
     }
   }

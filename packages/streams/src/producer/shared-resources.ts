@@ -1,12 +1,12 @@
 // The resources that all producers of a node share, so that a thousand of them cost little.
 import type { Clock } from "@mosaik/primitives";
 import { BufferPool, OncePerTurn } from "@mosaik/primitives/internal";
-import { batchBytes, freeBufferBytesMax, queueMemory, smallBatchBytes } from "../config.ts";
+import { packBytes, freeBufferBytesMax, queueMemory, smallPackBytes } from "../config.ts";
 import type { Lag, LagPolicy, MeasuredQueues, MemoryShare, QueueLimits } from "./outgoing-queue.ts";
 
 /** Creates the pool of a node's send buffers: small buffers for quiet producers, large buffers for busy producers. */
 export function createSendBuffers(): BufferPool {
-  const sizes = [smallBatchBytes, batchBytes];
+  const sizes = [smallPackBytes, packBytes];
   return new BufferPool(
     sizes.map((bytes) => ({ bytes, freeMax: Math.floor(freeBufferBytesMax / bytes) })),
   );

@@ -291,7 +291,7 @@ for (const [speed, bytesPerSecond, waitMs] of [
 ] as const) {
   test(`a list whose entries arrive ${speed} goes on after ${waitMs} ms, and warns`, async (network) => {
     const [a, b] = [await network.node(), await network.node()];
-    const large = { status: "x".repeat(12_500) }; // even in a trickle, a first batch arrives in time
+    const large = { status: "x".repeat(12_500) }; // even in a trickle, a first pack arrives in time
     for (let at = 0; at < 200; at++) await a.presence.track(Online, "hall", `user ${at}`, large);
     await b.presence.list(Online, "lobby");
 

@@ -26,7 +26,7 @@ import { NoWorkerWatch } from "./no-worker-watch.ts";
 import { type GroupItem, type Lane, WorkQueue } from "./work-queue.ts";
 
 /** Consecutive items of a producer. */
-export interface GroupBatch {
+export interface GroupPack {
   /** Sequence of the first item. */
   readonly sequence: number;
   /** The items, framed and back to back. They must not change afterwards. */
@@ -130,7 +130,7 @@ export class LiveGroup implements MemberOwner {
   }
 
   /** Adds items. {@link share} sends them. `sends` has the calls that wait for them, by sequence. */
-  push({ sequence, frames, keys }: GroupBatch, sends?: ReadonlyMap<number, HandledSend>): void {
+  push({ sequence, frames, keys }: GroupPack, sends?: ReadonlyMap<number, HandledSend>): void {
     for (let [index, from] = [0, 0]; from < frames.byteLength; index++) {
       const to = from + frameHeaderBytes + frameLength(frames, from);
       const key = keys === undefined ? undefined : (keys[index] ?? 0);

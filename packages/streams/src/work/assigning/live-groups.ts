@@ -4,8 +4,8 @@ import { afterIdle } from "@mosaik/transport/internal";
 import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../../config.ts";
 import type { StreamIdentity } from "../../define-stream.ts";
 import type { ProducedStream } from "../../diagnostics.ts";
-import { hasSpace, least, oneBatch } from "../../producer/lag-policies.ts";
-import type { EncodedBatch, Lag, LaggingConsumer, Space } from "../../producer/outgoing-queue.ts";
+import { hasSpace, least, onePack } from "../../producer/lag-policies.ts";
+import type { EncodedPack, Lag, LaggingConsumer, Space } from "../../producer/outgoing-queue.ts";
 import type { ProducerStats } from "../../producer/producer-stats.ts";
 import { LiveGroup } from "./live-group.ts";
 import type { JoiningMember, MemberStream } from "./member-stream.ts";
@@ -139,14 +139,14 @@ export class LiveGroups {
   }
 
   /**
-   * Adds a batch for all groups. `sequence` belongs to its first item, and `keys` holds the hash of
+   * Adds a pack for all groups. `sequence` belongs to its first item, and `keys` holds the hash of
    * each item's key.
    */
-  push(batch: EncodedBatch, sequence: number, keys: readonly number[]): void {
+  push(pack: EncodedPack, sequence: number, keys: readonly number[]): void {
     const { definition, lag, stats } = this.#init;
     const shared = {
       sequence,
-      frames: new Uint8Array(batch.frames), // the producer uses its buffer again
+      frames: new Uint8Array(pack.frames), // the producer uses its buffer again
       keys: definition.partitionBy === undefined ? undefined : keys,
     };
     this.required?.push(shared);
@@ -164,7 +164,7 @@ export class LiveGroups {
    * waits for other groups that have members, unless its policy drops items.
    *
    * Any consumer can create such a group and then read nothing. So unless its policy is `wait`, the
-   * producer treats a full group like a slow consumer. It continues one batch at a time while
+   * producer treats a full group like a slow consumer. It continues one pack at a time while
    * another consumer or group is about to run out of items, and continues after a while if it is
    * online without any consumer.
    */
@@ -197,7 +197,7 @@ export class LiveGroups {
       [...consumers].some(({ queue }) => queue.isStarving);
     if (mayHoldUp || !isNeeded) return { itemsLeft: 0, bytesLeft: 0 };
     for (const group of full) this.#overrun.add(group);
-    return least(left, oneBatch);
+    return least(left, onePack);
   }
 
   /** Ends the subscriptions of each group once it has finished everything. */

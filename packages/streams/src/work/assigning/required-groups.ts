@@ -3,7 +3,7 @@ import type { ServiceContext } from "@mosaik/transport";
 import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../../config.ts";
 import { notSentError, type SendInput, withdrawnError } from "../../producer/send-errors.ts";
 import { HandledSend } from "./handled-send.ts";
-import type { GroupBatch, LiveGroup } from "./live-group.ts";
+import type { GroupPack, LiveGroup } from "./live-group.ts";
 
 /**
  * The consumer groups that a producer names in `requiredGroups`, and the calls that wait for them.
@@ -25,8 +25,8 @@ export class RequiredGroups {
   readonly #context: ServiceContext;
   /** All calls that wait until "handled", including those that still wait for room. */
   readonly #sends = new Set<HandledSend>();
-  /** The calls whose items are in the producer's current batch, by sequence. */
-  readonly #batched = new Map<number, HandledSend>();
+  /** The calls whose items are in the producer's current pack, by sequence. */
+  readonly #packed = new Map<number, HandledSend>();
   readonly #work: Disposable;
   /** True once the node has begun to stop its workers. */
   #isNodeLeaving = false;
@@ -70,15 +70,15 @@ export class RequiredGroups {
     return send;
   }
 
-  /** Records which item of the current batch a call waits for. */
+  /** Records which item of the current pack a call waits for. */
   track(sequence: number, send: HandledSend): void {
-    this.#batched.set(sequence, send);
+    this.#packed.set(sequence, send);
   }
 
-  /** Adds the current batch to all groups. */
-  push(batch: GroupBatch): void {
-    for (const group of this.all) group.push(batch, this.#batched);
-    this.#batched.clear();
+  /** Adds the current pack to all groups. */
+  push(pack: GroupPack): void {
+    for (const group of this.all) group.push(pack, this.#packed);
+    this.#packed.clear();
   }
 
   /** Must be called when a group has finished items, or has lost a worker. */

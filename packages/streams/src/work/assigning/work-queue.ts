@@ -381,7 +381,7 @@ function removeUntried({ untried, untriedByLane }: MemberState, lane: Lane): voi
   untried.remove(entry);
 }
 
-/** Copies an item that may wait for long. Otherwise it would keep its whole batch in memory, which no limit counts. */
+/** Copies an item that may wait for long. Otherwise it would keep its whole pack in memory, which no limit counts. */
 function detach(item: FramedItem): void {
   if (item.to - item.from === item.frames.byteLength) return;
   item.frames = new Uint8Array(item.frames.subarray(item.from, item.to));

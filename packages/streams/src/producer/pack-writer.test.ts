@@ -2,8 +2,8 @@ import { BufferPool, concatBytes } from "@mosaik/primitives/internal";
 import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { BatchWriter } from "./batch-writer.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import { PackWriter } from "./pack-writer.ts";
+import type { EncodedPack } from "./outgoing-queue.ts";
 import { SendQueue } from "./send-queue.ts";
 
 /** Writes items, cutting where the writer asks for it and after those whose number is in `cuts`. */
@@ -11,12 +11,12 @@ function write(
   items: readonly Uint8Array[],
   cuts: ReadonlySet<number>,
   bufferBytes = 64,
-): EncodedBatch[] {
-  const writer = new BatchWriter(new BufferPool([{ bytes: bufferBytes, freeMax: 4 }]));
-  const batches: EncodedBatch[] = [];
+): EncodedPack[] {
+  const writer = new PackWriter(new BufferPool([{ bytes: bufferBytes, freeMax: 4 }]));
+  const packs: EncodedPack[] = [];
   const cut = (): void => {
-    const batch = writer.takeBatch();
-    if (batch !== undefined) batches.push(batch);
+    const pack = writer.takePack();
+    if (pack !== undefined) packs.push(pack);
   };
   items.forEach((item, index) => {
     if (writer.isFullFor(item.byteLength)) cut();
@@ -24,53 +24,51 @@ function write(
     if (cuts.has(index)) cut();
   });
   cut();
-  return batches;
+  return packs;
 }
 
-describe("a batch writer", () => {
-  it("frames all items in order, wherever batches end", () => {
+describe("a pack writer", () => {
+  it("frames all items in order, wherever packs end", () => {
     const item = fc.uint8Array({ maxLength: 100 });
     fc.assert(
       fc.property(fc.array(item), fc.uniqueArray(fc.nat(20)), (items, cuts) => {
-        const batches = write(items, new Set(cuts));
+        const packs = write(items, new Set(cuts));
         const expected = items.map((bytes) => frame(frameKinds.data, bytes));
-        expect(concatBytes(...batches.map((batch) => batch.frames))).toEqual(
-          concatBytes(...expected),
-        );
-        expect(batches.reduce((sum, batch) => sum + batch.items, 0)).toBe(items.length);
+        expect(concatBytes(...packs.map((pack) => pack.frames))).toEqual(concatBytes(...expected));
+        expect(packs.reduce((sum, pack) => sum + pack.items, 0)).toBe(items.length);
       }),
     );
   });
 
-  it("never changes a batch that was taken", () => {
-    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
+  it("never changes a pack that was taken", () => {
+    const writer = new PackWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
     writer.append(Uint8Array.of(1, 2));
-    const batch = writer.takeBatch();
-    const before = batch?.frames.slice();
+    const pack = writer.takePack();
+    const before = pack?.frames.slice();
     writer.append(Uint8Array.of(3, 4));
-    writer.takeBatch();
-    expect(batch?.frames).toEqual(before);
+    writer.takePack();
+    expect(pack?.frames).toEqual(before);
   });
 
   it("copies items, so that their buffers can be reused", () => {
-    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
+    const writer = new PackWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
     const item = Uint8Array.of(9, 9);
     writer.append(item);
     item.fill(0);
-    expect(writer.takeBatch()?.frames.subarray(4)).toEqual(Uint8Array.of(9, 9));
+    expect(writer.takePack()?.frames.subarray(4)).toEqual(Uint8Array.of(9, 9));
   });
 
   it("stores a large item in its own buffer of exactly the framed size", () => {
-    const [batch] = write([new Uint8Array(1000)], new Set());
-    expect(batch?.frames.buffer.byteLength).toBe(1004);
+    const [pack] = write([new Uint8Array(1000)], new Set());
+    expect(pack?.frames.buffer.byteLength).toBe(1004);
   });
 
-  it("has no batch without an item", () => {
-    const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
-    expect(writer.takeBatch()).toBeUndefined();
+  it("has no pack without an item", () => {
+    const writer = new PackWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
+    expect(writer.takePack()).toBeUndefined();
     writer.append(new Uint8Array(0));
-    expect(writer.takeBatch()?.items).toBe(1);
-    expect(writer.takeBatch()).toBeUndefined();
+    expect(writer.takePack()?.items).toBe(1);
+    expect(writer.takePack()).toBeUndefined();
   });
 
   it("uses buffers again, but none that a queue or a link still reads", { tags: "slow" }, () => {
@@ -80,10 +78,10 @@ describe("a batch writer", () => {
       sent: fc.array(fc.nat(5), { maxLength: 4 }), // the writes that are done now
     });
     let buffers = 0;
-    let batches = 0;
+    let packs = 0;
     fc.assert(
       fc.property(fc.array(step, { minLength: 10, maxLength: 60 }), (steps) => {
-        const writer = new BatchWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
+        const writer = new PackWriter(new BufferPool([{ bytes: 64, freeMax: 4 }]));
         const lag = { policy: "wait", maxItems: 1e9, maxBytes: 1e9 } as const;
         const queues = [0, 1].map(() => new SendQueue({ lag, windowBytes: 1e6, sequence: 0 }));
         const next = [0, 0];
@@ -92,11 +90,11 @@ describe("a batch writer", () => {
         steps.forEach(({ item, takes, sent }) => {
           if (writer.isFullFor(item.byteLength)) throw new Error("each item is taken at once");
           writer.append(item);
-          const batch = writer.takeBatch();
-          if (batch === undefined) throw new Error("there is an item");
-          seen.add(batch.frames.buffer);
-          for (const queue of queues) queue.push(batch);
-          batch.buffer?.release();
+          const pack = writer.takePack();
+          if (pack === undefined) throw new Error("there is an item");
+          seen.add(pack.frames.buffer);
+          for (const queue of queues) queue.push(pack);
+          pack.buffer?.release();
           for (const at of takes) {
             const taken = queues[at]?.take();
             if (taken === undefined) continue;
@@ -112,10 +110,10 @@ describe("a batch writer", () => {
         });
         for (const done of writing) done();
         buffers += seen.size;
-        batches += steps.length;
+        packs += steps.length;
       }),
       { numRuns: 300 },
     );
-    expect(buffers).toBeLessThan(batches / 2);
+    expect(buffers).toBeLessThan(packs / 2);
   });
 });

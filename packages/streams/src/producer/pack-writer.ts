@@ -1,7 +1,7 @@
 import type { BufferPool, SharedBuffer } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/internal";
-import { lightTurnBytes, smallBatchBytes } from "../config.ts";
-import type { EncodedBatch } from "./outgoing-queue.ts";
+import { lightTurnBytes, smallPackBytes } from "../config.ts";
+import type { EncodedPack } from "./outgoing-queue.ts";
 
 const noBytes = new Uint8Array(0);
 
@@ -12,10 +12,10 @@ const smallBytes = 24;
  * Buffer in which a producer frames its items, once for all consumers.
  *
  * Invariants:
- * 1. The batches, in order, contain the frames of all items, in order.
- * 2. The bytes of a batch are not written again while its buffer has a holder.
+ * 1. The packs, in order, contain the frames of all items, in order.
+ * 2. The bytes of a pack are not written again while its buffer has a holder.
  */
-export class BatchWriter {
+export class PackWriter {
   readonly #pool: BufferPool;
   #shared: SharedBuffer | undefined;
   #buffer: Uint8Array = noBytes;
@@ -30,12 +30,12 @@ export class BatchWriter {
     this.#pool = pool;
   }
 
-  /** True if the current batch must be taken before an item of that size is added. */
+  /** True if the current pack must be taken before an item of that size is added. */
   isFullFor(bytes: number): boolean {
     return this.#items > 0 && this.#end + frameHeaderBytes + bytes > this.#buffer.byteLength;
   }
 
-  /** Adds a copy of an item to the current batch, which must not be {@link isFullFor} it. */
+  /** Adds a copy of an item to the current pack, which must not be {@link isFullFor} it. */
   append(item: Uint8Array): void {
     const length = item.byteLength;
     this.#makeRoom(frameHeaderBytes + length);
@@ -52,7 +52,7 @@ export class BatchWriter {
   }
 
   /**
-   * Lets items of that total size share a batch, as far as the largest buffer allows. The current batch must not be
+   * Lets items of that total size share a pack, as far as the largest buffer allows. The current pack must not be
    * {@link isFullFor} them.
    */
   reserve(bytes: number): void {
@@ -63,7 +63,7 @@ export class BatchWriter {
     if (this.#end + bytes <= this.#buffer.byteLength) return;
     this.#shared?.release();
     const isLight = Math.max(this.#turnBytes, this.#lastTurnBytes) < lightTurnBytes;
-    // A busy producer asks for the largest size, so that many items share one batch.
+    // A busy producer asks for the largest size, so that many items share one pack.
     const bytesMin = isLight ? 0 : this.#pool.largestBytes;
     this.#shared = this.#pool.take(Math.max(bytesMin, bytes));
     this.#buffer = this.#shared.bytes;
@@ -72,14 +72,14 @@ export class BatchWriter {
   }
 
   /**
-   * Ends a turn of the event loop, after its last batch was taken. A small buffer is kept for the
-   * next turn while its batches are still queued, because a quiet producer would otherwise need a
+   * Ends a turn of the event loop, after its last pack was taken. A small buffer is kept for the
+   * next turn while its packs are still queued, because a quiet producer would otherwise need a
    * buffer for each item. Large buffers are not kept.
    */
   endTurn(): void {
     this.#lastTurnBytes = this.#turnBytes;
     this.#turnBytes = 0;
-    if (this.#buffer.byteLength <= smallBatchBytes && this.#shared?.isShared) return;
+    if (this.#buffer.byteLength <= smallPackBytes && this.#shared?.isShared) return;
     this.#shared?.release();
     this.#shared = undefined;
     this.#buffer = noBytes;
@@ -88,16 +88,16 @@ export class BatchWriter {
   }
 
   /**
-   * Takes the current batch and starts the next. `undefined` if it is empty. The caller holds its
+   * Takes the current pack and starts the next. `undefined` if it is empty. The caller holds its
    * buffer, and releases it.
    */
-  takeBatch(): EncodedBatch | undefined {
+  takePack(): EncodedPack | undefined {
     if (this.#items === 0 || this.#shared === undefined) return undefined;
     this.#shared.hold();
     const frames = this.#buffer.subarray(this.#start, this.#end);
-    const batch = { frames, items: this.#items, buffer: this.#shared };
+    const pack = { frames, items: this.#items, buffer: this.#shared };
     this.#start = this.#end;
     this.#items = 0;
-    return batch;
+    return pack;
   }
 }
