@@ -1,4 +1,5 @@
 // The ledger's tables in PostgreSQL: see docs/guides/pipelines.md.
+import { PermanentError, RetryLaterError } from "mosaik";
 import { DatabaseError, type Pool } from "pg";
 import type { Entry } from "./stages.ts";
 
@@ -6,23 +7,34 @@ export const tables = `
   CREATE TABLE IF NOT EXISTS entries (
     line bigserial,
     id bigint PRIMARY KEY,
+    version integer NOT NULL,
     account text NOT NULL,
     euro_cents bigint NOT NULL CHECK (euro_cents > 0)
   );
   CREATE TABLE IF NOT EXISTS rejected (entry text NOT NULL, reason text NOT NULL)`;
 
-const insertAll = `
-  INSERT INTO entries (id, account, euro_cents)
-  SELECT * FROM json_to_recordset($1) AS (id bigint, account text, "euroCents" bigint)
-  ON CONFLICT (id) DO NOTHING`;
+const upsertAll = `
+  INSERT INTO entries (id, version, account, euro_cents)
+  SELECT DISTINCT ON (id) *
+  FROM json_to_recordset($1) AS (id bigint, version integer, account text, "euroCents" bigint)
+  ORDER BY id, version DESC
+  ON CONFLICT (id) DO UPDATE SET version = excluded.version, euro_cents = excluded.euro_cents
+  WHERE entries.version < excluded.version`;
 
 export async function book(pool: Pool, entries: readonly Entry[]): Promise<void> {
   try {
-    await pool.query(insertAll, [JSON.stringify(entries)]);
-  } catch (error) {
+    await pool.query(upsertAll, [JSON.stringify(entries)]);
+  } catch (cause) {
+    if (!(cause instanceof DatabaseError)) throw cause;
+    const { code = "", message } = cause;
     // The codes of invalid data begin with 22, and those of violated constraints with 23.
-    const isBadRow = error instanceof DatabaseError && /^2[23]/.test(error.code ?? "");
-    if (!isBadRow || entries.length > 1) throw error;
-    await pool.query("INSERT INTO rejected VALUES ($1, $2)", [entries[0], error.message]);
+    if (/^2[23]/.test(code)) throw new PermanentError(message, { cause });
+    // 53300 means that the server has too many connections.
+    if (code === "53300") throw new RetryLaterError(message, { delayMs: 1_000, cause });
+    throw cause;
   }
+}
+
+export async function reject(pool: Pool, entry: Entry, error: Error): Promise<void> {
+  await pool.query("INSERT INTO rejected VALUES ($1, $2)", [entry, error.message]);
 }

@@ -31,15 +31,19 @@ async function replaceConverter(
   const booked: number[] = [];
   const busy = Promise.withResolvers<void>();
   const stopping = Promise.withResolvers<void>();
-  startLedger(ledger, async (entries) => {
-    if (booked.length >= bookedBeforeStop) {
-      busy.resolve();
-      await stopping.promise;
-    }
-    for (const { id } of entries) booked.push(id);
+  startLedger(ledger, {
+    async book(entries) {
+      if (booked.length >= bookedBeforeStop) {
+        busy.resolve();
+        await stopping.promise;
+      }
+      for (const { id } of entries) booked.push(id);
+    },
+    reject: () => expect.unreachable(),
   });
   const payments = startSource(source);
-  await payments.sendMany(ids.map((id) => ({ id, account: accountOf(id), dollarCents: 100 })));
+  const paymentOf = (id: number) => ({ id, version: 1, account: accountOf(id), dollarCents: 100 });
+  await payments.sendMany(ids.map(paymentOf), { until: "queued" });
 
   const converter = startProcess();
   await busy.promise;

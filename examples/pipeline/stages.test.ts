@@ -11,15 +11,18 @@ import {
 } from "./stages.ts";
 
 const ids = Array.from({ length: 300 }, (_, id) => id);
-const paymentOf = (id: number) => ({ id, account: "ann", dollarCents: 100 });
+const paymentOf = (id: number) => ({ id, version: 1, account: "ann", dollarCents: 100 });
 
 /** Adds a ledger that takes a second for each batch. Returns the ids that it books, including repetitions. */
 async function addSlowLedger(cluster: TestCluster): Promise<number[]> {
   const booked: number[] = [];
   const node = await cluster.addNode();
-  startLedger(node, async (entries) => {
-    await node.sleep(1_000);
-    for (const { id } of entries) booked.push(id);
+  startLedger(node, {
+    async book(entries) {
+      await node.sleep(1_000);
+      for (const { id } of entries) booked.push(id);
+    },
+    reject: () => expect.unreachable(),
   });
   return booked;
 }
@@ -35,7 +38,7 @@ async function setUpBacklog() {
   onTestFinished(() => cluster.close());
   const source = await cluster.addNode();
   const payments = startSource(source);
-  await payments.sendMany(ids.map(paymentOf));
+  await payments.sendMany(ids.map(paymentOf), { until: "queued" });
   const converter = await cluster.addNode({ setup: startConverter });
   return { cluster, source, payments, converter };
 }
@@ -48,15 +51,19 @@ test("a crash of one of three converters loses no payment", async () => {
   await cluster.addNode({ setup: startConverter });
   const ledger = await cluster.addNode();
   const booked = new Set<number>();
-  startLedger(ledger, async (entries) => {
-    await ledger.sleep(1_000); // the database is slow
-    for (const { id } of entries) booked.add(id);
+  startLedger(ledger, {
+    async book(entries) {
+      await ledger.sleep(1_000); // the database is slow
+      for (const { id } of entries) booked.add(id);
+    },
+    reject: () => expect.unreachable(),
   });
   const payments = startSource(await cluster.addNode());
   await payments.when.subscribed({ atLeast: 3 });
   const accountOf = (id: number) => `account-${id % 6}`;
   const sent = Array.from({ length: 1_200 }, (_, id) => id);
-  await payments.sendMany(sent.map((id) => ({ id, account: accountOf(id), dollarCents: 100 })));
+  const pay = (id: number) => ({ id, version: 1, account: accountOf(id), dollarCents: 100 });
+  await payments.sendMany(sent.map(pay), { until: "queued" });
 
   await cluster.advance(500); // all converters now wait for the ledger
   cluster.crash(converter);
@@ -72,13 +79,19 @@ test("the entries of several converters share the ledger's batches", async () =>
   for (let count = 0; count < 4; count++) await cluster.addNode({ setup: startConverter });
   const ledger = await cluster.addNode();
   let batches = 0;
-  startLedger(ledger, async () => {
-    batches++;
-    await ledger.sleep(1_000);
+  startLedger(ledger, {
+    async book() {
+      batches++;
+      await ledger.sleep(1_000);
+    },
+    reject: () => expect.unreachable(),
   });
   const payments = startSource(await cluster.addNode());
   await cluster.advance(5_000);
-  await payments.sendMany(ids.map((id) => ({ ...paymentOf(id), account: `account-${id}` })));
+  await payments.sendMany(
+    ids.map((id) => ({ ...paymentOf(id), account: `account-${id}` })),
+    { until: "queued" },
+  );
   await payments.flush();
   // The first entries to arrive start a batch, and all others fit into the next.
   expect(batches).toBeLessThanOrEqual(2);
@@ -111,13 +124,16 @@ test("a node with all three stages books its backlog if it flushes before it clo
   onTestFinished(() => cluster.close());
   const node = await cluster.addNode({ setup: startConverter });
   const booked: number[] = [];
-  startLedger(node, async (entries) => {
-    await node.sleep(1_000);
-    for (const { id } of entries) booked.push(id);
+  startLedger(node, {
+    async book(entries) {
+      await node.sleep(1_000);
+      for (const { id } of entries) booked.push(id);
+    },
+    reject: () => expect.unreachable(),
   });
   const payments = startSource(node);
   node.beforeClose((signal) => payments.flush({ signal }));
-  await payments.sendMany(ids.map(paymentOf));
+  await payments.sendMany(ids.map(paymentOf), { until: "queued" });
   await node.close();
   expect(booked).toEqual(ids);
 });
@@ -178,7 +194,7 @@ test("a standby continues a feed at the cursor, and repeats at most one range", 
 test("the second of two redundant sources completes what the first has begun", async () => {
   const { cluster, source } = await setUpBacklog();
   const second = startSource(await cluster.addNode());
-  await second.sendMany(ids.map(paymentOf));
+  await second.sendMany(ids.map(paymentOf), { until: "queued" });
   const booked = await addSlowLedger(cluster);
   await untilPartlyBooked(cluster, booked);
   cluster.crash(source);

@@ -2,8 +2,9 @@
 import { defineCell, defineEventLog, defineStream, type Node } from "mosaik";
 import { z } from "zod";
 
-const Payment = z.object({ id: z.number(), account: z.string(), dollarCents: z.number() });
-const Entry = z.object({ id: z.number(), account: z.string(), euroCents: z.number() });
+const Row = z.object({ id: z.number(), version: z.number(), account: z.string() });
+const Payment = Row.extend({ dollarCents: z.number() });
+const Entry = Row.extend({ euroCents: z.number() });
 type Payment = z.infer<typeof Payment>;
 export type Entry = z.infer<typeof Entry>;
 
@@ -15,8 +16,8 @@ export function startSource(node: Node) {
   return node.streams.produce(Payments, { requiredGroups: ["converters"] });
 }
 
-function convert({ id, account, dollarCents }: Payment): Entry {
-  return { id, account, euroCents: Math.round(dollarCents * 0.9) };
+function convert({ dollarCents, ...row }: Payment): Entry {
+  return { ...row, euroCents: Math.round(dollarCents * 0.9) };
 }
 
 export function startConverter(node: Node): void {
@@ -29,8 +30,13 @@ export function startConverter(node: Node): void {
   );
 }
 
-export function startLedger(node: Node, book: (entries: readonly Entry[]) => Promise<void>): void {
-  node.streams.workBatches(Entries, "ledger", book, { size: 500 });
+interface Database {
+  readonly book: (entries: readonly Entry[]) => Promise<void>;
+  readonly reject: (entry: Entry, error: Error) => Promise<void>;
+}
+
+export function startLedger(node: Node, { book, reject }: Database): void {
+  node.streams.workBatches(Entries, "ledger", book, { size: 500, onDeadLetter: reject });
 }
 
 /** Returns some payments from a position on, and waits if there are none yet. */
