@@ -28,6 +28,9 @@ export interface KeyedItem {
   readonly key: number;
 }
 
+/** How a call has ended. Its items are `undecided` if they stay with the handler, for `onDeadLetter` or another call. */
+export type CallOutcome = "handled" | "failed" | "set-aside" | "undecided";
+
 /** One run of a producer. */
 interface Sender {
   readonly process: Process;
@@ -49,7 +52,7 @@ interface Call {
   readonly served: ReadonlySet<Sender>;
 }
 
-/** A worker, and the calls of its handler that have not ended. */
+/** A worker, and the calls that occupy its handlers. These include postponed calls, and those of `onDeadLetter`. */
 export interface Member {
   readonly process: Process;
   readonly worker: StreamWorker;
@@ -139,7 +142,18 @@ export class ProgressModel {
     for (const { id } of items) this.#tried.add(id);
   }
 
-  ended(member: Member, run: BatchRun, outcome: "handled" | "failed"): void {
+  /** Lets a call go on as a wait. Returns the run of that wait, whose signal the worker does not abort. */
+  postponed(member: Member, run: BatchRun): BatchRun {
+    const call = member.calls.get(run);
+    invariant(call !== undefined, "only a running call is postponed");
+    const { attempt, origins } = run;
+    const wait = { attempt, origins, signal: new AbortController().signal };
+    member.calls.delete(run);
+    member.calls.set(wait, call);
+    return wait;
+  }
+
+  ended(member: Member, run: BatchRun, outcome: CallOutcome): void {
     const call = member.calls.get(run);
     invariant(call !== undefined, "a call ends once");
     const { items } = call;
@@ -150,7 +164,8 @@ export class ProgressModel {
       if (outcome === "handled") {
         sender.unfinished.delete(item.id);
         if (!run.signal.aborted) relation.failures = 0;
-      } else if (items.length === 1) {
+      } else if (outcome === "set-aside") sender.unfinished.delete(item.id);
+      else if (outcome === "failed" && items.length === 1) {
         sender.pausedUntil.set(this.#laneOf(item), this.#sim.now + pauseMs);
         if (run.attempt === 1) relation.failures++;
       }

@@ -1,4 +1,4 @@
-import { isMosaikError, type LogFacts } from "@mosaik/primitives";
+import { isMosaikError, type LogFacts, PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { isIgnoredRejection, sleep } from "@mosaik/primitives/internal";
 import type { Process, Program, Simulation } from "@mosaik/simulator";
 import {
@@ -44,7 +44,8 @@ export class App implements Program {
     return producer;
   }
 
-  work({ group, input, output, concurrency, sizes }: Stage): void {
+  work(stage: Stage): void {
+    const { group, input, output, concurrency, sizes } = stage;
     const [process, model] = [this.#process, this.#model];
     const passOn = output === undefined ? undefined : this.#senderTo(output);
     const handle = async (copies: readonly Copy[], run: BatchRun): Promise<void> => {
@@ -54,6 +55,7 @@ export class App implements Program {
         const takesMs = Math.max(...copies.map((copy) => copy.takesMs ?? 0));
         if (takesMs > 0) await sleep(process.clock, takesMs);
         await this.#useDatabase(copies);
+        if (copies.some((copy) => model.isBad(group, copy))) throw new PermanentError("a bad item");
         await passOn?.(copies, run.signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
         if (process.isAlive) for (const copy of copies) model.handled(group, copy);
@@ -61,7 +63,8 @@ export class App implements Program {
         this.#trace(`${group} throws on ${namesOf(copies)}: ${error}`);
         const isShutdown = process.isClosing && isMosaikError(error, "CLOSED");
         const alone = onlyOf(copies);
-        if (!isShutdown && alone !== undefined) model.failed(group, alone);
+        const isFree = error instanceof PermanentError || error instanceof RetryLaterError;
+        if (!isShutdown && !isFree && alone !== undefined) model.failed(group, alone);
         throw error;
       }
     };
@@ -78,6 +81,7 @@ export class App implements Program {
       concurrency,
       progress: model.progressOf(group),
       handle,
+      setAside: (copy) => this.#setAside(stage, copy),
       onGap,
     });
   }
@@ -172,13 +176,35 @@ export class App implements Program {
       void this.#sim.inflict("kill", { victim: machine, ms: dice.between(1, 2_000) });
       await new Promise(() => {});
     }
+    if (this.#sim.isStormy && dice.chance(this.#plan.postponements)) throw this.#postponement();
     if (copies.length > this.#plan.acceptedSizeMax) throw new Error("the batch is too large");
     if (copies.length > 1 && this.#sim.isStormy && dice.chance(this.#plan.batchFailures)) {
       await sleep(clock, dice.pick([0, 1_500, 3_000]));
-      throw new Error("the batch fails as a whole");
+      // On several items, a permanent error says nothing about any of them.
+      throw new (dice.pick([Error, PermanentError]))("the batch fails as a whole");
     }
     machine.throwIfFailing();
     if (this.#misbehaves()) throw new Error("the handler throws at its beginning");
+  }
+
+  #postponement(): RetryLaterError {
+    const { clock, dice } = this.#process;
+    const delayMs = dice.pick([0, 20, 300, 1_500, 6_000]);
+    const options = dice.chance(0.5) ? { delayMs } : { at: new Date(clock.now() + delayMs) };
+    return new RetryLaterError(`the database asks to wait for ${delayMs} ms`, options);
+  }
+
+  /** Stores a dead letter. During the storm that is often slow or fails, and it ignores its signal. */
+  async #setAside(stage: Stage, copy: Copy): Promise<void> {
+    const { clock, dice } = this.#process;
+    this.#trace(`${stage.group} begins to set ${namesOf([copy])} aside`);
+    if (this.#sim.isStormy && dice.chance(0.5)) await sleep(clock, dice.pick([5, 200, 3_000]));
+    if (this.#sim.isStormy && dice.chance(0.25)) {
+      this.#trace(`${stage.group} fails to set ${namesOf([copy])} aside`);
+      this.#model.failed(stage.group, copy);
+      throw new Error("the dead letter cannot be stored");
+    }
+    if (this.#process.isAlive) this.#model.setAside(stage, copy);
   }
 
   #misbehaves(): boolean {

@@ -1,6 +1,7 @@
 import type { Process, Simulation } from "@mosaik/simulator";
 import type { BatchRun, StreamWorker } from "@mosaik/streams";
-import type { KeyedItem } from "../../simulation/progress-model.ts";
+import type { CallOutcome, KeyedItem } from "../../simulation/progress-model.ts";
+import { idsOf, PostponementModel } from "./postponement-model.ts";
 
 /** No circuit opens before this many failures. */
 const circuitFailures = 16;
@@ -39,6 +40,7 @@ export class BatchModel {
   readonly #worker: StreamWorker;
   readonly #limits: BatchLimits;
   readonly #running = new Map<BatchRun, readonly Entry[]>();
+  readonly #postponements: PostponementModel<Entry>;
   /** By the ids of their items. */
   readonly #suspects = new Map<number, Suspect>();
   /** The aborted batches whose calls have ended, until the handler is called again. */
@@ -54,41 +56,68 @@ export class BatchModel {
     this.#process = process;
     this.#worker = worker;
     this.#limits = limits;
+    this.#postponements = new PostponementModel(sim, process, {
+      isHeld: (entry) => this.#isHeld(entry),
+      isIdle: () => this.#running.size === 0,
+      violation: (text) => this.#violation(text),
+    });
   }
 
   began(items: readonly KeyedItem[], run: BatchRun): void {
-    const { size, concurrency, isPartitioned } = this.#limits;
-    if (items.length < 1 || items.length > size || run.origins.length !== items.length)
+    if (items.length < 1 || items.length > this.#limits.size || run.origins.length !== items.length)
       this.#violation(`gets ${items.length} items with ${run.origins.length} origins`);
-    if (this.#running.size >= concurrency) this.#violation("runs too many batches");
-    const atMs = this.#process.clock.monotonic();
-    const entries = items.flatMap(({ id, key }, at) => {
-      const origin = run.origins[at];
-      const lane = `${origin?.incarnation} ${isPartitioned ? key : id}`;
-      return origin === undefined ? [] : [{ id, lane, origin, atMs }];
-    });
+    const entries = this.#entriesOf(items, run);
     if (items.length > 1) this.#sim.count("batches");
     if (new Set(run.origins.map(({ producer }) => producer)).size > 1)
       this.#sim.count("mixedBatches");
-    this.#checkLanes(entries);
-    if (!this.#continuesAborted(entries)) this.#checkRetry(entries);
-    this.#running.set(run, entries);
+    const isResumed = this.#postponements.resumes(entries, run.attempt);
+    this.#occupy(run, entries);
+    if (!isResumed && !this.#continuesAborted(entries)) this.#checkRetry(entries);
   }
 
-  ended(run: BatchRun, outcome: "handled" | "failed"): void {
+  /** `onDeadLetter` has been called, which counts as a part of the handler. */
+  beganDeadLetter(item: KeyedItem, run: BatchRun): void {
+    const entries = this.#entriesOf([item], run);
+    if (!entries.every((entry) => this.#isHeld(entry)))
+      this.#violation(`sets item ${item.id} aside, although its subscription has ended`);
+    this.#occupy(run, entries);
+  }
+
+  /** A handler has asked to wait for `askedMs` milliseconds. `onEnd` is called when it no longer waits. */
+  postponed(run: BatchRun, askedMs: number, onEnd: () => void): void {
+    const entries = this.#running.get(run) ?? [];
+    this.#running.delete(run);
+    this.#postponements.add({ entries, attempt: run.attempt, askedMs, onEnd });
+  }
+
+  ended(run: BatchRun, outcome: CallOutcome): void {
     const entries = this.#running.get(run) ?? [];
     this.#running.delete(run);
     if (run.signal.aborted) this.#aborted.push(entries);
     else if (outcome === "handled") this.#succeeded(entries);
-    else this.#failed(entries, run.attempt);
+    else if (outcome === "failed") this.#failed(entries, run.attempt);
+    else if (outcome === "set-aside") for (const entry of entries) this.#leftAlone(entry);
   }
 
-  #checkLanes(entries: readonly Entry[]): void {
-    const running = [...this.#running.values()].flat().filter((entry) => this.#isHeld(entry));
+  #entriesOf(items: readonly KeyedItem[], run: BatchRun): Entry[] {
+    const atMs = this.#process.clock.monotonic();
+    return items.flatMap(({ id, key }, at) => {
+      const origin = run.origins[at];
+      const lane = `${origin?.incarnation} ${this.#limits.isPartitioned ? key : id}`;
+      return origin === undefined ? [] : [{ id, lane, origin, atMs }];
+    });
+  }
+
+  /** A call needs a free handler, and keys that are free too. A postponed batch keeps its handler and its keys. */
+  #occupy(run: BatchRun, entries: readonly Entry[]): void {
+    const batches = [...this.#running.values(), ...this.#postponements.waiting];
+    if (batches.length >= this.#limits.concurrency) this.#violation("runs too many batches");
+    const running = batches.flat().filter((entry) => this.#isHeld(entry));
     const busyLanes = new Set(running.map(({ lane }) => lane));
     for (const { id, lane } of entries)
       if (busyLanes.has(lane))
         this.#violation(`gets item ${id} while its key is in a running batch`);
+    this.#running.set(run, entries);
   }
 
   /** True if an aborted batch has items left. The next call must have exactly those. */
@@ -142,10 +171,10 @@ export class BatchModel {
   }
 
   #failed(entries: readonly Entry[], attempt: number): void {
-    const retries = this.#retriesOf(entries) ?? { size: 1, sizeMax: entries.length };
-    retries.size = 1;
     const [first] = entries;
     if (entries.length > 1 || first === undefined) {
+      const retries = this.#retriesOf(entries) ?? { size: 1, sizeMax: entries.length };
+      retries.size = 1;
       this.#sim.count("failedBatches");
       retries.sizeMax = Math.min(retries.sizeMax, Math.floor(entries.length / 2));
       for (const entry of entries)
@@ -155,8 +184,14 @@ export class BatchModel {
     const { incarnation } = first.origin;
     if (attempt === 1)
       this.#firstFailures.set(incarnation, (this.#firstFailures.get(incarnation) ?? 0) + 1);
-    // The later items of a key go back to the producer with the item that has failed alone.
-    for (const [id, { lane }] of this.#suspects) if (lane === first.lane) this.#suspects.delete(id);
+    this.#leftAlone(first);
+  }
+
+  /** An item has failed alone, or has been set aside. It leaves its failed batch with the later items of its key. */
+  #leftAlone(entry: Entry): void {
+    const retries = this.#retriesOf([entry]);
+    if (retries !== undefined) retries.size = 1;
+    for (const [id, { lane }] of this.#suspects) if (lane === entry.lane) this.#suspects.delete(id);
   }
 
   #retriesOf(entries: readonly Entry[]): Retries | undefined {
@@ -198,9 +233,4 @@ interface BatchLimits {
   readonly size: number;
   readonly concurrency: number;
   readonly isPartitioned: boolean;
-}
-
-function idsOf(entries: readonly Entry[]): string {
-  const ids = entries.map(({ id }) => id).sort((a, b) => a - b);
-  return `the items ${ids.join(", ")}`;
 }

@@ -1,7 +1,7 @@
 import type { Process, Simulation } from "@mosaik/simulator";
 import type { BatchRun } from "@mosaik/streams";
 import { ProgressModel } from "../../simulation/progress-model.ts";
-import type { Plan } from "./plan.ts";
+import type { Plan, Stage } from "./plan.ts";
 
 /** What travels through the pipeline. The items of a source and key are numbered from 0. */
 export interface Item {
@@ -40,7 +40,9 @@ export class PipelineModel {
   readonly #progress = new Map<string, ProgressModel>();
   /** How many more workers each fatal item crashes, by the name of the item. */
   readonly #crashesLeft = new Map<string, number>();
-  /** Has an entry for each item that a group has handled. */
+  /** The group for which each bad item is bad, by the name of the item. */
+  readonly #badFor = new Map<string, string>();
+  /** Has an entry for each item that a group has handled, or that it or an earlier stage has set aside. */
   readonly #handled = new Set<string>();
 
   constructor(sim: Simulation, plan: Plan) {
@@ -64,7 +66,7 @@ export class PipelineModel {
     return this.#plan.stages.filter(({ input }) => input === stream).map(({ group }) => group);
   }
 
-  /** Makes the next item of a key, which every group must handle in the end unless its source crashes. */
+  /** Makes the next item of a key, which every group must handle in the end unless it is set aside or its source crashes. */
   nextItem(process: Process, key: number): Item {
     const source = sourceNameOf(process);
     const number = this.#made.get(`${source} ${key}`) ?? 0;
@@ -74,6 +76,8 @@ export class PipelineModel {
     const item = { source, key, number };
     if (this.#crashesLeft.size < this.#plan.fatalItems && process.dice.chance(0.05))
       this.#crashesLeft.set(itemNameOf(item), 2);
+    if (this.#sim.isStormy && process.dice.chance(this.#plan.badItems))
+      this.#badFor.set(itemNameOf(item), process.dice.pick(this.#plan.stages).group);
     return item;
   }
 
@@ -88,6 +92,10 @@ export class PipelineModel {
     this.#crashesLeft.set(itemNameOf(item), left - 1);
     this.#sim.count("crashesByItems");
     return true;
+  }
+
+  isBad(group: string, item: Item): boolean {
+    return this.#badFor.get(itemNameOf(item)) === group;
   }
 
   copy({ source, key, number }: Item, stream: number, sender: Process): Copy {
@@ -147,7 +155,7 @@ export class PipelineModel {
       this.#sim.violation(`${what}, so failed items share a batch with fresh ones`);
   }
 
-  /** A handler has thrown on an item that was alone. */
+  /** A handler has failed on an item that was alone, or `onDeadLetter` has thrown. */
   failed(group: string, copy: Copy): void {
     const { failures, rejectedAt } = this.#sendOf(copy);
     if (rejectedAt === undefined) failures.push(group);
@@ -155,11 +163,26 @@ export class PipelineModel {
   }
 
   handled(group: string, copy: Copy): void {
-    const outstanding = this.#outstanding.get(copy.source);
     if (this.#handled.has(entryOf(group, copy))) this.#sim.count("repeats");
-    else if (outstanding !== undefined) this.#outstanding.set(copy.source, outstanding - 1);
-    this.#handled.add(entryOf(group, copy));
+    this.#finish(group, copy);
     this.#sendOf(copy).handledBy.add(group);
+  }
+
+  /** `onDeadLetter` has returned. The item counts as handled, and the later stages will never get it. */
+  setAside({ group, output }: Stage, copy: Copy): void {
+    if (!this.isBad(group, copy))
+      this.#sim.violation(`${group} has set ${nameOf(copy)} aside, which is a good item`);
+    this.#sim.count("deadLetters");
+    this.handled(group, copy);
+    for (const later of this.#plan.stages)
+      if (output !== undefined && later.input >= output) this.#finish(later.group, copy);
+  }
+
+  #finish(group: string, item: Item): void {
+    if (this.#handled.has(entryOf(group, item))) return;
+    this.#handled.add(entryOf(group, item));
+    const outstanding = this.#outstanding.get(item.source);
+    if (outstanding !== undefined) this.#outstanding.set(item.source, outstanding - 1);
   }
 
   #sendOf(copy: Copy): Send {

@@ -52,6 +52,10 @@ export interface Plan {
     readonly how: "killed" | "close";
     readonly ms: number;
   };
+  /** The probability that an item is bad for one of the groups, whose handlers then always throw a `PermanentError`. */
+  readonly badItems: number;
+  /** The probability that a handler throws a `RetryLaterError`. */
+  readonly postponements: number;
 }
 
 const faults = [
@@ -118,5 +122,7 @@ export function planOf(dice: Dice, seed: number): Plan {
       how: dice.pick(["killed", "close"]),
       ms: seed % 8 === 0 ? 900_000 : dice.between(100, 8_000),
     },
+    badItems: dice.pick([0, 0.03, 0.15]),
+    postponements: dice.pick([0, 0.03, 0.15]),
   };
 }

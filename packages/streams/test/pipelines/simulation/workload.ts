@@ -134,7 +134,7 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     const { app, producer, process } = source;
     const copies = items.map((item) => this.model.copy(item, 0, process));
     if (this.plan.sourceUntil === "queued")
-      return app.queue(producer, copies, () => producer.sendMany(copies));
+      return app.queue(producer, copies, () => producer.sendMany(copies, { until: "queued" }));
     try {
       await app.send(producer, copies);
     } catch {
@@ -177,11 +177,10 @@ class PipelinesRun implements WorkloadRun, Pipeline {
     // Without its node, a producer also waits for slow items that take longer than any deadline together.
     const isAlone = this.#dice.chance(0.5);
     const items = isAlone ? Math.min(3, plan.lags[0]?.maxItems ?? 3) : 1;
-    for (let sent = 0; sent < items; sent++)
-      await producer.send({
-        ...model.copy(model.nextItem(process, 0), 0, process),
-        ...(isAlone && { takesMs: 10_000 }),
-      });
+    for (let sent = 0; sent < items; sent++) {
+      const copy = model.copy(model.nextItem(process, 0), 0, process);
+      await producer.send({ ...copy, ...(isAlone && { takesMs: 10_000 }) }, { until: "queued" });
+    }
     const closing = isAlone ? producer.close() : process.node.close();
     await sim.sleep(this.#dice.between(0, 5_000));
     await Promise.all([closing, ...machines.map((machine) => machine.start())]);
