@@ -53,12 +53,17 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     violation: /has been idle/,
     needs: ({ producers, producerFaults }) =>
       producers.length > 3 && producerFaults.some((name) => name === "pause" || name === "isolate"),
-    seed: 14,
+    seed: 23,
   },
   {
     name: "aborted-batch-is-given-back",
     bug: "the items that are left of an aborted batch go back to their producers",
-    patches: [{ from: "return this.#attempt(this.#restOf(batch), now);", to: ";" }],
+    patches: [
+      {
+        from: "if (this.#onIdle !== undefined) parcel.giveBack(",
+        to: "if (true) parcel.giveBack(",
+      },
+    ],
     violation: /an aborted batch has left/,
     needs: (plan) =>
       hasBatches(plan) && plan.producers.length > 2 && plan.producerFaults.length > 0,

@@ -20,7 +20,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "the item of a rejected send stays in the queues of the required groups",
     patches: [{ from: "for (const withdraw of this.#queued.values()) withdraw();", to: "" }],
     violation: /its send had rejected/,
-    seed: 13,
+    seed: 14,
   },
   {
     name: "abort-ends-the-stage",
@@ -72,4 +72,60 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ hostility }) => hostility > 0,
     seed: 10,
   },
+  {
+    name: "permanent-batch-is-set-aside",
+    bug: "a PermanentError on several items makes a dead letter of the first",
+    patches: [{ from: "const maySetAside = batch.size === 1 &&", to: "const maySetAside =" }],
+    violation: /has not thrown that error on it alone/,
+    needs: ({ badItems }) => badItems > 0,
+    seed: 10,
+  },
+  {
+    name: "failed-dead-letter-is-dropped",
+    bug: "an item is acknowledged although onDeadLetter has thrown",
+    patches: [
+      {
+        from: "this.#reporter.failed(batch, error);",
+        to: "if (batch.permanentError) { this.#finish(batch, now); return now; }",
+      },
+    ],
+    violation: /has resolved before|before it has handled the previous item/,
+    needs: ({ badItems }) => badItems > 0,
+    seed: 10,
+  },
+  {
+    name: "postponement-has-no-minimum",
+    bug: "a postponed handler waits for less than 100 ms",
+    patches: [
+      { from: "Math.max(postponement.delayMs, postponedMsMin)", to: "postponement.delayMs" },
+    ],
+    violation: /before the end of their postponement/,
+    needs: postpones,
+    seed: 10,
+  },
+  {
+    name: "postponement-splits-batch",
+    bug: "a RetryLaterError on several items is an error like any other",
+    patches: [
+      {
+        from: "if (postponement !== undefined && !isLeaving)",
+        to: "if (postponement !== undefined && !isLeaving && batch.size === 1)",
+      },
+    ],
+    violation: /but it has postponed/,
+    needs: postpones,
+    seed: 10,
+  },
+  {
+    name: "postponement-delays-close",
+    bug: "a closing worker waits for the end of a postponement",
+    patches: [{ from: "for (const run of this.#running.keys()) run.endWait();", to: "" }],
+    violation: /although it is closing/,
+    needs: postpones,
+    seed: 1,
+  },
 ];
+
+function postpones({ postponements }: Plan): boolean {
+  return postponements > 0;
+}
