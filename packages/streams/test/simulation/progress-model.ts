@@ -19,6 +19,8 @@ const sampleEveryMs = 250;
 const pauseMs = 1_000 + 500;
 /** For how long a producer holds the keys of a worker that it has lost. */
 const lostKeysHoldMs = 11_000;
+/** An item that has been lost with this many workers may pause for up to this long after each further loss. */
+const fatal = { losses: 5, pauseMs: 60_000 };
 /** No circuit opens before this many failures. */
 const circuitFailures = 16;
 
@@ -39,6 +41,8 @@ interface Sender {
   };
   /** The lane of each item that is in the group's queue and has not been handled, by its id. */
   readonly unfinished: Map<number, number>;
+  /** How many workers it had lost when each of those items was queued. */
+  readonly lossesBefore: Map<number, number>;
   readonly pausedUntil: Map<number, number>;
   readonly relations: Map<Member, Relation>;
   /** When it lost a worker that had items. */
@@ -74,7 +78,7 @@ interface Relation {
 /**
  * Judges whether the producers of one consumer group get their turns, and whether they keep its workers busy.
  *
- * An item is ready unless its key is being handled, pauses after a failure, or is held after the loss of a worker. A
+ * An item is ready unless its key is being handled, pauses after a failure or after many losses, or is held after the loss of a worker. A
  * turn is a call of a handler with an item of the producer. A worker grants credit for many quick calls at once, so a
  * call that is shorter than two round trips and 50 ms counts as that part of a turn. Both promises hold between a producer and a worker that
  * are subscribed, unless a fault touches one of these two or the worker's circuit may be open. So a crashed or frozen
@@ -101,6 +105,7 @@ export class ProgressModel {
       process,
       producer,
       unfinished: new Map(),
+      lossesBefore: new Map(),
       pausedUntil: new Map(),
       relations: new Map(),
       lossesAt: [],
@@ -123,7 +128,9 @@ export class ProgressModel {
   }
 
   queued(incarnation: string, item: KeyedItem): void {
-    this.#senderOf(incarnation).unfinished.set(item.id, this.#laneOf(item));
+    const sender = this.#senderOf(incarnation);
+    sender.unfinished.set(item.id, this.#laneOf(item));
+    sender.lossesBefore.set(item.id, sender.lossesAt.length);
   }
 
   withdrawn(incarnation: string, { id }: KeyedItem): void {
@@ -264,6 +271,10 @@ export class ProgressModel {
     const lostAt = sender.lossesAt.at(-1) ?? Number.NEGATIVE_INFINITY;
     if (this.#isPartitioned && now < lostAt + lostKeysHoldMs) return 0;
     const lanes = new Set(sender.unfinished.values());
+    for (const [id, lane] of sender.unfinished) {
+      const losses = sender.lossesAt.length - (sender.lossesBefore.get(id) ?? 0);
+      if (losses >= fatal.losses && now < lostAt + fatal.pauseMs) lanes.delete(lane);
+    }
     for (const [lane, until] of sender.pausedUntil) if (now < until) lanes.delete(lane);
     for (const member of this.#members)
       for (const { item } of this.#runningAt(member, sender)) lanes.delete(this.#laneOf(item));
