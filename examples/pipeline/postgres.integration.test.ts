@@ -95,7 +95,7 @@ test.skipIf(postgresVersion() === undefined)(
     const booked = rows.map(({ id }) => id);
     const good = ids.filter((id) => id !== badId);
     expect(Object.groupBy(booked, accountOf)).toEqual(Object.groupBy(good, accountOf));
-    expect(await sql("SELECT DISTINCT entry::jsonb, reason FROM rejected")).toEqual([
+    expect(await sql("SELECT entry::jsonb, reason FROM rejected")).toEqual([
       {
         entry: { id: badId, version: 1, account: accountOf(badId), euroCents: -90 },
         reason: expect.stringContaining("entries_euro_cents_check"),

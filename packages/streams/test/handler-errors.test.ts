@@ -43,7 +43,7 @@ const refuse = (bad: number) => (rows: number[]) => {
 };
 
 describe("a PermanentError", () => {
-  it("sets its item aside once it is alone, and the rest of its key goes on in full batches", () =>
+  it("sets its item aside once it is alone, and the rest of its key goes on in growing batches", () =>
     inCluster(async (cluster) => {
       const { producer } = await sourceOf(cluster, numbers(20));
       const setAside: number[] = [];
@@ -51,15 +51,21 @@ describe("a PermanentError", () => {
         onDeadLetter: (row) => setAside.push(row),
       });
       await cluster.within(100, producer.flush());
-      expect(calls.map(({ rows }) => rows)).toEqual([
-        numbers(20),
-        [0],
-        [1, 2],
-        [1],
-        numbers(18, 2),
-      ]);
+      expect(calls.map(({ rows }) => rows.length)).toEqual([20, 1, 2, 1, 1, 2, 4, 8, 3]);
       expect(setAside).toEqual([1]);
       expect(worker.totals).toMatchObject({ completed: 19, failed: 2, deadLetters: 1 });
+    }));
+
+  it("on every item of a batch costs one more call for each", () =>
+    inCluster(async (cluster) => {
+      const { producer } = await sourceOf(cluster, numbers(20));
+      const handler = () => Promise.reject(new PermanentError("an unknown column"));
+      const { calls } = await sinkOf(cluster, handler, { onDeadLetter: () => {} });
+      await producer.flush();
+      expect(calls.map(({ rows }) => rows)).toEqual([
+        numbers(20),
+        ...numbers(20).map((row) => [row]),
+      ]);
     }));
 
   it("gives onDeadLetter the item as it was sent and a fresh signal, after the handler's has aborted", () =>
@@ -199,3 +205,20 @@ describe("a RetryLaterError", () => {
       expect(calls.map(({ rows }) => rows)).toEqual([[0], [1]]);
     }));
 });
+
+it("a postponed batch goes on at once without a producer that is lost", () =>
+  inCluster(async (cluster) => {
+    const { producer } = await sourceOf(cluster, [0]);
+    const { calls } = await sinkOf(cluster, (rows) => {
+      if (rows.length > 1) throw new RetryLaterError("too many requests", { delayMs: 3_600_000 });
+      return cluster.sleep(900);
+    });
+    const lost = await sourceOf(cluster, [1]);
+    await cluster.within(500, lost.producer.when.subscribed());
+    await cluster.node().then(({ streams }) => streams.produce(Rows).send(2));
+    await cluster.until(() => calls.length === 2, 2_000);
+    cluster.kill(lost.node);
+    await cluster.until(() => calls.length === 3, 10_000);
+    await producer.flush();
+    expect(calls.map(({ rows }) => rows)).toEqual([[0], [1, 2], [2]]);
+  }));

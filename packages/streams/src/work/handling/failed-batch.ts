@@ -7,12 +7,20 @@ import { type Linked, LinkedList } from "../linked-list.ts";
  * - After a passing error, a batch of 500 items takes ten more calls.
  * - The batches never exceed half of the last one that failed. So a sink that refuses large batches gets
  *   batches that it accepts, and a bad item ends up alone.
+ * - A dead letter explains the failures so far, so the search begins anew for the items that are left.
  */
 export class FailedBatch<Parcel extends Linked<Parcel>> {
   /** The parcels that have such items, and are not in a running batch. */
   readonly parcels = new LinkedList<Parcel>();
   #size = 1;
-  #sizeMax = Number.POSITIVE_INFINITY;
+  #sizeMax: number;
+  readonly #firstSizeMax: number;
+
+  /** @param size - The number of items in the batch, which is at least 2. */
+  constructor(size: number) {
+    this.#firstSizeMax = Math.floor(size / 2);
+    this.#sizeMax = this.#firstSizeMax;
+  }
 
   /** The most items in the next batch. */
   get size(): number {
@@ -27,5 +35,10 @@ export class FailedBatch<Parcel extends Linked<Parcel>> {
     this.#size = 1;
     // An item that fails alone says nothing about the size, and leaves the search.
     if (size > 1) this.#sizeMax = Math.min(this.#sizeMax, Math.floor(size / 2));
+  }
+
+  recordDeadLetter(): void {
+    this.#size = 1;
+    this.#sizeMax = this.#firstSizeMax;
   }
 }

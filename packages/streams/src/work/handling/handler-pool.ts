@@ -372,8 +372,8 @@ export class HandlerPool<Item> implements MemberListener {
     } else {
       this.#flow.times.recordFailure(now - startedAtMs);
       this.#reporter.setAside(batch, permanentError);
-      retries?.recordFailure(size);
-      batch.firstParcel.recordDeadLetter();
+      retries?.recordDeadLetter();
+      batch.firstParcel.account.countDeadLetter();
     }
     for (const { parcel, count } of batch.parts) {
       parcel.finish(count);
@@ -385,12 +385,9 @@ export class HandlerPool<Item> implements MemberListener {
 
   /** Gives an item that has failed alone back to its producer, and queues the items of a larger batch again. */
   #retry({ size, parts, firstParcel, retries }: HandlerBatch<Item>): void {
-    if (size === 1) {
-      retries?.recordFailure(size);
-      return firstParcel.giveBack("failed");
-    }
-    const failedBatch = retries ?? new FailedBatch<Parcel>();
-    failedBatch.recordFailure(size);
+    retries?.recordFailure(size);
+    if (size === 1) return firstParcel.giveBack("failed");
+    const failedBatch = retries ?? new FailedBatch<Parcel>(size);
     for (const { parcel, count } of parts) {
       if (retries === undefined) parcel.failWith(count, failedBatch);
       this.#queue.putBack(parcel);

@@ -87,7 +87,7 @@ export abstract class HandlerRun {
 
   /** Ends what a call that has thrown has left running, which would otherwise go on beside the next attempt. */
   abortLeftovers(): void {
-    this.#abort("the handler has thrown, so its work will be tried again");
+    this.#abort("the handler has thrown, which ends the calls that it has left running");
   }
 
   /** Resolves after `ms`, or as soon as the run leaves this phase or {@link endWait} is called. */

@@ -109,12 +109,6 @@ export class Parcel implements Linked<Parcel> {
     this.account.finish(id, count, this.#remove(count));
   }
 
-  /** Records that the next item is a dead letter. That explains why its batch has failed, so those behind it are fresh. */
-  recordDeadLetter(): void {
-    this.#failedBatchEnd = 0;
-    this.account.countDeadLetter();
-  }
-
   /** Records that the next `count` items were in a batch that has failed. */
   failWith(count: number, failedBatch: FailedBatch<Parcel>): void {
     this.#failedBatch = failedBatch;

@@ -19,11 +19,11 @@ export interface WorkerTotals {
    * member of the group.
    */
   readonly gaps: number;
-  /** The number of items for which the handler has returned. */
+  /** The number of items that this member has acknowledged as handled. */
   readonly completed: number;
   /** How often the handler has failed on an item or on a batch, which was then tried again. */
   readonly failed: number;
-  /** The number of items for which `onDeadLetter` has returned. */
+  /** The number of items that this member has acknowledged as dead letters. */
   readonly deadLetters: number;
 }
 

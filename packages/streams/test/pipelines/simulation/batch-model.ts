@@ -22,8 +22,9 @@ interface Entry {
 interface Retries {
   /** How many items the next may have: 1 after a failure, and after a success twice as many as that had. */
   size: number;
-  /** Half of the smallest batch that has failed. */
+  /** Half of the smallest batch that has failed since the last dead letter, or else of the first. */
   sizeMax: number;
+  readonly firstSize: number;
 }
 
 /** An item of a failed batch, which is still to be tried again. */
@@ -96,7 +97,7 @@ export class BatchModel {
     if (run.signal.aborted) this.#aborted.push(entries);
     else if (outcome === "handled") this.#succeeded(entries);
     else if (outcome === "failed") this.#failed(entries, run.attempt);
-    else if (outcome === "set-aside") for (const entry of entries) this.#leftAlone(entry);
+    else if (outcome === "set-aside") for (const entry of entries) this.#setAside(entry);
   }
 
   #entriesOf(items: readonly KeyedItem[], run: BatchRun): Entry[] {
@@ -173,7 +174,11 @@ export class BatchModel {
   #failed(entries: readonly Entry[], attempt: number): void {
     const [first] = entries;
     if (entries.length > 1 || first === undefined) {
-      const retries = this.#retriesOf(entries) ?? { size: 1, sizeMax: entries.length };
+      const retries = this.#retriesOf(entries) ?? {
+        size: 1,
+        sizeMax: entries.length,
+        firstSize: entries.length,
+      };
       retries.size = 1;
       this.#sim.count("failedBatches");
       retries.sizeMax = Math.min(retries.sizeMax, Math.floor(entries.length / 2));
@@ -187,7 +192,20 @@ export class BatchModel {
     this.#leftAlone(first);
   }
 
-  /** An item has failed alone, or has been set aside. It leaves its failed batch with the later items of its key. */
+  /** A dead letter explains the failures so far, so the other items are tried as after the first failure. */
+  #setAside(entry: Entry): void {
+    const retries = this.#retriesOf([entry]);
+    this.#suspects.delete(entry.id);
+    if (retries === undefined) return;
+    retries.size = 1;
+    retries.sizeMax = Math.floor(retries.firstSize / 2);
+    for (const [id, suspect] of this.#suspects) {
+      if (suspect.retries === retries)
+        this.#suspects.set(id, { ...suspect, failedSize: retries.firstSize });
+    }
+  }
+
+  /** An item has failed alone. It leaves its failed batch with the later items of its key. */
   #leftAlone(entry: Entry): void {
     const retries = this.#retriesOf([entry]);
     if (retries !== undefined) retries.size = 1;
