@@ -335,7 +335,7 @@ export const failingLeader = { throws: 3, forMs: 30_000, resetAfterMs: 300_000 }
 /** How long a reluctant leader waits after a failed hand-over, in milliseconds, because each attempt stops writes. */
 export const reluctantRetryMs = 30_000;
 
-/** How long a closing node waits for the function of `lead` to end, in milliseconds. `node.elect` waits as long. */
+/** How long a closing node waits for the function of `lead` to end, in milliseconds. */
 export const leadStopMs = 5_000;
 
 /** First and longest pause between attempts to open a storage that failed, ms. */

@@ -428,10 +428,21 @@ export const lockWaitMsDefault = 30_000;
 /** The pause before a node whose elected function has thrown takes part again. */
 export const electionBackoff: BackoffPolicy = { firstMs: 1_000, longestMs: 60_000, jitter: 0.2 };
 /**
- * How long an elected function may take to end after its signal has aborted, in milliseconds. After that its node gives
- * up the lease, and no longer waits for the function when it closes.
+ * The bounds of the time that an elected function may take to end after its signal has aborted, which is otherwise its
+ * `leaseMs`. After that its node gives up the lease, and no longer waits for the function when it closes.
  */
-export const electedStopMs = 5_000;
+export const electedStop = { shortestMs: 5_000, longestMs: 60_000 } as const;
+/** After how many throws in a row an elected function is reported, and how long a term must last to end the row. */
+export const failingElection = { throws: 3, resetAfterMs: 300_000 } as const;
+/** The times of an election with `spread`. */
+export const spreading = {
+  /** How long a candidate must have stood to be ready. Most processes that crash as they start do so sooner. */
+  readyAfterMs: 20_000,
+  /** How long a candidate is not ready after its function has thrown. */
+  unreadyAfterThrow: { firstMs: 60_000, longestMs: 3_600_000 },
+  /** A leader that is outranked steps down at a random time within this, so that not all functions start at once. */
+  stepDownWithinMs: 4_000,
+} as const;
 
 /** The longest cron expression, in characters. */
 export const cronLengthMax = 1_024;

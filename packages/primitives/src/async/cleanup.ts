@@ -209,3 +209,8 @@ export function isPromise(value: unknown): value is PromiseLike<unknown> {
   const isObject = (typeof value === "object" && value !== null) || typeof value === "function";
   return isObject && "then" in value && typeof value.then === "function";
 }
+
+/** True if an error only reports the abort of a signal. Node.js wraps the reason in an error of its own. */
+export function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
+  return aborted && (error === reason || (error instanceof Error && error.cause === reason));
+}

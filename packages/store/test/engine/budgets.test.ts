@@ -214,7 +214,12 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
       .map(leaseOf)
       .flatMap((id) => [
         call(leasesCollection, grantLease, { ...leaseTerms, id, seen: 0 }),
-        call(locksCollection, claimLock, { name: holder, lease: id, mayWait: true }),
+        call(locksCollection, claimLock, {
+          name: holder,
+          lease: id,
+          mayWait: true,
+          standing: "in-order",
+        }),
       ]);
   switch (collection.kind) {
     case "inventory":

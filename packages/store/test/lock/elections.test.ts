@@ -206,12 +206,12 @@ describe("node.elect", () => {
       stop.abort();
       void first.elect("importer", stubborn);
       await cluster.within(
-        5_100,
+        10_100,
         second.elect("importer", () => {}),
       );
       await cluster.sleep(1_000);
       expect(starts).toBe(1);
-      await cluster.within(5_100, first.close());
+      await cluster.within(10_100, first.close());
     }));
 
   test("does not share names with locks", () =>

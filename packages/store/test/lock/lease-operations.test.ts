@@ -190,7 +190,7 @@ describe("the first grant of a node's run", () => {
 
 describe("a lock", () => {
   const claim = ({ id }: LeaseRef, mayWait = true) =>
-    call(locksCollection, claimLock, { name: "invoice", lease: id, mayWait });
+    call(locksCollection, claimLock, { name: "invoice", lease: id, mayWait, standing: "in-order" });
 
   function queueUp(): LeaseRef {
     const lease = space.grant({ leaseMs: 600_000 }, runOfAnn(2));

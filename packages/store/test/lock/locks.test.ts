@@ -245,6 +245,7 @@ describe("node.lock", () => {
           name: "invoice",
           lease: id,
           mayWait: true,
+          standing: "in-order",
         });
         await expect(node.data.client.run(claim)).rejects.toMatchObject({ code: "NOT_ALLOWED" });
       }

@@ -15,7 +15,7 @@ function block({ clock }: Client): void {
 }
 
 test.each(["returns", "throws"])(
-  "a leader that %s after its lease has run out starts again, and logs no failure",
+  "a leader that %s after its lease has run out starts again, and logs only what it has thrown",
   (how) =>
     inCluster(async (cluster) => {
       await cluster.dataNode({ founders: "this-node" });
@@ -29,7 +29,11 @@ test.each(["returns", "throws"])(
         return "too late";
       };
       expect(await node.elect("importer", lead, { leaseMs })).toBe("in time");
-      expect(lines.filter(([message]) => message.includes("failed"))).toEqual([]);
+      expect(lines.filter(([message]) => message.includes("failed"))).toEqual(
+        how === "throws"
+          ? [[expect.stringContaining("while it was stopping"), expect.anything()]]
+          : [],
+      );
     }),
 );
 

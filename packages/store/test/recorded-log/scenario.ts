@@ -16,7 +16,13 @@ import {
   endReservation,
   reserveKeys,
 } from "../../src/engine/transaction/reservation-operations.ts";
-import { defineList, defineMap, definePriorityQueue, defineSet } from "../../src/index.ts";
+import {
+  defineList,
+  defineMap,
+  definePriorityQueue,
+  defineSet,
+  type Leadership,
+} from "../../src/index.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
 import {
@@ -65,6 +71,7 @@ export async function runScenario(
   await useCollections(node);
   await useTransactions(node);
   await useLocks(node);
+  await useSpreading(node, cluster);
   await useQueues(node, cluster);
   await useWorkflows(node, cluster);
   await failBesideBusyWorker(node, cluster);
@@ -144,6 +151,26 @@ async function useLocks(node: Client): Promise<void> {
     call(leasesCollection, revokeLease, { id, reason: "stuck", force: false }),
   );
   await node.data.client.run(call(leasesCollection, abandonLease, id));
+}
+
+/** Whichever of the two nodes has the better rank for a name gets it, once it is ready. */
+async function useSpreading(node: Client, cluster: Cluster): Promise<void> {
+  const stop = new AbortController();
+  let terms = 0;
+  const lead = ({ signal }: Leadership) => {
+    terms++;
+    return new Promise((resolve) => signal.addEventListener("abort", resolve));
+  };
+  const other = await cluster.client();
+  const elections = [node, other].flatMap(({ elect }) =>
+    ["a", "b", "c"].map((name) =>
+      elect(name, lead, { spread: true, leaseMs: 600_000, signal: stop.signal }),
+    ),
+  );
+  await cluster.until(() => terms > 3, 30_000);
+  stop.abort();
+  await Promise.allSettled(elections);
+  await other.close();
 }
 
 async function useQueues(node: Client, cluster: Cluster): Promise<void> {

@@ -3,6 +3,7 @@ import {
   backoffMs,
   detached,
   interrupt,
+  isAbortOf,
   onAbort,
   sleep,
   waitAtMost,
@@ -91,9 +92,4 @@ async function leadTerm<Value>(
     await sleep(clock, pauseMs, leadership.signal).catch(() => {}); // the loop sees the abort
   }
   return "interrupted";
-}
-
-/** True if an error only reports an abort. Node.js wraps the reason in an error of its own. */
-function isAbortOf({ aborted, reason }: AbortSignal, error: unknown): boolean {
-  return aborted && (error === reason || (error instanceof Error && error.cause === reason));
 }

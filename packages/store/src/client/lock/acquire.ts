@@ -1,7 +1,13 @@
 import { abortable, backoffMs, checkInteger, onAbort, sleep } from "@mosaik/primitives/internal";
 import { leaseMsDefault, leaseMsMax, leaseMsMin, retryBackoff } from "../../config.ts";
 import { getEntry } from "../../engine/common-operations.ts";
-import { claimKey, claimLock, readClaim } from "../../engine/lock/operations.ts";
+import {
+  type Claim,
+  claimKey,
+  claimLock,
+  readClaim,
+  type Standing,
+} from "../../engine/lock/operations.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Entry, Key } from "../../engine/table.ts";
 import type { KeyspaceClient } from "../client.ts";
@@ -32,6 +38,14 @@ export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
   return leaseMs;
 }
 
+/** How a claim joins its queue. */
+interface QueueOptions {
+  readonly mayWait: boolean;
+  readonly signal: AbortSignal;
+  readonly waitMs?: number;
+  readonly standing?: Standing | undefined;
+}
+
 /**
  * Joins the queue of a lock under a new lease, in one commit.
  *
@@ -41,17 +55,13 @@ export function checkLeaseMs(leaseMs: number = leaseMsDefault): number {
 export async function queueForLock(
   client: KeyspaceClient,
   request: LockRequest,
-  {
-    mayWait,
-    signal,
-    waitMs,
-  }: { readonly mayWait: boolean; readonly signal: AbortSignal; readonly waitMs?: number },
+  { mayWait, signal, waitMs, standing = "in-order" }: QueueOptions,
 ): Promise<QueuedClaim> {
   signal.throwIfAborted();
   const { collection, key: name } = request;
   const granting = client.grant(
     { ...request, isExclusive: true },
-    (lease) => call(collection, claimLock, { name, lease, mayWait }),
+    (lease) => call(collection, claimLock, { name, lease, mayWait, standing }),
     waitMs,
   );
   // A write cannot be cancelled, so a lease that arrives after the caller has left is released.
@@ -93,15 +103,35 @@ export async function waitForTurn(
 /** Resolves with the token once the claim has one, or with `undefined` once the claim or its lease has ended. */
 async function watchClaim(
   client: KeyspaceClient,
-  { collection, name, lease, version }: QueuedClaim,
+  place: QueuedClaim,
   signal: AbortSignal,
 ): Promise<number | undefined> {
+  const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
+  const look = (claim: Claim | undefined): void => {
+    if (claim?.token !== null) resolve(claim?.token);
+  };
+  using _following = followClaim(client, place, look, reject);
+  using _lost = onAbort(place.lease.signal, () => resolve(undefined));
+  return await abortable(promise, signal);
+}
+
+/** Reports the changes of a claim until the result is disposed. The claim is `undefined` once it has ended. */
+export function followClaim(
+  client: KeyspaceClient,
+  { collection, name, lease, version }: QueuedClaim,
+  changed: (claim: Claim | undefined) => void,
+  failed: (error: unknown) => void,
+): Disposable {
   const { clock, random } = client.context;
   const key = claimKey(name, lease.id);
-  const { promise, resolve, reject } = Promise.withResolvers<number | undefined>();
+  let seenVersion = 0;
+  let isDisposed = false;
   const look = (entry: Entry | undefined): void => {
-    const token = entry && readClaim(entry).token;
-    if (token !== null) resolve(token);
+    // The answer to a read may arrive after a later change.
+    const itsVersion = entry?.version ?? Number.POSITIVE_INFINITY;
+    if (isDisposed || itsVersion < seenVersion) return;
+    seenVersion = itsVersion;
+    changed(entry && readClaim(entry));
   };
   // After a resync, the handover may be among the changes that were missed.
   const readAgain = async (): Promise<void> => {
@@ -113,7 +143,7 @@ async function watchClaim(
       }
     }
   };
-  using _subscription = client.subscribe(
+  const subscription = client.subscribe(
     collection,
     { prefix: key, after: version },
     {
@@ -121,10 +151,14 @@ async function watchClaim(
         const last = changes.at(-1);
         if (last !== undefined) look(last.kind === "put" ? last.entry : undefined);
       },
-      resync: () => void readAgain().catch(() => resolve(undefined)),
-      failed: reject,
+      resync: () => void readAgain().catch(() => look(undefined)),
+      failed,
     },
   );
-  using _lost = onAbort(lease.signal, () => resolve(undefined));
-  return await abortable(promise, signal);
+  return {
+    [Symbol.dispose]: () => {
+      subscription[Symbol.dispose]();
+      isDisposed = true;
+    },
+  };
 }

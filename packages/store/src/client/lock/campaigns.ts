@@ -1,28 +1,19 @@
-import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import {
-  backoffMs,
-  detached,
-  inspectable,
-  interrupt,
-  onAbort,
-  sleep,
-  waitAtMost,
-} from "@mosaik/primitives/internal";
-import { dialBackoff, electedStopMs, electionBackoff } from "../../config.ts";
+import { MosaikError } from "@mosaik/primitives";
+import { detached, onAbort, waitAtMost } from "@mosaik/primitives/internal";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { SpaceOptions } from "../../engine/spaces/names.ts";
 import type { KeyspaceClient } from "../client.ts";
-import type { Lease } from "../leases.ts";
-import { ElectionBlocked } from "../problems.ts";
-import { checkLeaseMs, type LockRequest, queueForLock, waitForTurn } from "./acquire.ts";
-import type { Leadership } from "./lock.ts";
+import { checkLeaseMs } from "./acquire.ts";
+import { Campaign, type Lead } from "./campaign.ts";
 import { lockRef, nameKey } from "./names.ts";
+import { electedStopMs } from "./term.ts";
 
 /** Options of `node.elect`. */
 export interface ElectionOptions extends SpaceOptions {
   /**
    * How long the other nodes wait after the leader has crashed or was cut off, in milliseconds,
-   * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. Default: 10,000.
+   * from 500 ms to 10 minutes. Choose a value above the longest pause of the process. A function
+   * that must stop gets this long to end, but between 5 and 60 seconds. Default: 10,000.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -30,9 +21,20 @@ export interface ElectionOptions extends SpaceOptions {
    * signal aborts too.
    */
   readonly signal?: AbortSignal | undefined;
+  /**
+   * Spreads many elections over their candidates, by a rendezvous hash of the name and the node. The
+   * shares are roughly even, whatever the load of each function.
+   *
+   * A candidate is ready once it has stood for 20 seconds, but not for a minute after its function has
+   * thrown, which doubles with each throw in a row, up to an hour. A leader steps down within five
+   * seconds for a better candidate that is ready: its `signal` aborts, and it stands again.
+   *
+   * Default: false, so the candidates lead in the order of their arrival, and a leader never steps down.
+   */
+  readonly spread?: boolean | undefined;
 }
 
-/** The elections that a node takes part in. Each is a loop that takes a lock and runs a function under it. */
+/** The elections that a node takes part in. */
 export class Campaigns {
   readonly #client: KeyspaceClient;
   readonly #collection: CollectionRef;
@@ -48,17 +50,16 @@ export class Campaigns {
   }
 
   /**
-   * Takes part in an election until `lead` has returned without losing the lease, and resolves with its result. It
+   * Takes part in an election until `lead` has returned while this node still led, and resolves with its result. It
    * rejects only when it is stopped, with the reason, and nobody has to handle that rejection.
    *
-   * @param lead - also gets the signal that ends the whole campaign.
    * @param runningWork - returns what a closing node lets finish before it stops the campaign, if there is anything.
    * @throws at once for invalid arguments, if the name is in use on this node, and after `close`.
    */
   start<Result>(
     name: string,
-    lead: (leadership: Leadership, stopped: AbortSignal) => Result | PromiseLike<Result>,
-    { leaseMs, signal, space }: ElectionOptions,
+    lead: Lead<Result>,
+    { leaseMs, signal, space, spread = false }: ElectionOptions,
     runningWork: () => Promise<void> | undefined = () => undefined,
   ): Promise<Result> {
     const key = nameKey(`the ${this.#noun}`, name);
@@ -77,16 +78,27 @@ export class Campaigns {
     }
     const stop = new AbortController();
     const listening = onAbort(signal, (reason) => stop.abort(reason));
+    const campaign = new Campaign({
+      client: this.#client,
+      name,
+      title: `the ${this.#noun} "${name}"`,
+      request,
+      spreads: spread,
+      stopped: stop.signal,
+    });
     const run = async (): Promise<Result> => {
       // The function of a call that was just stopped may still be running.
       await earlier?.done.catch(() => {});
-      return this.#repeat(name, request, lead, stop.signal);
+      return campaign.run(lead);
     };
     const work = lifecycle.addWork(async (withinMs) => {
       const running = runningWork();
       if (running !== undefined) await waitAtMost(clock, withinMs, running);
       stop.abort(new MosaikError("CLOSED", "the node is closed"));
-      await waitAtMost(clock, electedStopMs, Promise.allSettled([done]));
+      // A run that was allowed to finish may have used up `withinMs`, and still has to record its end.
+      const stopMs = Math.min(electedStopMs(request.leaseMs), running ? Infinity : withinMs);
+      await waitAtMost(clock, stopMs, Promise.allSettled([done]));
+      campaign.abandonTerm();
     });
     const done: Promise<Result> = detached(run).finally(() => {
       work[Symbol.dispose]();
@@ -102,108 +114,5 @@ export class Campaigns {
   async close(): Promise<void> {
     this.#closed ??= new MosaikError("CLOSED", "the node is closed");
     for (const { stop } of [...this.#running.values()]) stop.abort(this.#closed);
-  }
-
-  async #repeat<Result>(
-    name: string,
-    request: LockRequest,
-    lead: (leadership: Leadership, stopped: AbortSignal) => Result | PromiseLike<Result>,
-    stopped: AbortSignal,
-  ): Promise<Result> {
-    const { clock, log, random } = this.#client.context;
-    for (let failures = 0; ; ) {
-      const { lease, token } = await this.#win(name, request, stopped);
-      const wonMs = clock.monotonic();
-      const leadTerm = async (): Promise<{ readonly result: Result } | undefined> => {
-        using term = this.#term(name, lease, stopped);
-        term.signal.throwIfAborted();
-        const result = await detached(() => lead({ token, signal: term.signal, lease }, stopped));
-        // A function that returns because it has lost the lease has not finished its work.
-        return lease.isHeld ? { result } : undefined;
-      };
-      try {
-        const finished = await leadTerm();
-        if (finished) return finished.result;
-        continue;
-      } catch (error) {
-        stopped.throwIfAborted();
-        if (!lease.isHeld) continue;
-        log.error(`the function of the ${this.#noun} "${name}" failed, and will start again`, {
-          name,
-          error: inspectable(error),
-        });
-      } finally {
-        // The client sends this before it closes, so the next node starts at once.
-        void lease.release();
-      }
-      if (clock.monotonic() - wonMs > electionBackoff.longestMs) failures = 0;
-      await sleep(clock, backoffMs(electionBackoff, ++failures, random), stopped);
-    }
-  }
-
-  /** Waits for the lock for as long as it takes, and reports a problem while the data nodes cannot be asked. */
-  async #win(
-    name: string,
-    request: LockRequest,
-    stopped: AbortSignal,
-  ): Promise<{ readonly lease: Lease; readonly token: number }> {
-    const { clock, random, diagnostics } = this.#client.context;
-    using problems = diagnostics.problems();
-    for (let failures = 0; ; ) {
-      try {
-        const place = await queueForLock(this.#client, request, {
-          mayWait: true,
-          signal: stopped,
-        });
-        problems.clear(ElectionBlocked);
-        failures = 0;
-        const token = await waitForTurn(this.#client, place, stopped);
-        if (token !== undefined) return { lease: place.lease, token };
-      } catch (error) {
-        stopped.throwIfAborted();
-        if (!isMosaikError(error) || error.code === "CLOSED") throw error;
-        // A request fails only after ten seconds of trying, unless a restore has interrupted it.
-        const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
-        if (isMosaikError(cause)) {
-          const message = `this node cannot take part in the ${this.#noun} "${name}", and keeps trying: ${cause.message}`;
-          problems.set(ElectionBlocked, { name }, message, { error: cause });
-        }
-        await sleep(clock, backoffMs(dialBackoff, ++failures, random), stopped);
-      }
-    }
-  }
-
-  /** The signal for one run of the function. If the function ignores it for too long, the lease is given up. */
-  #term(name: string, lease: Lease, stopped: AbortSignal): { signal: AbortSignal } & Disposable {
-    const { clock, log } = this.#client.context;
-    const term = new AbortController();
-    let patience: Timer | undefined;
-    const end = (reason: unknown): void => {
-      if (term.signal.aborted) return;
-      if (!stopped.aborted && isMosaikError(reason, "LEASE_LOST"))
-        log.warn(`this node no longer leads the ${this.#noun} "${name}": ${reason.message}`, {
-          name,
-          error: reason,
-        });
-      patience = clock.after(electedStopMs, () => {
-        const message = `the function of the ${this.#noun} "${name}" ignores its signal, so it may now run beside that of another node`;
-        log.warn(message, { name });
-        void lease.release();
-      });
-      interrupt(term, reason);
-    };
-    // The cause may be an error of the application, whose rejections must not be ignored.
-    const stop = (cause: unknown): void =>
-      end(new MosaikError("CLOSED", `this node has left the ${this.#noun} "${name}"`, { cause }));
-    const listeners = [onAbort(stopped, stop), onAbort(lease.signal, end)];
-    return {
-      signal: term.signal,
-      [Symbol.dispose]: () => {
-        for (const listener of listeners) listener[Symbol.dispose]();
-        patience?.cancel();
-        // Work that the function has left running must stop before the next node starts.
-        interrupt(term, new MosaikError("CLOSED", "the function has ended"));
-      },
-    };
   }
 }

@@ -6,7 +6,12 @@ import type { Keyspace } from "../keyspace.ts";
 import { Campaigns, type ElectionOptions } from "./campaigns.ts";
 import type { Leadership } from "./lock.ts";
 
-const optionNames: OptionNames<ElectionOptions> = { leaseMs: true, signal: true, space: true };
+const optionNames: OptionNames<ElectionOptions> = {
+  leaseMs: true,
+  signal: true,
+  space: true,
+  spread: "boolean",
+};
 
 /** The type of `node.elect`. */
 export interface Elections {
@@ -16,16 +21,18 @@ export interface Elections {
    *
    * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
    *   node within 11 seconds, with the default `leaseMs`.
-   * - If the leader closes, the function gets five seconds to end, and then starts on the next node
-   *   at once.
+   * - If the leader closes, the function gets `leaseMs` to end, but between 5 and 60 seconds and
+   *   within the time of the shutdown. It then starts on the next node at once.
    * - If the function throws, the error is logged, and the function starts on another node, or on
-   *   this node after a pause.
+   *   this node after a pause. If it keeps throwing, `node.status` reports `handler.failing`.
    * - While the data nodes are unreachable, the function runs nowhere, and `node.status` reports
    *   the problem `election.blocked`.
+   * - The node that stands first leads, and would lead all of many elections. Pass `spread` to share
+   *   them among the nodes.
    *
    * @param name - any string of 1 to 512 bytes.
-   * @returns The function's result, once it has returned on this node without losing the lease. The
-   * function then starts on the next node, so **a function that should run on only one node must
+   * @returns The function's result, once it has returned on this node without losing the lease or
+   * stepping down. The function then starts on the next node, so **a function that should run on only one node must
    * not return before its signal aborts.**
    * @throws `RangeError` if this node already takes part in an election with this name.
    * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the

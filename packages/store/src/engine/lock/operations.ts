@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { type Layout, layout } from "@mosaik/primitives/internal";
+import { hashText, type Layout, layout, rendezvousScore } from "@mosaik/primitives/internal";
 import type { LongLock } from "../commands.ts";
 import {
   type CollectionRef,
@@ -48,10 +48,27 @@ export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
   schedule: schedulersCollection,
 };
 
+/**
+ * The classes of claims that wait, in the order in which they get the lock.
+ *
+ * - `ready` and `unready` are the candidates of an election with `spread`. Each class goes by rank.
+ * - `in-order` are all other claims, which go by their arrival. A candidate in a crash loop is never ready, so it
+ *   cannot keep them waiting.
+ */
+const standings = ["ready", "in-order", "unready"] as const;
+
+/** The class of a claim, which is one of {@link standings}. */
+export type Standing = (typeof standings)[number];
+
+const standingLayout: Layout<Standing> = layout.oneOf(standings);
+
 /** A lease's place in the queue of a lock. The first claim of the queue gets the lock. */
 export interface Claim {
-  /** Its position in the queue. Earlier claims have lower tickets. */
+  /** Earlier claims have lower tickets. */
   readonly ticket: number;
+  readonly standing: Standing;
+  /** True if it holds the lock, and should step down for a ready candidate with a better rank. */
+  readonly isOutranked: boolean;
   /** The fencing token, or `null` while it waits. */
   readonly token: number | null;
   /** When it got the lock, or began to wait, in milliseconds since 1970. Only tools look at it. */
@@ -60,6 +77,8 @@ export interface Claim {
 
 const claimLayout: Layout<Claim> = layout.struct({
   ticket: layout.uint64,
+  standing: standingLayout,
+  isOutranked: layout.flag,
   token: layout.nullable(layout.uint64),
   sinceMs: layout.uint64,
 });
@@ -67,7 +86,7 @@ const claimLayout: Layout<Claim> = layout.struct({
 // A table of locks has three sorts of entries, and none for a lock that nobody holds or waits for:
 //
 // - `c`, name, lease: the claim of that lease. A waiter watches only this key, so a handover wakes one node.
-// - `q`, name, ticket: the id of the lease that has this place in the queue.
+// - `q`, name, class and rank, ticket: the id of the lease that has this place in the queue. The holder is first.
 // - `t`, name: an empty entry whose expiry marks the end of the grace period after a restore.
 
 /** The key of a lease's claim. Ids of leases have no `.`, so no such key is a prefix of another. */
@@ -93,6 +112,31 @@ export function queuePrefix(name: Key): Key {
   return `${queuesPrefix}${withLength(name)}`;
 }
 
+/** The number of ranks. */
+const ranks = 2 ** 32;
+
+/** The rank of a claim, of which the lowest is best. It is the same for all claims that go by their arrival. */
+function rankOf(name: Key, lease: string, { standing }: Claim): number {
+  if (standing === "in-order") return 0;
+  const node = lease.slice(0, lease.indexOf("/"));
+  return ranks - 1 - rendezvousScore(hashText(name), hashText(node));
+}
+
+/** The key of a claim's place in its queue. */
+function placeKey(name: Key, lease: string, claim: Claim): Key {
+  const waitsAt = (1 + standings.indexOf(claim.standing)) * ranks + rankOf(name, lease, claim);
+  return (
+    queuePrefix(name) + counterKey(claim.token === null ? waitsAt : 0) + counterKey(claim.ticket)
+  );
+}
+
+/** Stores a claim and its place, instead of those that the lease had `before`. */
+function putClaim(table: Table, name: Key, lease: string, claim: Claim, before?: Claim): void {
+  if (before !== undefined) table.delete(placeKey(name, lease, before));
+  table.put(placeKey(name, lease, claim), layout.encode(leaseIdLayout, lease));
+  table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
+}
+
 /** Prefixes a name with its length in two bytes, so that no name is a prefix of another. */
 function withLength(name: Key): Key {
   return counterKey(name.length).slice(counterKeyBytes - 2) + name;
@@ -103,15 +147,25 @@ function withLength(name: Key): Key {
  * which a waiter has to watch its claim. Unless `mayWait` is set, it fails with `TIMEOUT` instead of waiting.
  */
 export const claimLock: WriteOperation<
-  { readonly name: Key; readonly lease: string; readonly mayWait: boolean },
+  {
+    readonly name: Key;
+    readonly lease: string;
+    readonly mayWait: boolean;
+    readonly standing: Standing;
+  },
   { readonly token: number | null; readonly version: number }
 > = defineWrite({
   name: "lock.claim",
   needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
   allowance: "locks",
-  input: layout.struct({ name: keyLayout, lease: leaseIdLayout, mayWait: layout.flag }),
+  input: layout.struct({
+    name: keyLayout,
+    lease: leaseIdLayout,
+    mayWait: layout.flag,
+    standing: standingLayout,
+  }),
   output: layout.struct({ token: layout.nullable(layout.uint64), version: layout.uint64 }),
-  run: (table, { name, lease, mayWait }, context, collection) => {
+  run: (table, { name, lease, mayWait, standing }, context, collection) => {
     const leases = context.table(leasesCollection);
     const entry = findOwnLease(leases, { id: lease, collection, key: name }, context);
     // The end of any other lease would not reach this table, and the lock would be held forever.
@@ -121,20 +175,47 @@ export const claimLock: WriteOperation<
       table.get(claimKey(name, lease)) === undefined;
     if (!isFit)
       throw new MosaikError("NOT_ALLOWED", "a lock needs a new exclusive lease of the same node");
-    const prefix = queuePrefix(name);
     const isFree =
       context.now >= graceEnd(table, name, context) &&
-      take(table, prefixRange(prefix), 1).length === 0;
+      take(table, prefixRange(queuePrefix(name)), 1).length === 0;
     if (!isFree && !mayWait) throw new MosaikError("TIMEOUT", "the lock is not free");
     const ticket = context.nextToken();
-    const claim: Claim = { ticket, token: isFree ? ticket : null, sinceMs: context.now };
-    table.put(prefix + counterKey(ticket), layout.encode(leaseIdLayout, lease));
-    table.put(claimKey(name, lease), layout.encode(claimLayout, claim));
+    const token = isFree ? ticket : null;
+    putClaim(table, name, lease, {
+      ticket,
+      standing,
+      isOutranked: false,
+      token,
+      sinceMs: context.now,
+    });
     if (!isFree) handOver(table, name, context);
     markName(collection, name, context);
-    return { token: claim.token, version: context.version };
+    return { token, version: context.version };
   },
 });
+
+/** Moves an unready candidate among the ready ones. It does nothing if that claim has ended, or has got the lock. */
+export const declareReady: WriteOperation<{ readonly name: Key; readonly lease: string }, void> =
+  defineWrite({
+    name: "lock.ready",
+    needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+    allowance: "locks",
+    input: layout.struct({ name: keyLayout, lease: leaseIdLayout }),
+    output: layout.nothing,
+    run: (table, { name, lease }, context, collection) => {
+      const leases = context.table(leasesCollection);
+      if (findOwnLease(leases, { id: lease, collection, key: name }, context) === undefined) return;
+      const claim = findClaim(table, name, lease);
+      if (claim?.standing !== "unready" || claim.token !== null) return;
+      putClaim(table, name, lease, { ...claim, standing: "ready" }, claim);
+      handOver(table, name, context);
+    },
+  });
+
+function findClaim(table: Table, name: Key, lease: string): Claim | undefined {
+  const entry = table.get(claimKey(name, lease));
+  return entry && readClaim(entry);
+}
 
 /** A free lock leaves nothing behind, but an election or a schedule must be found while it has no candidate. */
 function markName(collection: CollectionRef, key: Key, context: WriteContext): void {
@@ -154,24 +235,37 @@ export function withholdLock({ collection, key, leaseMs }: LongLock, context: Wr
   table.put(`t${key}`, new Uint8Array(0), graceUntil);
 }
 
-/** Gives a lock to the first claim of its queue, unless that claim has it already. */
+/** Gives a lock to the first claim of its queue. If that claim has it already, tells it whether it is outranked. */
 function handOver(table: Table, name: Key, context: WriteContext): void {
-  const [first] = take(table, prefixRange(queuePrefix(name)), 1);
+  const [first, second] = take(table, prefixRange(queuePrefix(name)), 2).map(([, { value }]) =>
+    layout.decode(leaseIdLayout, value),
+  );
   if (first === undefined) return;
   const graceUntil = graceEnd(table, name, context);
   if (context.now < graceUntil) {
     table.put(`t${name}`, new Uint8Array(0), graceUntil);
     return;
   }
-  const key = claimKey(name, layout.decode(leaseIdLayout, first[1].value));
-  const entry = table.get(key);
-  const claim = entry && readClaim(entry);
-  if (claim?.token !== null) return;
-  const granted = { ...claim, token: context.nextToken(), sinceMs: context.now };
-  table.put(key, layout.encode(claimLayout, granted));
+  const claim = findClaim(table, name, first);
+  if (claim === undefined) return;
+  if (claim.token === null) {
+    const granted = { ...claim, token: context.nextToken(), sinceMs: context.now };
+    return putClaim(table, name, first, granted, claim);
+  }
+  const isOutranked =
+    second !== undefined && outranks(table, name, second, rankOf(name, first, claim));
+  if (isOutranked !== claim.isOutranked)
+    table.put(claimKey(name, first), layout.encode(claimLayout, { ...claim, isOutranked }));
 }
 
-/** Fair, exclusive locks on leases. Locks, elections and schedules each have a collection of this kind. */
+/** True if a lease is a ready candidate with a better rank than this. Nothing outranks a holder without `spread`. */
+function outranks(table: Table, name: Key, lease: string, rank: number): boolean {
+  if (rank === 0) return false;
+  const claim = findClaim(table, name, lease);
+  return claim?.standing === "ready" && rankOf(name, lease, claim) < rank;
+}
+
+/** Exclusive locks on leases. Locks, elections and schedules each have a collection of this kind. */
 export const lockKind: Kind = {
   name: "lock",
   ownCollections: [locksCollection, electionsCollection, schedulersCollection],
@@ -180,7 +274,7 @@ export const lockKind: Kind = {
     const claims = prefixRange(queuePrefix(textKey(name)));
     return take(context.table(lockCollections[sort]), claims, 1).length > 0;
   },
-  operations: [claimLock],
+  operations: [claimLock, declareReady],
   needToLease: (name, collection) => needToHold(sortOf(collection), name),
   // A node that may hold a lock may follow the claims of that lock, in order to wait for its turn.
   needToRead: (range, collection) => {
@@ -191,10 +285,10 @@ export const lockKind: Kind = {
   },
   expired: (table, key, _entry, context) => handOver(table, key.slice(1), context),
   leaseEnded: (table, { id, key: name, collection }, context) => {
-    const entry = table.get(claimKey(name, id));
-    if (entry === undefined) return;
+    const claim = findClaim(table, name, id);
+    if (claim === undefined) return;
     table.delete(claimKey(name, id));
-    table.delete(queuePrefix(name) + counterKey(readClaim(entry).ticket));
+    table.delete(placeKey(name, id, claim));
     handOver(table, name, context);
     markName(collection, name, context);
   },

@@ -22,7 +22,7 @@ import {
 import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
 
 /** Options of `node.schedule`. */
-export interface ScheduledRunOptions extends ElectionOptions, CronOptions {
+export interface ScheduledRunOptions extends Omit<ElectionOptions, "spread">, CronOptions {
   /**
    * What happens to a run whose node dies, or that throws after its signal has aborted. With
    * `"retry"`, the run starts again with the same `scheduledAt`, up to three times in total. With `"skip"`,

@@ -1,0 +1,167 @@
+import { isMosaikError } from "@mosaik/primitives";
+import { backoffMs, detached, inspectable, isAbortOf, sleep } from "@mosaik/primitives/internal";
+import { FailureWatch } from "@mosaik/transport/internal";
+import { dialBackoff, electionBackoff, failingElection } from "../../config.ts";
+import type { KeyspaceClient } from "../client.ts";
+import { ElectionBlocked } from "../problems.ts";
+import { type LockRequest, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
+import type { Leadership } from "./lock.ts";
+import { Readiness, whenOutranked } from "./spreading.ts";
+import { Term } from "./term.ts";
+
+/** The function of a leader. `stopped` is the signal that ends its whole campaign. */
+export type Lead<Result> = (
+  leadership: Leadership,
+  stopped: AbortSignal,
+) => Result | PromiseLike<Result>;
+
+/** Which election a {@link Campaign} is for, and on what terms. */
+export interface CampaignInit {
+  readonly client: KeyspaceClient;
+  readonly name: string;
+  /** Names it in messages, as in `the election "importer"`. */
+  readonly title: string;
+  readonly request: LockRequest;
+  readonly spreads: boolean;
+  readonly stopped: AbortSignal;
+}
+
+/** How one run of the function has ended. It is `interrupted` if it has not finished its work, through no fault of its own. */
+type Ending<Result> =
+  | { readonly state: "finished"; readonly result: Result }
+  | { readonly state: "interrupted" }
+  | { readonly state: "failed"; readonly error: unknown };
+
+/** The part of one node in one election: a loop that takes the lock, and runs a function under it. */
+export class Campaign {
+  readonly #init: CampaignInit;
+  /** Only a candidate of a spreading election has it. */
+  readonly #readiness: Readiness | undefined;
+  #term: Term | undefined;
+  /** How often the function has thrown, with no long and healthy term in between. */
+  #throws = 0;
+  /** It is created by the first throw, because a node may take part in thousands of elections. */
+  #failing: { readonly watch: FailureWatch; readonly problems: Disposable } | undefined;
+
+  constructor(init: CampaignInit) {
+    this.#init = init;
+    this.#readiness = init.spreads ? new Readiness(init.client) : undefined;
+  }
+
+  /** Resolves when `lead` has returned while this node still led. Rejects only when the campaign is stopped. */
+  async run<Result>(lead: Lead<Result>): Promise<Result> {
+    const { client, stopped } = this.#init;
+    const { clock, random } = client.context;
+    try {
+      for (let failures = 0; ; ) {
+        const { place, token } = await this.#win();
+        const wonMs = clock.monotonic();
+        const ending = await this.#lead(lead, place, token);
+        if (ending.state === "finished") return ending.result;
+        stopped.throwIfAborted();
+        const ledMs = clock.monotonic() - wonMs;
+        if (ledMs >= failingElection.resetAfterMs) this.#forgetThrows();
+        if (ending.state === "interrupted") continue;
+        this.#recordThrow(ending.error);
+        if (ledMs > electionBackoff.longestMs) failures = 0;
+        await sleep(clock, backoffMs(electionBackoff, ++failures, random), stopped);
+      }
+    } finally {
+      this.#forgetThrows();
+    }
+  }
+
+  /** Passes the lock on although the function has not ended, because its node cannot wait any longer. */
+  abandonTerm(): void {
+    this.#term?.abandon();
+  }
+
+  /** Waits for the lock for as long as it takes, and reports a problem while the data nodes cannot be asked. */
+  async #win(): Promise<{ readonly place: QueuedClaim; readonly token: number }> {
+    const { client, name, title, request, stopped } = this.#init;
+    const { clock, random, diagnostics } = client.context;
+    using problems = diagnostics.problems();
+    for (let failures = 0; ; ) {
+      try {
+        const standing = this.#readiness?.standing;
+        const place = await queueForLock(client, request, {
+          mayWait: true,
+          signal: stopped,
+          standing,
+        });
+        problems.clear(ElectionBlocked);
+        failures = 0;
+        using _announcing = this.#readiness?.stand(place, standing);
+        const token = await waitForTurn(client, place, stopped);
+        if (token !== undefined) return { place, token };
+      } catch (error) {
+        stopped.throwIfAborted();
+        if (!isMosaikError(error) || error.code === "CLOSED") throw error;
+        // A request fails only after ten seconds of trying, unless a restore has interrupted it.
+        const cause = error.code === "UNKNOWN_OUTCOME" ? error.cause : error;
+        if (isMosaikError(cause)) {
+          const message = `this node cannot take part in ${title}, and keeps trying: ${cause.message}`;
+          problems.set(ElectionBlocked, { name }, message, { error: cause });
+        }
+        await sleep(clock, backoffMs(dialBackoff, ++failures, random), stopped);
+      }
+      this.#readiness?.recordAbsence();
+    }
+  }
+
+  /** Runs the function once, and then gives the lock up. */
+  async #lead<Result>(
+    lead: Lead<Result>,
+    place: QueuedClaim,
+    token: number,
+  ): Promise<Ending<Result>> {
+    const { client, name, title, request, spreads, stopped } = this.#init;
+    const { context } = client;
+    const { lease } = place;
+    const term = new Term({ context, name, title, lease, leaseMs: request.leaseMs, stopped });
+    const { signal } = term;
+    this.#term = term;
+    try {
+      using _following = spreads ? whenOutranked(client, place, () => term.stepDown()) : undefined;
+      signal.throwIfAborted();
+      const result = await detached(() => lead({ token, signal, lease }, stopped));
+      return term.isInterrupted ? { state: "interrupted" } : { state: "finished", result };
+    } catch (error) {
+      if (!term.isInterrupted && !stopped.aborted) return { state: "failed", error };
+      if (!isAbortOf(signal, error) && !isAbortOf(stopped, error)) {
+        const message = `the function of ${title} failed while it was stopping`;
+        context.log.error(message, { name, error: inspectable(error) });
+      }
+      return { state: "interrupted" };
+    } finally {
+      if (!lease.isHeld) this.#readiness?.recordAbsence();
+      this.#term = undefined;
+      term.end();
+    }
+  }
+
+  #recordThrow(error: unknown): void {
+    const { client, name, title } = this.#init;
+    const { clock, diagnostics, log } = client.context;
+    log.error(`the function of ${title} failed, and will start again`, {
+      name,
+      error: inspectable(error),
+    });
+    this.#throws++;
+    this.#readiness?.recordThrow(this.#throws);
+    if (this.#failing === undefined) {
+      const problems = diagnostics.problems();
+      const { throws: threshold } = failingElection;
+      const watch = new FailureWatch({ clock, problems, facts: { subject: title }, threshold });
+      this.#failing = { watch, problems };
+    }
+    this.#failing.watch.fail(error);
+  }
+
+  #forgetThrows(): void {
+    this.#throws = 0;
+    this.#failing?.watch[Symbol.dispose]();
+    this.#failing?.problems[Symbol.dispose]();
+    this.#failing = undefined;
+  }
+}

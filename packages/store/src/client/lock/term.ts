@@ -1,0 +1,102 @@
+import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { interrupt, onAbort } from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { electedStop } from "../../config.ts";
+import type { Lease } from "../leases.ts";
+
+/** How long an elected function may take to end after its signal has aborted, in milliseconds. */
+export function electedStopMs(leaseMs: number): number {
+  return Math.min(Math.max(leaseMs, electedStop.shortestMs), electedStop.longestMs);
+}
+
+/** What a {@link Term} needs. */
+interface TermInit {
+  readonly context: Pick<ServiceContext, "clock" | "log">;
+  readonly name: string;
+  /** Names the election in messages. */
+  readonly title: string;
+  readonly lease: Lease;
+  readonly leaseMs: number;
+  /** Aborts when the node leaves the election. */
+  readonly stopped: AbortSignal;
+}
+
+type Phase =
+  | { readonly state: "leading" }
+  /** The signal has aborted. The lock is kept until the function has ended, or the timer has expired. */
+  | { readonly state: "stopping"; readonly patience: Timer }
+  /** The lease has been given up. */
+  | { readonly state: "over" };
+
+/** One run of an elected function. It decides when the function's signal aborts, and when the lock passes on. */
+export class Term {
+  readonly #init: TermInit;
+  readonly #controller = new AbortController();
+  readonly #listeners: readonly Disposable[];
+  #phase: Phase = { state: "leading" };
+  #hasSteppedDown = false;
+
+  constructor(init: TermInit) {
+    this.#init = init;
+    // The cause may be an error of the application, whose rejections must not be ignored.
+    const leave = (cause: unknown): void =>
+      this.#stop(new MosaikError("CLOSED", `this node has left ${init.title}`, { cause }));
+    this.#listeners = [
+      onAbort(init.stopped, leave),
+      onAbort(init.lease.signal, (reason) => this.#stop(reason)),
+    ];
+  }
+
+  get signal(): AbortSignal {
+    return this.#controller.signal;
+  }
+
+  /** True if the lease was lost or the leader has stepped down. A function that returns then has not finished its work. */
+  get isInterrupted(): boolean {
+    return this.#hasSteppedDown || !this.#init.lease.isHeld;
+  }
+
+  /** Stops the function in favour of a better candidate. */
+  stepDown(): void {
+    if (this.#phase.state !== "leading") return;
+    this.#hasSteppedDown = true;
+    this.#stop(new MosaikError("CLOSED", `${this.#init.title} moves to another node`));
+  }
+
+  /** Gives the lease up while the function, whose signal has aborted, is still running. */
+  abandon(): void {
+    if (this.#phase.state !== "stopping") return;
+    const { context, name, title } = this.#init;
+    const message = `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`;
+    context.log.warn(message, { name });
+    this.#release();
+  }
+
+  /** Called when the function has ended. */
+  end(): void {
+    for (const listener of this.#listeners) listener[Symbol.dispose]();
+    // Work that the function has left running must stop before the next node starts.
+    interrupt(this.#controller, new MosaikError("CLOSED", "the function has ended"));
+    this.#release();
+  }
+
+  #stop(reason: unknown): void {
+    if (this.#phase.state !== "leading") return;
+    const { context, name, title, leaseMs, stopped } = this.#init;
+    if (!stopped.aborted && isMosaikError(reason, "LEASE_LOST"))
+      context.log.warn(`this node no longer leads ${title}: ${reason.message}`, {
+        name,
+        error: reason,
+      });
+    const patience = context.clock.after(electedStopMs(leaseMs), () => this.abandon());
+    this.#phase = { state: "stopping", patience };
+    interrupt(this.#controller, reason);
+  }
+
+  #release(): void {
+    if (this.#phase.state === "stopping") this.#phase.patience.cancel();
+    this.#phase = { state: "over" };
+    // The client sends this before it closes, so the next node starts at once.
+    void this.#init.lease.release();
+  }
+}

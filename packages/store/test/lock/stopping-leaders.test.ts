@@ -1,0 +1,78 @@
+import { createLogger } from "@mosaik/primitives";
+import { sleep } from "@mosaik/primitives/internal";
+import { expect, test } from "vitest";
+import { type Cluster, inCluster } from "../cluster.ts";
+
+const aborted = (signal: AbortSignal) =>
+  new Promise((resolve) => signal.addEventListener("abort", resolve));
+
+/** Starts a data node, and a client whose warnings and errors are recorded. */
+async function loggingClient(cluster: Cluster) {
+  await cluster.dataNode({ founders: "this-node" });
+  const lines: string[] = [];
+  const log = createLogger((level, _name, text) => {
+    if (level === "warn" || level === "error") lines.push(text);
+  });
+  return { node: await cluster.client({ log }), lines };
+}
+
+test.each([
+  { leaseMs: 1_000, timeoutMs: 120_000, stopMs: 5_000 },
+  { leaseMs: 12_000, timeoutMs: 120_000, stopMs: 12_000 },
+  { leaseMs: 90_000, timeoutMs: 120_000, stopMs: 60_000 },
+  { leaseMs: 90_000, timeoutMs: 25_000, stopMs: 20_000 },
+])("a leader with a lease of $leaseMs ms gets $stopMs ms of a shutdown of $timeoutMs ms", (terms) =>
+  inCluster(async (cluster) => {
+    const { leaseMs, timeoutMs, stopMs } = terms;
+    const { node, lines } = await loggingClient(cluster);
+    const started = Promise.withResolvers<void>();
+    void node.elect("books", () => new Promise(() => started.resolve()), { leaseMs });
+    await started.promise;
+    const next = await cluster.client();
+    const closingAtMs = next.clock.monotonic();
+    const closing = node.close({ timeoutMs });
+    const waitedMs = (await next.elect("books", () => next.clock.monotonic())) - closingAtMs;
+    expect(Math.round(waitedMs / 500) * 500).toBe(stopMs);
+    await closing;
+    expect(lines).toEqual([expect.stringContaining("is slow to end")]);
+  }),
+);
+
+test("an error after the signal has aborted is logged, unless it reports that abort", () =>
+  inCluster(async (cluster) => {
+    const { node, lines } = await loggingClient(cluster);
+    const errors: Record<string, (reason: unknown) => unknown> = {
+      rethrows: (reason) => reason,
+      wraps: (cause) => new Error("the operation was aborted", { cause }),
+      saves: () => new Error("the database has refused the books"),
+    };
+    let leading = 0;
+    for (const [name, errorOf] of Object.entries(errors)) {
+      void node.elect(name, async ({ signal }) => {
+        leading++;
+        await aborted(signal);
+        throw errorOf(signal.reason);
+      });
+    }
+    await cluster.until(() => leading === 3);
+    await node.close();
+    expect(lines).toEqual(['the function of the election "saves" failed while it was stopping']);
+  }));
+
+test("a function that keeps throwing is a problem until it has stopped doing so", () =>
+  inCluster(async (cluster) => {
+    const { node } = await loggingClient(cluster);
+    const problems = () => node.status.value.problems;
+    const stop = new AbortController();
+    const lead = async ({ signal }: { signal: AbortSignal }) => {
+      await sleep(node.clock, 10_000, signal);
+      throw new RangeError("the document is too large");
+    };
+    void node.elect("source", lead, { signal: stop.signal });
+    await cluster.until(() => problems().length > 0, 60_000);
+    expect(problems()).toMatchObject([
+      { name: "handler.failing", facts: { subject: 'the election "source"' } },
+    ]);
+    stop.abort();
+    await cluster.until(() => problems().length === 0, 100);
+  }));
