@@ -11,7 +11,13 @@ export const tables = `
     account text NOT NULL,
     euro_cents bigint NOT NULL CHECK (euro_cents > 0)
   );
-  CREATE TABLE IF NOT EXISTS rejected (entry text PRIMARY KEY, reason text NOT NULL)`;
+  CREATE TABLE IF NOT EXISTS rejected (
+    id numeric,
+    version numeric,
+    entry text NOT NULL,
+    reason text NOT NULL,
+    PRIMARY KEY (id, version)
+  )`;
 
 const upsertAll = `
   INSERT INTO entries (id, version, account, euro_cents)
@@ -36,6 +42,6 @@ export async function book(pool: Pool, entries: readonly Entry[]): Promise<void>
 }
 
 export async function reject(pool: Pool, entry: Entry, error: Error): Promise<void> {
-  const insertOnce = "INSERT INTO rejected VALUES ($1, $2) ON CONFLICT DO NOTHING";
-  await pool.query(insertOnce, [entry, error.message]);
+  const insertOnce = "INSERT INTO rejected VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING";
+  await pool.query(insertOnce, [entry.id, entry.version, entry, error.message]);
 }

@@ -1,6 +1,7 @@
 import { createLogger } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
+import { endLeases } from "../../src/server/tools/locks.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 
 const aborted = (signal: AbortSignal) =>
@@ -75,4 +76,31 @@ test("a function that keeps throwing is a problem until it has stopped doing so"
     ]);
     stop.abort();
     await cluster.until(() => problems().length === 0, 100);
+  }));
+
+test("a function that outlasts its term is a problem until it ends, because its node cannot stand", () =>
+  inCluster(async (cluster) => {
+    const { node } = await loggingClient(cluster);
+    const problems = () => node.status.value.problems.map(({ name }) => name);
+    const hanging = Promise.withResolvers<void>();
+    let terms = 0;
+    const result = node.elect("books", () => (++terms === 1 ? hanging.promise : "done"));
+    await cluster.until(() => terms === 1);
+    await endLeases(node.data, { kind: "election", name: "books" });
+    await cluster.until(() => problems().includes("election.blocked"), 20_000);
+    hanging.resolve();
+    expect(await result).toBe("done");
+    expect(problems()).toEqual([]);
+  }));
+
+test("the run of a schedule that fails after its signal has aborted is logged", () =>
+  inCluster(async (cluster) => {
+    const { node, lines } = await loggingClient(cluster);
+    const stop = new AbortController();
+    const save = ({ signal }: { signal: AbortSignal }) => {
+      stop.abort();
+      throw new Error(`the database has refused the report (aborted: ${signal.aborted})`);
+    };
+    await node.schedule("report", { everyMs: 1_000 }, save, { signal: stop.signal });
+    expect(lines).toEqual([expect.stringContaining('the schedule "report"')]);
   }));

@@ -2,6 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { backoffMs, detached, inspectable, isAbortOf, sleep } from "@mosaik/primitives/internal";
 import { FailureWatch } from "@mosaik/transport/internal";
 import { dialBackoff, electionBackoff, failingElection } from "../../config.ts";
+import type { Standing } from "../../engine/lock/operations.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { ElectionBlocked } from "../problems.ts";
 import { type LockRequest, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
@@ -91,8 +92,7 @@ export class Campaign {
         });
         problems.clear(ElectionBlocked);
         failures = 0;
-        using _announcing = this.#readiness?.stand(place, standing);
-        const token = await waitForTurn(client, place, stopped);
+        const token = await this.#waitInQueue(place, standing);
         if (token !== undefined) return { place, token };
       } catch (error) {
         stopped.throwIfAborted();
@@ -107,6 +107,14 @@ export class Campaign {
       }
       this.#readiness?.recordAbsence();
     }
+  }
+
+  async #waitInQueue(
+    place: QueuedClaim,
+    standing: Standing | undefined,
+  ): Promise<number | undefined> {
+    using _declaring = this.#readiness?.stand(place, standing);
+    return await waitForTurn(this.#init.client, place, this.#init.stopped);
   }
 
   /** Runs the function once, and then gives the lock up. */

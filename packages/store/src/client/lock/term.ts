@@ -3,6 +3,7 @@ import { interrupt, onAbort } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { electedStop } from "../../config.ts";
 import type { Lease } from "../leases.ts";
+import { ElectionBlocked } from "../problems.ts";
 
 /** How long an elected function may take to end after its signal has aborted, in milliseconds. */
 export function electedStopMs(leaseMs: number): number {
@@ -11,7 +12,7 @@ export function electedStopMs(leaseMs: number): number {
 
 /** What a {@link Term} needs. */
 interface TermInit {
-  readonly context: Pick<ServiceContext, "clock" | "log">;
+  readonly context: Pick<ServiceContext, "clock" | "log" | "diagnostics">;
   readonly name: string;
   /** Names the election in messages. */
   readonly title: string;
@@ -25,8 +26,9 @@ type Phase =
   | { readonly state: "leading" }
   /** The signal has aborted. The lock is kept until the function has ended, or the timer has expired. */
   | { readonly state: "stopping"; readonly patience: Timer }
-  /** The lease has been given up. */
-  | { readonly state: "over" };
+  /** The lease has been given up, but the function is still running, and keeps its node from standing again. */
+  | { readonly state: "abandoned"; readonly problems: Disposable }
+  | { readonly state: "ended" };
 
 /** One run of an elected function. It decides when the function's signal aborts, and when the lock passes on. */
 export class Term {
@@ -66,10 +68,13 @@ export class Term {
   /** Gives the lease up while the function, whose signal has aborted, is still running. */
   abandon(): void {
     if (this.#phase.state !== "stopping") return;
-    const { context, name, title } = this.#init;
+    const { context, name, title, stopped } = this.#init;
     const message = `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`;
     context.log.warn(message, { name });
-    this.#release();
+    const problems = context.diagnostics.problems();
+    const blocked = `this node cannot stand again in ${title} until its function has ended: end the function when its signal aborts`;
+    if (!stopped.aborted) problems.set(ElectionBlocked, { name }, blocked);
+    this.#release({ state: "abandoned", problems });
   }
 
   /** Called when the function has ended. */
@@ -77,7 +82,7 @@ export class Term {
     for (const listener of this.#listeners) listener[Symbol.dispose]();
     // Work that the function has left running must stop before the next node starts.
     interrupt(this.#controller, new MosaikError("CLOSED", "the function has ended"));
-    this.#release();
+    this.#release({ state: "ended" });
   }
 
   #stop(reason: unknown): void {
@@ -93,9 +98,10 @@ export class Term {
     interrupt(this.#controller, reason);
   }
 
-  #release(): void {
+  #release(next: Phase): void {
     if (this.#phase.state === "stopping") this.#phase.patience.cancel();
-    this.#phase = { state: "over" };
+    if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
+    this.#phase = next;
     // The client sends this before it closes, so the next node starts at once.
     void this.#init.lease.release();
   }

@@ -175,6 +175,8 @@ export const claimLock: WriteOperation<
       table.get(claimKey(name, lease)) === undefined;
     if (!isFit)
       throw new MosaikError("NOT_ALLOWED", "a lock needs a new exclusive lease of the same node");
+    if (standing !== "in-order" && sortOf(collection) !== "election")
+      throw new MosaikError("NOT_ALLOWED", "only the candidates of an election go by rank");
     const isFree =
       context.now >= graceEnd(table, name, context) &&
       take(table, prefixRange(queuePrefix(name)), 1).length === 0;

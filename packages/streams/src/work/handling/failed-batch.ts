@@ -7,7 +7,7 @@ import { type Linked, LinkedList } from "../linked-list.ts";
  * - After a passing error, a batch of 500 items takes ten more calls.
  * - The batches never exceed half of the last one that failed. So a sink that refuses large batches gets
  *   batches that it accepts, and a bad item ends up alone.
- * - A dead letter explains the failures so far, so the search begins anew for the items that are left.
+ * - A dead letter explains the failures so far, so it lifts that ceiling back to half of the first batch.
  */
 export class FailedBatch<Parcel extends Linked<Parcel>> {
   /** The parcels that have such items, and are not in a running batch. */

@@ -5,6 +5,7 @@ import {
   detached,
   every,
   inspectable,
+  isAbortOf,
   sleep,
 } from "@mosaik/primitives/internal";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
@@ -164,10 +165,12 @@ export class ScheduleRunner {
       await detached(() => this.#run({ ...leadership, scheduledAt, attempt, idempotencyKey }));
       this.#forgetFailures();
     } catch (error) {
-      if (!lease.isHeld || signal.aborted) return null; // it was interrupted, and stays unfinished
+      const isInterrupted = !lease.isHeld || signal.aborted;
       const { name } = this.#terms;
       const message = `the run of the schedule "${name}" for ${new Date(atMs).toISOString()} failed`;
-      this.#client.context.log.error(message, { name, error: inspectable(error) });
+      if (!isAbortOf(signal, error))
+        this.#client.context.log.error(message, { name, error: inspectable(error) });
+      if (isInterrupted) return null; // it stays unfinished
       this.#failingSinceMs ??= atMs;
       if (atMs - this.#failingSinceMs >= stallMs)
         this.#problems.set(
