@@ -24,6 +24,7 @@ import { interruptions } from "../../../packages/store/test/jobs/queue/simulatio
 import { queue } from "../../../packages/store/test/jobs/queue/simulation/workload.ts";
 import { shop } from "../../../packages/store/test/jobs/workflow/simulation/shop/workload.ts";
 import { workflows } from "../../../packages/store/test/jobs/workflow/simulation/workload.ts";
+import { elections } from "../../../packages/store/test/lock/simulation/workload.ts";
 import { updates } from "../../../packages/store/test/map/simulation/updates.ts";
 import { placement } from "../../../packages/store/test/placement/simulation/workload.ts";
 import { data } from "../../../packages/store/test/simulation/workload.ts";
@@ -71,6 +72,8 @@ const solitary: readonly Workload[] = [
   shop,
   // It adds nothing to the faults of other workloads, and would only make every seed of `all` slower.
   interruptions,
+  // Its time limits need long stretches of calm, and its seeds last for minutes.
+  elections,
   // It may end with two key spaces.
   firstNode,
   // One of its two spaces must be free of faults.
@@ -121,6 +124,7 @@ export const scenarios: ReadonlyMap<string, readonly Workload[]> = new Map([
   ["moves", [movers({ hasRestores: true }), moves]],
   ["many-spaces", [movers({ spaceCount: 30 }), moves]],
   ["interruptions-moved", [movers(), interruptions]],
+  ["elections-moved", [movers(), elections]],
   ["events-distant", [distant(events)]],
   ["pipelines-distant", [distant(pipelines)]],
   ["all-moved", [movers(), ...sociable]],

@@ -7,6 +7,7 @@ const summaries: Readonly<Record<string, string>> = {
   data: "Data nodes and their clients",
   definitions:
     "A script with old definitions, beside a service and an operator who configures its collections",
+  elections: "Elections that spread over a fleet, with crash loops and functions that misbehave",
   events: "Event logs, their readers and their consumer groups",
   "false-alarms": "Healthy clusters, in which any reported problem is a false alarm",
   "first-node": "Data nodes in memory whose only seed restarts",
