@@ -83,6 +83,21 @@ describe("an election with spread", () => {
       }),
   );
 
+  test("prefers a candidate that has thrown to one that has only just come", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const first = await withLeader(cluster);
+      const thrown = await candidate(cluster);
+      thrown.isBroken = true;
+      await cluster.sleep(30_000);
+      thrown.isBroken = false;
+      const crashing = await candidate(cluster);
+      await cluster.sleep(1_000);
+      cluster.kill(crashing.node);
+      await first.node.close();
+      await cluster.until(() => thrown.leads.size === names.length, 1_000);
+    }),
+  );
+
   test("never makes a leader without the option step down", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const plain = await withLeader(cluster, {});

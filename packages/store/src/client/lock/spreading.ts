@@ -3,7 +3,7 @@
 import type { Timer } from "@mosaik/primitives";
 import { backoffMs } from "@mosaik/primitives/internal";
 import { retryBackoff, spreading } from "../../config.ts";
-import { type Claim, declareReady, type Standing } from "../../engine/lock/operations.ts";
+import { type Claim, promoteClaim, type Standing } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { followClaim, type QueuedClaim } from "./acquire.ts";
@@ -22,29 +22,44 @@ export class Readiness {
     this.#client = client;
   }
 
-  get standing(): Standing {
-    return this.#leftMs <= 0 ? "ready" : "unready";
+  get standing(): Exclude<Standing, "in-order"> {
+    const now = this.#client.context.clock.monotonic();
+    if (now < this.#hasStoodAtMs) return "new";
+    return now < this.#unreadyUntilMs ? "recovering" : "ready";
   }
 
-  get #leftMs(): number {
-    const readyAtMs = Math.max(this.#standsSinceMs + spreading.readyAfterMs, this.#unreadyUntilMs);
-    return readyAtMs - this.#client.context.clock.monotonic();
+  get #hasStoodAtMs(): number {
+    return this.#standsSinceMs + spreading.readyAfterMs;
   }
 
-  /** Records that the candidate has joined the queue. Until the result is disposed, it declares itself ready when it is. */
+  /** Records that the candidate has joined the queue. Until the result is disposed, it tells the data nodes of each promotion. */
   stand(place: QueuedClaim, queuedAs: Standing | undefined): Disposable | undefined {
     const { clock, random } = this.#client.context;
     this.#standsSinceMs = Math.min(this.#standsSinceMs, clock.monotonic());
     if (queuedAs === "ready" || place.token !== null) return undefined;
     const { collection, name, lease } = place;
+    let known = queuedAs;
+    let failures = 0;
     let timer: Timer | undefined;
-    const declare = (failures: number): void => {
-      this.#client.run(call(collection, declareReady, { name, lease: lease.id })).catch(() => {
-        if (timer === undefined) return;
-        timer = clock.after(backoffMs(retryBackoff, failures, random), () => declare(failures + 1));
-      });
+    const review = async (): Promise<void> => {
+      const { standing } = this;
+      let waitMs: number;
+      try {
+        if (standing !== known && standing !== "new")
+          await this.#client.run(
+            call(collection, promoteClaim, { name, lease: lease.id, standing }),
+          );
+        known = standing;
+        waitMs =
+          (standing === "new" ? this.#hasStoodAtMs : this.#unreadyUntilMs) - clock.monotonic();
+      } catch {
+        // The campaign hears of a lasting failure, because it ends the lease too.
+        waitMs = backoffMs(retryBackoff, ++failures, random);
+      }
+      if (timer !== undefined && known !== "ready")
+        timer = clock.after(Math.max(1, Math.ceil(waitMs)), review);
     };
-    timer = clock.after(Math.max(0, Math.ceil(this.#leftMs)), () => declare(1));
+    timer = clock.after(0, review);
     return {
       [Symbol.dispose]: () => {
         timer?.cancel();

@@ -51,11 +51,12 @@ export const lockCollections: Readonly<Record<LockSort, CollectionRef>> = {
 /**
  * The classes of claims that wait, in the order in which they get the lock.
  *
- * - `ready` and `unready` are the candidates of an election with `spread`. Each class goes by rank.
- * - `in-order` are all other claims, which go by their arrival. A candidate in a crash loop is never ready, so it
- *   cannot keep them waiting.
+ * - `in-order` are the claims without `spread`, which go by their arrival. Each other class goes by rank.
+ * - A `ready` candidate has stood for a while, and makes a leader with a worse rank step down.
+ * - A `recovering` candidate has stood as long, but its function has thrown lately.
+ * - A `new` candidate goes last, or the dead claims of a process in a crash loop could keep all others waiting.
  */
-const standings = ["ready", "in-order", "unready"] as const;
+const standings = ["ready", "in-order", "recovering", "new"] as const;
 
 /** The class of a claim, which is one of {@link standings}. */
 export type Standing = (typeof standings)[number];
@@ -196,23 +197,30 @@ export const claimLock: WriteOperation<
   },
 });
 
-/** Moves an unready candidate among the ready ones. It does nothing if that claim has ended, or has got the lock. */
-export const declareReady: WriteOperation<{ readonly name: Key; readonly lease: string }, void> =
-  defineWrite({
-    name: "lock.ready",
-    needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
-    allowance: "locks",
-    input: layout.struct({ name: keyLayout, lease: leaseIdLayout }),
-    output: layout.nothing,
-    run: (table, { name, lease }, context, collection) => {
-      const leases = context.table(leasesCollection);
-      if (findOwnLease(leases, { id: lease, collection, key: name }, context) === undefined) return;
-      const claim = findClaim(table, name, lease);
-      if (claim?.standing !== "unready" || claim.token !== null) return;
-      putClaim(table, name, lease, { ...claim, standing: "ready" }, claim);
-      handOver(table, name, context);
-    },
-  });
+/** Moves a candidate to an earlier class. It does nothing if that claim has ended, or has got the lock. */
+export const promoteClaim: WriteOperation<
+  { readonly name: Key; readonly lease: string; readonly standing: "ready" | "recovering" },
+  void
+> = defineWrite({
+  name: "lock.promote",
+  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+  allowance: "locks",
+  input: layout.struct({
+    name: keyLayout,
+    lease: leaseIdLayout,
+    standing: layout.oneOf(["ready", "recovering"]),
+  }),
+  output: layout.nothing,
+  run: (table, { name, lease, standing }, context, collection) => {
+    const leases = context.table(leasesCollection);
+    if (findOwnLease(leases, { id: lease, collection, key: name }, context) === undefined) return;
+    const claim = findClaim(table, name, lease);
+    if (claim?.token !== null || claim.standing === "in-order" || claim.standing === "ready")
+      return;
+    putClaim(table, name, lease, { ...claim, standing }, claim);
+    handOver(table, name, context);
+  },
+});
 
 function findClaim(table: Table, name: Key, lease: string): Claim | undefined {
   const entry = table.get(claimKey(name, lease));
@@ -276,7 +284,7 @@ export const lockKind: Kind = {
     const claims = prefixRange(queuePrefix(textKey(name)));
     return take(context.table(lockCollections[sort]), claims, 1).length > 0;
   },
-  operations: [claimLock, declareReady],
+  operations: [claimLock, promoteClaim],
   needToLease: (name, collection) => needToHold(sortOf(collection), name),
   // A node that may hold a lock may follow the claims of that lock, in order to wait for its turn.
   needToRead: (range, collection) => {

@@ -57,13 +57,13 @@ export class Election {
       return;
     }
     const vacantAt = Math.max(calmAt, ...runs.map((run) => this.#keepsNameUntil(run)));
-    // The claim of a dead process stays until its lease ends. It may be ahead of candidates that are not ready.
+    // The claim of a dead process stays until its lease ends. It may be ahead of candidates that are just as new.
     const crashedAt = Math.max(
       0,
       ...this.candidates.map(({ exitedAt }) => exitedAt).filter(Number.isFinite),
     );
     for (const one of standing) {
-      const hasPriorityAt = one.conduct.spreads ? this.#surelyReadyAt(one) : 0;
+      const hasPriorityAt = one.conduct.spreads ? this.#surelyStandsAt(one) + readyAfterMs : 0;
       const since = Math.max(
         vacantAt,
         this.#surelyStandsAt(one),
