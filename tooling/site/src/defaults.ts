@@ -65,6 +65,16 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "quotaBytes",
     ],
     ["Lease of a lock or an election", time(store.leaseMsDefault), "leaseMs"],
+    [
+      "Time for an elected function to end, which is its lease within these bounds",
+      `${time(store.electedStop.shortestMs)} to ${time(store.electedStop.longestMs)}`,
+      "leaseMs",
+    ],
+    ["Time until a new candidate with `spread` is ready", time(store.spreading.readyAfterMs)],
+    [
+      "Time for which it is not ready after a throw, which doubles",
+      `${time(store.spreading.unreadyAfterThrow.firstMs)} to ${time(store.spreading.unreadyAfterThrow.longestMs)}`,
+    ],
     ["Wait for a lock", time(store.lockWaitMsDefault), "waitMs"],
     ["Delay after which a scheduled run is missed", time(store.scheduleLateMs)],
   ],
