@@ -30,6 +30,8 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  all nodes reconnect when the partition ends");
   expect(demo.stderr()).toContain("pass  the seed is found again at its address");
   expect(demo.stderr()).toContain("pass  it continues over the same subscriptions");
+  expect(demo.stderr()).toContain("pass  the new recorder takes a share of the keys");
+  expect(demo.stderr()).toContain("pass  the keys of the killed recorder get a new owner");
   expect(demo.stderr()).toContain("pass  the queue leaves the aggregators");
   expect(demo.stderr()).toContain("pass  without a restart, every sensor and every recorder");
   expect(demo.stderr()).toContain("pass  writes wait for only a part of the move");

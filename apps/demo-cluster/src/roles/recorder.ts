@@ -4,6 +4,7 @@ import { anyOf, flowOf, type Reading, Summaries, Telemetry } from "../contract.t
 import { Digests, writeDigest } from "../digests.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
+import { ownKeys } from "../owners.ts";
 import { Reports } from "../reports.ts";
 import { analyseSamples } from "../samples.ts";
 import { inBackground, whenOpen } from "../shared-data.ts";
@@ -18,7 +19,7 @@ const writingMs = 1_500;
 
 /**
  * Keeps the newest readings and copies of the aggregators' replicated state. Records the summaries into an event log,
- * archives its share of them, writes reports and digests, and analyses samples.
+ * archives its share of them, writes reports and digests, analyses samples, and owns a share of some keys.
  */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
@@ -49,6 +50,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   );
   whenOpen(node, Digests, (digests) => digests.work((span, run) => writeDigest(name, span, run)));
   analyseSamples(node);
+  ownKeys(node);
   return { close: () => {} };
 }
 

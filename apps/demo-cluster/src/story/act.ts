@@ -1,4 +1,5 @@
 import type { Cluster } from "../cluster.ts";
+import type { Role } from "../contract.ts";
 import type { RunningMember } from "../supervisor.ts";
 import type { Checks } from "./checks.ts";
 import { missingLinks, missingPeers } from "./expectations.ts";
@@ -25,6 +26,13 @@ export function memberOf({ cluster }: Stage, name: string): RunningMember {
   const member = cluster.supervisor.members.get(name);
   if (member?.state.kind !== "up") throw new Error(`${name} is not running`);
   return { ...member, state: member.state };
+}
+
+/** The running processes of a role. */
+export function membersOf(stage: Stage, role: Role): RunningMember[] {
+  return [...stage.cluster.supervisor.members.values()]
+    .filter((member) => member.role === role && member.state.kind === "up")
+    .map(({ name }) => memberOf(stage, name));
 }
 
 /** All nodes that are up, including the dashboard's. */

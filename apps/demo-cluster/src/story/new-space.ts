@@ -4,7 +4,7 @@ import type { Role } from "../contract.ts";
 import { ListAdded, ListRuns, Samples, StartSampling, StopSampling } from "../samples.ts";
 import { patiently, samplesSpace, spaceFounders } from "../shared-data.ts";
 import type { RunningMember } from "../supervisor.ts";
-import { type Act, memberOf, type Stage } from "./act.ts";
+import { type Act, membersOf, type Stage } from "./act.ts";
 import { countJobs, type JobsByProcess, notAdvanced, notRunOnce } from "./job-accounts.ts";
 import { poll } from "./polling.ts";
 
@@ -217,11 +217,4 @@ function outputsOf<Output>(
       return [name, result.value];
     }),
   );
-}
-
-/** The running processes of a role. */
-function membersOf(stage: Stage, role: Role): RunningMember[] {
-  return [...stage.cluster.supervisor.members.values()]
-    .filter((member) => member.role === role && member.state.kind === "up")
-    .map(({ name }) => memberOf(stage, name));
 }

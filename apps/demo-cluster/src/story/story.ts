@@ -9,6 +9,7 @@ import { lateReader } from "./late-reader.ts";
 import { compareLedger, leaderDies } from "./leader.ts";
 import { newMachine } from "./new-machine.ts";
 import { newSpace } from "./new-space.ts";
+import { ownerJoins, ownersMove } from "./owners.ts";
 import { workerDies } from "./reports.ts";
 import { slowReader } from "./slow-reader.ts";
 import { workflowSurvives } from "./workflow.ts";
@@ -46,9 +47,11 @@ const acts: readonly Act[] = [
   lateReader,
   workerDies,
   workflowSurvives,
+  ownerJoins,
   partitionAndHeal,
   seedDies,
   pauseAndResume,
+  ownersMove,
   newSpace,
   newMachine,
   leaderFreezes,
