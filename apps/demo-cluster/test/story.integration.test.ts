@@ -72,7 +72,7 @@ const rareMetrics = new Set([
   "mosaik_connections_refused_total",
   "mosaik_dials_failed_total",
   "mosaik_function_call_errors_total",
-  "mosaik_function_refused_total",
+  "mosaik_function_refusals_total",
   "mosaik_group_storage_errors_total",
   "mosaik_queue_failures_total",
   "mosaik_relayed_bytes_total",

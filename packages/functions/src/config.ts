@@ -12,8 +12,8 @@ export interface FunctionsOptions {
 export interface FunctionsTuning {
   /**
    * How long {@link ServedFunction.close} waits for running calls before it aborts their `signal`,
-   * in milliseconds. A closing node waits this long for streaming calls, which may never end, and
-   * until its own deadline for all other calls. Default: 5,000.
+   * in milliseconds. A closing node waits this long for streaming calls without a deadline, which
+   * may never end, and until its own deadline for all other calls. Default: 5,000.
    */
   readonly closeTimeoutMs?: number;
   /**
@@ -192,6 +192,21 @@ export const searchedCallsPerMs = 1_000;
  * the next log line.
  */
 export const loggedCalls = { perSecond: 1, burst: 10 } as const;
+
+/** How many handlers may die or fall silent with one idempotent call. Its input may be the cause, and must not take down a fleet. */
+export const casualtiesMax = 2;
+
+/**
+ * How long an idempotent call waits before it is repeated after a lost connection, in milliseconds. One fault often
+ * ends several connections, and must have reached all of them, or it would count as two casualties.
+ */
+export const repeatPauseMs = 250;
+
+/**
+ * How long a streaming call must have lasted to count as a success before its end, in milliseconds. A subscription
+ * may never end, but a broken handler may send a header before it throws.
+ */
+export const streamSuccessMs = 10_000;
 
 /**
  * How long a link waits for a silent peer if the call has no deadline, in milliseconds. If it were

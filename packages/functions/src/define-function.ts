@@ -184,8 +184,9 @@ export interface FunctionOptions<
   readonly version?: number;
   /**
    * Set this if running a call twice does no harm. A call is then repeated on another handler if
-   * its handler is lost or has been silent for 5 to 8 seconds, and the first answer wins. Default:
-   * false, so the caller gets `UNKNOWN_OUTCOME` instead.
+   * its handler is lost or has been silent for 5 to 8 seconds, and the first answer wins. Once two
+   * handlers have died or fallen silent with a call, it goes to no third, because its input may be the
+   * cause. Default: false, so the caller gets `UNKNOWN_OUTCOME` instead.
    */
   readonly idempotent?: boolean;
   /**

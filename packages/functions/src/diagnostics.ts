@@ -60,7 +60,9 @@ export const FunctionsSection = defineSection("functions", {
   value: v.object({ served: v.record(text, served), called: v.record(text, called) }),
 });
 
-const seconds = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+const seconds = [
+  0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 120,
+];
 
 /** Metrics of the functions service. */
 export const functionMetrics = {
@@ -85,6 +87,12 @@ export const functionMetrics = {
   }),
   refused: defineMetric("mosaik_function_refused_total", {
     kind: "counter",
+    help: "Calls that this node refused, by function. They did not run here.",
+    unit: "calls",
+    label: "function",
+  }),
+  refusals: defineMetric("mosaik_function_refusals_total", {
+    kind: "counter",
     help: "Calls that this node refused, by reason. They did not run here.",
     unit: "calls",
     label: "reason",
@@ -95,6 +103,12 @@ export const functionMetrics = {
     unit: "seconds",
     label: "function",
     buckets: seconds,
+  }),
+  pending: defineMetric("mosaik_function_calls_pending", {
+    kind: "gauge",
+    help: "Calls of this node that wait for a handler or for the end of their answer, also while no node serves the function.",
+    unit: "calls",
+    label: "function",
   }),
   errors: defineMetric("mosaik_function_call_errors_total", {
     kind: "counter",

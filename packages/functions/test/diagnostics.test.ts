@@ -51,6 +51,17 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     const { mosaik_function_failed_total: failed } = await inspection.read(MetricsSection);
     expect(failed?.numbers).toEqual({ half: 1, lines: 0 });
 
+    // An autoscaler sees the calls that wait for a handler, and those that a handler refuses.
+    const Unserved = defineFunction("unserved", { output: itemsOf<string>() });
+    for (let count = 0; count < 3; count++) caller.functions.call(Unserved).catch(() => {});
+    const { mosaik_function_calls_pending: pending } = await own.read(MetricsSection);
+    expect(pending?.numbers).toEqual({ half: 0, unserved: 3 });
+    const Guarded = defineFunction<number, number>("guarded");
+    server.functions.serve(Guarded, (number) => number, { allow: () => false });
+    await expect(caller.functions.call(Guarded, 1)).rejects.toThrow("not-allowed");
+    const { mosaik_function_refused_total: refused } = await inspection.read(MetricsSection);
+    expect(refused?.numbers).toEqual({ half: 0, lines: 0, guarded: 1 });
+
     const peers = () => {
       throw new Error("a broken rule");
     };

@@ -58,7 +58,7 @@ it("a handler that blocks its process beyond each deadline is reported until it 
     expect(problems()).toEqual([]);
   }));
 
-it("a generator that always throws is reported until it yields an item", () =>
+it("a generator that always throws is reported until a reader has left with its items", () =>
   inCluster(async (cluster) => {
     const { caller, server, repeat, problems } = await start(cluster, never);
     const News = defineFunction("news", { input: z.string(), output: itemsOf<string>() });
@@ -72,7 +72,7 @@ it("a generator that always throws is reported until it yields an item", () =>
     await repeat(readFirst);
     expect(problems()).toHaveLength(1);
     await readFirst("good");
-    expect(problems()).toEqual([]);
+    await cluster.until(() => problems().length === 0, 100);
   }));
 
 it("one key that always fails is not reported", () =>

@@ -32,12 +32,15 @@ export interface OutgoingCall {
   onFrame(frame: CallFrame): boolean;
   /** Called repeatedly while the handler does not answer pings: it is blocked, or its machine is gone. */
   onSilent?(): void;
-  /**
-   * Called if the link has ended before the call. `isSent` is true if the handler may have received
-   * the call.
-   */
-  onLost(isSent: boolean): void;
+  /** Called if the link has ended before the call. */
+  onLost(loss: CallLoss): void;
 }
+
+/**
+ * How a call has lost its link. Unless it is `unsent`, the handler may have received it. The link was `closed`
+ * if one of its ends has meant to end it, and `broken` if the handler has died or was cut off.
+ */
+export type CallLoss = "unsent" | "closed" | "broken";
 
 /** A call on the link, and the number of its frame. */
 interface StartedCall {
@@ -82,6 +85,8 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   /** The last time at which the link was known to have a call. */
   #usedAt: number;
   #lastCall = 0;
+  /** True once the handler has said that its node is closing. */
+  #isHandlerLeaving = false;
 
   /** @param requestedAt - The monotonic time at which this node began to open the link. */
   constructor(
@@ -193,6 +198,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     if (message.kind === "clock") return this.#readClock(message.now, message.askedAt);
     if (message.kind !== "leaving") return this.#link.close("protocol-violation");
     this.#state = "leaving";
+    this.#isHandlerLeaving = true;
     this.#owner.changed();
     this.#closeIfLeft();
   }
@@ -215,7 +221,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
       const isUnsent = !this.#writer.isWritten(frame);
       // Without a deadline, nothing else would end a call to a machine that has vanished.
       const isOverdue = call.deadline === Number.POSITIVE_INFINITY && silentMs >= silenceMaxMs;
-      if (isUnsent || isOverdue) call.onLost(!this.cancel(number));
+      if (isUnsent || isOverdue) call.onLost(this.cancel(number) ? "unsent" : "broken");
       else if (silentMs > 0) call.onSilent?.();
     }
     return this.#calls.size > 0;
@@ -227,7 +233,9 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     this.#state = "leaving";
     this.#owner.ended(this, reason);
     const isRefused = reason.name === "no-capacity";
-    for (const { call, frame } of calls) call.onLost(!isRefused && this.#writer.isWritten(frame));
+    const loss = reason.by === "transport" && !this.#isHandlerLeaving ? "broken" : "closed";
+    for (const { call, frame } of calls)
+      call.onLost(isRefused || !this.#writer.isWritten(frame) ? "unsent" : loss);
   }
 
   #readClock(theirs: number, askedAt: number | undefined): void {

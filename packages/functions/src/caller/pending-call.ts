@@ -1,7 +1,14 @@
 import type { Discovery, PeerEntry } from "@mosaik/discovery";
-import { isMosaikError, MosaikError, type PeerId, type Span } from "@mosaik/primitives";
+import {
+  type Clock,
+  isMosaikError,
+  MosaikError,
+  type PeerId,
+  type Span,
+  type Timer,
+} from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
-import { valueBytesMax } from "../config.ts";
+import { casualtiesMax, repeatPauseMs, valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,
   decodeCallValue,
@@ -13,6 +20,7 @@ import { DeclaredError } from "../errors.ts";
 import type { CallFailure, CallFrame, CallRefusal } from "../frames.ts";
 import { ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { endClientSpan, peerAttribute } from "../spans.ts";
+import { whenStreamHasLasted } from "../stream-success.ts";
 import type {
   HandlerFilter,
   HandlerRefusal,
@@ -20,13 +28,16 @@ import type {
   KnownHandlers,
   LastingRefusal,
 } from "./known-handlers.ts";
-import type { CallContent, OpenLink, OutgoingCall } from "./open-link.ts";
+import type { CallContent, CallLoss, OpenLink, OutgoingCall } from "./open-link.ts";
 
 /** The parts of a calling node that its calls use. */
 export interface CallerContext {
   /** Says why this node has not joined its network. */
   readonly discovery: Pick<Discovery, "joined" | "refusal" | "whyAlone">;
+  readonly clock: Clock;
   nameOf(peer: PeerId): string;
+  /** False while a connected peer does not answer pings, although it has not been given up yet. */
+  isResponsive(peer: PeerId): boolean;
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
@@ -51,6 +62,8 @@ interface CallAttempt {
   readonly handler: KnownHandler;
   readonly link: OpenLink;
   readonly number: number;
+  /** A monotonic time in milliseconds. */
+  readonly startedAt: number;
 }
 
 /**
@@ -63,6 +76,7 @@ interface CallAttempt {
  * 3. Once a handler may have received it, another handler gets it only if the first handler refused
  *    it, or if the function is idempotent.
  * 4. It is not sent after its deadline.
+ * 5. It is not sent again once two handlers have died or fallen silent with it.
  */
 export class PendingCall implements OutgoingCall {
   readonly request: CallRequest;
@@ -86,6 +100,12 @@ export class PendingCall implements OutgoingCall {
   #wasMisjudged = false;
   /** The last handler whose link was lost while it had the call. The call may have run there. */
   #lost: PeerId | undefined;
+  /** How many handlers have died or fallen silent while they had the call. */
+  #casualties = 0;
+  /** Runs while the call waits before it is repeated. */
+  #pause: Timer | undefined;
+  /** Set by the first item of a streamed output. It counts the call as a success if that lasts. */
+  #lasting: Timer | undefined;
   /**
    * The size of the encoded input. It is stored here because a large input has been freed by the
    * end of the call.
@@ -124,10 +144,14 @@ export class PendingCall implements OutgoingCall {
 
   /** Sends the call to a handler, if there is one. */
   attempt(): void {
-    if (this.#isSettled || this.#current !== undefined) return;
+    if (this.#isSettled || this.#current !== undefined || this.#pause !== undefined) return;
     // After this process was blocked, other events can come before the timer of the deadline.
     const now = this.#context.monotonic();
     if (now >= this.deadline) return this.expire();
+    if (this.#casualties >= casualtiesMax) {
+      if (!this.#silent?.size) this.#fail(this.#lostError());
+      return;
+    }
     let choice: ReturnType<KnownHandlers["choose"]>;
     try {
       choice = this.handlers.choose(this.request, this.#refused);
@@ -141,11 +165,21 @@ export class PendingCall implements OutgoingCall {
     if (choice === "refused") {
       return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
     }
+    // This handler may have failed together with the last one, and would use up the call's last chance.
+    if (this.#casualties > 0 && !this.#context.isResponsive(choice.peer))
+      return this.#attemptLater();
     const link = choice.link.current;
     choice.start(now, this.request.key);
     this.#span?.set(peerAttribute, choice.peer);
     const number = link.start(this, this.request, this.#span?.context, now);
-    this.#current = { handler: choice, link, number };
+    this.#current = { handler: choice, link, number, startedAt: now };
+  }
+
+  #attemptLater(): void {
+    this.#pause ??= this.#context.clock.after(repeatPauseMs, () => {
+      this.#pause = undefined;
+      this.attempt();
+    });
   }
 
   /** Ends the call if `peers` no longer allows the handler that has it. */
@@ -211,7 +245,9 @@ export class PendingCall implements OutgoingCall {
         this.#beginOutput(current);
         return true;
       case "item":
-        this.#countSuccess(handler);
+        this.#lasting ??= whenStreamHasLasted(this.#context.clock, current.startedAt, () =>
+          this.#countSuccess(handler),
+        );
         return this.#output?.push(frame.value) ?? false;
       case "end":
         if (this.#output === undefined) this.#failAsDifferent(handler);
@@ -234,8 +270,7 @@ export class PendingCall implements OutgoingCall {
   }
 
   #onFailed(handler: KnownHandler, reason: CallFailure): void {
-    // A handler that closes in the middle of a call is treated like a handler that was killed.
-    if (reason === "closed" && this.#canRepeat) return this.onLost(true);
+    if (reason === "closed" && this.#canRepeat) return this.onLost("closed");
     this.#countFailure(handler);
     this.#fail(this.#failed(handler.peer, reason));
   }
@@ -266,6 +301,7 @@ export class PendingCall implements OutgoingCall {
     if (attempt === undefined || !this.#canRepeat) return;
     this.#current = undefined;
     this.#lost = attempt.handler.peer;
+    this.#casualties++;
     this.#countFailure(attempt.handler);
     this.#silent ??= new Set();
     this.#silent.add(attempt);
@@ -280,6 +316,7 @@ export class PendingCall implements OutgoingCall {
   /** Returns to an attempt whose handler was silent and has now answered. */
   #resume(attempt: CallAttempt, frame: CallFrame): boolean {
     if (frame.kind === "refused") {
+      this.#casualties--; // it has not run the call, so something else has silenced it
       this.#forgetSilent(attempt);
       return true;
     }
@@ -301,15 +338,18 @@ export class PendingCall implements OutgoingCall {
     attempt.link.cancel(attempt.number);
   }
 
-  onLost(isSent: boolean): void {
+  onLost(loss: CallLoss): void {
     const handler = this.#current?.handler;
     if (handler === undefined) return;
     this.#current = undefined;
-    if (isSent) {
-      this.#countFailure(handler);
-      this.#lost = handler.peer;
-    } else handler.release();
-    if (isSent && !this.#canRepeat) this.#fail(this.#lostError());
+    if (loss === "unsent") {
+      handler.release();
+      return this.attempt();
+    }
+    this.#countFailure(handler);
+    this.#lost = handler.peer;
+    if (!this.#canRepeat) return this.#fail(this.#lostError());
+    if (loss === "broken" && ++this.#casualties < casualtiesMax) this.#attemptLater();
     else this.attempt();
   }
 
@@ -396,6 +436,9 @@ export class PendingCall implements OutgoingCall {
       const isSent = !current.link.cancel(current.number);
       // Once a call streams, its handler has responded, and a time limit is an ordinary way to end it.
       if (isSent && !this.#isStreaming && isTimeout(reason)) this.#countFailure(current.handler);
+      // A reader that leaves after some items has got what it wanted.
+      else if (this.#lasting !== undefined && !this.#hasSucceeded)
+        this.#countSuccess(current.handler);
       else current.handler.release();
     }
     this.#settle("aborted");
@@ -424,6 +467,8 @@ export class PendingCall implements OutgoingCall {
     if (this.#isSettled) return;
     this.#isSettled = true;
     this.#aborting?.[Symbol.dispose]();
+    this.#pause?.cancel();
+    this.#lasting?.cancel();
     void this.#input?.stop();
     if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
     const { definition, value, only } = this.request;
@@ -459,7 +504,11 @@ export class PendingCall implements OutgoingCall {
 
   #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
     const { name } = this.request.definition;
-    const message = `${why}; the call of "${name}" may or may not have run`;
+    const suspicion =
+      this.#casualties < casualtiesMax
+        ? ""
+        : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them";
+    const message = `${why}; the call of "${name}" may or may not have run${suspicion}`;
     const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });
   }

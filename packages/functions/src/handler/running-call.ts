@@ -72,6 +72,8 @@ export class RunningCall implements CallContext {
   output: ItemSender | undefined;
   /** Called when the call is aborted, if its output is streamed. */
   onAbort: (() => void) | undefined;
+  /** Set by the first item of its output. It counts the call as a success if that lasts. */
+  lasting: Timer | undefined;
   /** Its input, if its function has `shardBy`. The key is worked out only if the call fails. */
   shardedInput: unknown;
   /** Learns of its timeout while it runs. A handler that hangs never ends its call, so the abort has to tell. */
@@ -171,6 +173,8 @@ export class RunningCall implements CallContext {
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
     if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
+    // A reader that leaves after some items has got what it wanted.
+    else if (this.lasting !== undefined) this.health?.succeed();
     const error = this.#endReason;
     this.#abort ??= new AbortController();
     interrupt(this.#abort, error);
@@ -181,6 +185,7 @@ export class RunningCall implements CallContext {
   /** Records that the handler has returned. */
   end(): void {
     this.health = undefined;
+    this.lasting?.cancel();
     this.#timer?.cancel();
   }
 }

@@ -46,6 +46,7 @@ import { isDeclaredError } from "../errors.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
+import { whenStreamHasLasted } from "../stream-success.ts";
 import { HandlerHealth } from "./handler-health.ts";
 import { LoadShedder } from "./load-shedder.ts";
 import { Occupancy } from "./occupancy.ts";
@@ -230,12 +231,23 @@ export class FunctionServer implements ServedFunction {
    * calls.
    */
   async drain(withinMs: number): Promise<void> {
-    const { closeTimeoutMs, withdrawn } = this.#environment;
+    const { closeTimeoutMs, withdrawn, context } = this.#environment;
     this.#isDraining = true;
     withdrawn.add(this.definition.id);
     this.#offer[Symbol.dispose]();
-    // A streaming call may be a subscription that never ends, and would make every shutdown take its whole time.
-    await this.#finish(this.#isStreaming ? Math.min(withinMs, closeTimeoutMs) : withinMs);
+    const endsAtMs = context.clock.monotonic() + withinMs;
+    const leftMs = (): number => Math.max(0, endsAtMs - context.clock.monotonic());
+    // A streaming call without a deadline may be a subscription that never ends, and would make every shutdown
+    // take its whole time.
+    if (this.#isStreaming && closeTimeoutMs < withinMs) {
+      await this.#idleWithin(closeTimeoutMs);
+      const calls = [...this.#running.keys()];
+      const endless = calls.filter(({ timeoutMs }) => timeoutMs === Number.POSITIVE_INFINITY);
+      for (const call of endless) call.abort("its handler closes");
+      // A handler that ignores its signal before it has returned its items must not be waited for either.
+      if (endless.length === calls.length) return;
+    }
+    await this.#finish(leftMs());
   }
 
   /**
@@ -335,10 +347,15 @@ export class FunctionServer implements ServedFunction {
 
   /** Waits for the running calls, and aborts them if they take too long. */
   async #finish(withinMs: number): Promise<void> {
-    if (this.#running.size === 0) return;
-    this.#idle ??= Promise.withResolvers();
-    if (await waitAtMost(this.#environment.context.clock, withinMs, this.#idle.promise)) return;
+    if (this.#running.size === 0 || (await this.#idleWithin(withinMs))) return;
     for (const call of this.#running.keys()) call.abort("its handler closes");
+  }
+
+  /** Resolves with true as soon as no call runs, or with false after `withinMs`. */
+  async #idleWithin(withinMs: number): Promise<boolean> {
+    if (this.#running.size === 0) return true;
+    this.#idle ??= Promise.withResolvers();
+    return waitAtMost(this.#environment.context.clock, withinMs, this.#idle.promise);
   }
 
   /** Lets a call wait until `allow` has decided about its caller, if there is room for it. */
@@ -386,7 +403,8 @@ export class FunctionServer implements ServedFunction {
   #refuse(reason: CallRefusal): CallRefusal {
     if (reason === "no-capacity") this.#health.refuse();
     this.#figures.refused++;
-    this.#environment.context.meter.counter(functionMetrics.refused, reason).add();
+    this.#metrics.refused.add();
+    this.#environment.context.meter.counter(functionMetrics.refusals, reason).add();
     return reason;
   }
 
@@ -442,6 +460,7 @@ export class FunctionServer implements ServedFunction {
       }
       const source = itemsIn(definition, definition.output, output, code);
       send({ kind: "begin" });
+      const { clock } = this.#environment.context;
       let isItemAtFault = false;
       const sendItem = (item: unknown): number => {
         let value: Uint8Array;
@@ -452,7 +471,7 @@ export class FunctionServer implements ServedFunction {
           throw error;
         }
         send({ kind: "item", value });
-        this.#health.succeed(); // a subscription may never end
+        call.lasting ??= whenStreamHasLasted(clock, call.startedAt, () => this.#health.succeed());
         const bytes = value.byteLength;
         freeValue(definition, value);
         return bytes;
@@ -568,6 +587,7 @@ function metersOf(meter: Meter, name: string) {
   return {
     seconds: meter.histogram(functionMetrics.served, name),
     failed: meter.counter(functionMetrics.failed, name),
+    refused: meter.counter(functionMetrics.refused, name),
     running: meter.gauge(functionMetrics.running, name),
   };
 }

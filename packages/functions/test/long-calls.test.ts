@@ -1,0 +1,148 @@
+import { sleep } from "@mosaik/primitives/internal";
+import { describe, expect, it } from "vitest";
+import { z } from "zod";
+import { defineFunction, itemsOf } from "../src/index.ts";
+import { type Cluster, inCluster, type Node } from "./cluster.ts";
+
+const Embed = defineFunction("embed", { input: z.string(), output: z.string(), idempotent: true });
+const Chat = defineFunction("chat", { input: z.number(), output: itemsOf(z.string()) });
+
+/** Starts a caller and four handlers, and records which of them begin the input "book". */
+async function fleetOf(cluster: Cluster, onBook: (node: Node) => unknown) {
+  const caller = await cluster.node();
+  const [nodes, begun]: [Node[], Node[]] = [[], []];
+  for (let count = 0; count < 4; count++) {
+    const node = await cluster.node();
+    nodes.push(node);
+    node.functions.serve(Embed, async (text) => {
+      if (text === "book") {
+        begun.push(node);
+        await onBook(node);
+      }
+      return text;
+    });
+  }
+  await cluster.sleep(1_000);
+  await caller.functions.callAll(Embed, "word");
+  const call = () => caller.functions.call(Embed, "book", { timeoutMs: 60_000 });
+  return { nodes, begun, call };
+}
+
+const never = () => new Promise<never>(() => {});
+
+describe("an idempotent call", () => {
+  it("that crashes its handlers goes to no third, and its error suspects its input", () =>
+    inCluster(async (cluster) => {
+      const { begun, call } = await fleetOf(cluster, (node) => cluster.kill(node));
+      await expect(cluster.within(1_000, call())).rejects.toMatchObject({
+        code: "UNKNOWN_OUTCOME",
+        message: expect.stringContaining("its input may crash or block them"),
+      });
+      expect(begun).toHaveLength(2);
+    }));
+
+  it("that blocks its handlers goes to no third, and takes the answer of either", () =>
+    inCluster(async (cluster) => {
+      const { begun, call } = await fleetOf(cluster, async (node) => {
+        cluster.pause(node);
+        await cluster.sleep(25_000);
+        cluster.resume(node);
+      });
+      expect(await call()).toBe("book");
+      expect(begun).toHaveLength(2);
+      await cluster.sleep(10_000);
+    }));
+
+  it("passes any number of handlers that close gracefully", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const { begun, call } = await fleetOf(cluster, (node) =>
+        begun.length < 4 ? node.close({ timeoutMs: 200 }) : undefined,
+      );
+      expect(await call()).toBe("book");
+      expect(begun).toHaveLength(4);
+    }),
+  );
+
+  it.each(["kill", "pause"] as const)("outlives three handlers that fail at once: %s", (fault) =>
+    inCluster(async (cluster) => {
+      let victims: Node[] = [];
+      const { nodes, begun, call } = await fleetOf(cluster, (first) => {
+        if (begun.length > 1) return undefined;
+        victims = [first, ...nodes.filter((node) => node !== first).slice(1)];
+        // The caller hears of them one after another.
+        for (const [at, node] of victims.entries())
+          void cluster.sleep(100 * at).then(() => cluster[fault](node));
+        return never();
+      });
+      expect(await call()).toBe("book");
+      for (const node of victims) cluster.kill(node);
+    }),
+  );
+});
+
+describe("a closing node", () => {
+  it.each([
+    ["waits for a streaming call with a deadline", 60_000, 15],
+    ["gives a streaming call without one five seconds", Number.POSITIVE_INFINITY, 5],
+  ])("%s", (_, timeoutMs, expected) =>
+    inCluster(async (cluster) => {
+      const [caller, server] = [await cluster.node(), await cluster.node()];
+      server.functions.serve(Chat, async function* (count, { signal }) {
+        for (let token = 0; token < count; token++) {
+          await sleep(server.clock, 990, signal);
+          yield "word";
+        }
+      });
+      const tokens = await caller.functions.call(Chat, 15, { timeoutMs });
+      const closing = server.close();
+      let received = 0;
+      const reading = async () => {
+        for await (const _ of tokens) received++;
+      };
+      await Promise.allSettled([reading()]);
+      expect(received).toBe(expected);
+      await cluster.within(1_000, closing);
+    }),
+  );
+});
+
+describe("a handler that throws after its first item", () => {
+  /** Makes a call every two seconds to a healthy handler and to one that throws after `afterMs`. */
+  async function run(cluster: Cluster, afterMs: number, healthyHandlers: number) {
+    const caller = await cluster.node();
+    const server = await cluster.node();
+    server.functions.serve(Chat, async function* () {
+      yield "header";
+      await cluster.sleep(afterMs);
+      throw new Error("the device is lost");
+    });
+    for (let count = 0; count < healthyHandlers; count++) {
+      (await cluster.node()).functions.serve(Chat, async function* () {
+        yield "header";
+        await cluster.sleep(8_000);
+      });
+    }
+    let failed = 0;
+    for (let call = 0; call < 40; call++) {
+      caller.functions
+        .call(Chat, 1)
+        .then((items) => Array.fromAsync(items))
+        .catch(() => failed++);
+      await cluster.sleep(2_000);
+    }
+    return { failed, problems: server.status.value.problems.map(({ name }) => name) };
+  }
+
+  it("is avoided and reported", () =>
+    inCluster(async (cluster) => {
+      const { failed, problems } = await run(cluster, 10, 1);
+      expect(failed).toBeLessThan(15);
+      expect(problems).toEqual(["handler.failing"]);
+    }));
+
+  it("stays healthy if its calls have lasted for ten seconds", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      expect((await run(cluster, 12_000, 0)).problems).toEqual([]);
+    }),
+  );
+});
