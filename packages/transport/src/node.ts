@@ -70,6 +70,7 @@ import type {
   ServiceFactories,
   ServicesOf,
 } from "./service.ts";
+import { standstillWarning } from "./standstill-warning.ts";
 import type { TelemetryFactory } from "./telemetry.ts";
 import type { TransportFactory } from "./transport.ts";
 import { version } from "./version.ts";
@@ -607,7 +608,13 @@ async function startNode<const M extends ServiceFactories>(
   const host = systemHost(clock);
   if (clock === systemClock) {
     const delay = meter.histogram(transportMetrics.eventLoopDelay);
-    cleanup.add(host.watchEventLoop((ms) => delay.observe(ms / 1_000)).close);
+    const warnOfStandstill = standstillWarning(clock, own, connectionTuning.maxSilenceMs);
+    // The host of a browser measures nothing, because a hidden tab stands still by design.
+    const watch = host.watchEventLoop((ms) => {
+      delay.observe(ms / 1_000);
+      warnOfStandstill(ms);
+    });
+    cleanup.add(watch.close);
   }
   const running: Record<string, Service> = {};
   const contextOf = (name: string): ServiceContext => ({
