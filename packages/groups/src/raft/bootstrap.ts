@@ -239,6 +239,8 @@ export class GroupBootstrap implements Bootstrapping {
     const generation = core.durability.hardGeneration;
     const answers = new Map([[core.id, accepted]]);
     this.#round = { ballot, genesis, asked, answers, generation, sinceMs: core.now };
+    // The second phase gets its own time, or distant founders would cancel each of their own proposals.
+    if (genesis) this.#deadlineMs = core.now + roundTimeoutMs(core);
     this.#ask(core);
     this.#proceed(core);
   }
