@@ -146,3 +146,38 @@ describe("a handler that throws after its first item", () => {
     }),
   );
 });
+
+describe("subscriptions that have lasted for ten seconds", () => {
+  it.each([
+    ["together", 0],
+    ["one after another", 8_000],
+  ])("leave their handler preferred and unreported if their sources reset %s", (_, gapMs) =>
+    inCluster(async (cluster) => {
+      const [caller, near, far] = [
+        await cluster.node(),
+        await cluster.node(),
+        await cluster.node(),
+      ];
+      for (const node of [near, far]) {
+        node.functions.serve(Chat, async function* (lifeMs) {
+          yield node.peer;
+          if (lifeMs === 0) return;
+          await cluster.sleep(lifeMs);
+          throw new Error("the source has reset");
+        });
+      }
+      const read = async (lifeMs: number) =>
+        Array.fromAsync(
+          await caller.functions.call(Chat, lifeMs, {
+            prefer: ({ peer }) => (peer === near.peer ? 0 : 1),
+            timeoutMs: Number.POSITIVE_INFINITY,
+          }),
+        );
+      await read(0);
+      await cluster.sleep(2_000); // both links are open by now
+      await Promise.allSettled([0, 1, 2, 3, 4].map((at) => read(11_000 + at * gapMs)));
+      expect(near.status.value.problems).toEqual([]);
+      expect(await read(0)).toEqual([near.peer]);
+    }),
+  );
+});

@@ -411,6 +411,8 @@ export class PendingCall implements OutgoingCall {
   }
 
   #countFailure(handler: KnownHandler): void {
+    // Subscriptions that have lasted often end together, and would look like a run of failures.
+    if (this.#hasSucceeded) return;
     if (this.handlers.fail(handler, this.request)) this.#context.circuitOpened(this, handler.peer);
   }
 

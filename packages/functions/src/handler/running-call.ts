@@ -76,7 +76,10 @@ export class RunningCall implements CallContext {
   lasting: Timer | undefined;
   /** Its input, if its function has `shardBy`. The key is worked out only if the call fails. */
   shardedInput: unknown;
-  /** Learns of its timeout while it runs. A handler that hangs never ends its call, so the abort has to tell. */
+  /**
+   * Learns of its failure or timeout, until it has ended or counts as a success. A handler that hangs never ends its
+   * call, so the abort has to tell.
+   */
   health: HandlerHealth | undefined;
   readonly link: CallOrigin;
   readonly #clock: Clock;
@@ -174,12 +177,18 @@ export class RunningCall implements CallContext {
     this.#timer?.cancel();
     if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
     // A reader that leaves after some items has got what it wanted.
-    else if (this.lasting !== undefined) this.health?.succeed();
+    else if (this.lasting !== undefined) this.countSuccess();
     const error = this.#endReason;
     this.#abort ??= new AbortController();
     interrupt(this.#abort, error);
     this.input?.end({ error });
     this.onAbort?.();
+  }
+
+  /** Counts a streaming call as a success before its end. It is then no failure, however it ends. */
+  countSuccess(): void {
+    this.health?.succeed();
+    this.health = undefined;
   }
 
   /** Records that the handler has returned. */

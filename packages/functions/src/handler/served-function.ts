@@ -471,7 +471,7 @@ export class FunctionServer implements ServedFunction {
           throw error;
         }
         send({ kind: "item", value });
-        call.lasting ??= whenStreamHasLasted(clock, call.startedAt, () => this.#health.succeed());
+        call.lasting ??= whenStreamHasLasted(clock, call.startedAt, () => call.countSuccess());
         const bytes = value.byteLength;
         freeValue(definition, value);
         return bytes;
@@ -532,7 +532,7 @@ export class FunctionServer implements ServedFunction {
     this.#figures.failed++;
     this.#metrics.failed.add();
     call.failure = error;
-    if (!call.isAborted) this.#health.fail(call.shardedInput, error);
+    if (!call.isAborted) call.health?.fail(call.shardedInput, error);
     const traceId = call.span?.traceId;
     const facts = { caller: call.caller.peer, error, ...(traceId !== undefined && { traceId }) };
     if (reason === "threw") {
