@@ -88,7 +88,12 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
   {
     name: "retries-begin-large",
     bug: "the first retry of a failed batch has several items",
-    patches: [{ from: "this.#size = 1;", to: "this.#size = Math.max(1, Math.floor(size / 2));" }],
+    patches: [
+      {
+        from: "recordFailure(size: number): void {\n    this.#size = 1;",
+        to: "recordFailure(size: number): void { this.#size = Math.max(1, Math.floor(size / 2));",
+      },
+    ],
     violation: /although a batch of 1 is next/,
     needs: refusesBatches,
     seed: 5,
