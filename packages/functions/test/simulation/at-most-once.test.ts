@@ -150,7 +150,7 @@ describe("no call runs twice unless it is idempotent, and each is settled by its
   }
 });
 
-describe("patient idempotent calls are all answered, whatever happens to their only handler", () => {
+describe("a patient idempotent call is answered unless its only handler dies or falls silent twice", () => {
   for (const seed of [1, 2, 3, 4].slice(0, inject("seedsMax"))) {
     it(`and however many impatient calls time out (seed ${seed})`, () =>
       inCluster(
@@ -169,13 +169,22 @@ describe("patient idempotent calls are all answered, whatever happens to their o
             caller.functions.call(Look, call, { timeoutMs }).catch(String);
           let handler = await startHandler();
           const answers: Promise<number | string>[] = [];
+          /** How often a handler has died or fallen silent so far. */
+          let casualties = 0;
+          const lookPatiently = async (call: number): Promise<number | string> => {
+            const before = casualties;
+            const answer = await look(call, 60_000);
+            const isExcused = casualties - before >= 2 && /its input may crash/.test(`${answer}`);
+            return isExcused ? call : answer;
+          };
           for (const fault of ["kill", "timeouts", "close", "block", "partition", "kill"]) {
             await look(0, 60_000);
-            for (let count = 0; count < 20; count++) answers.push(look(answers.length, 60_000));
+            for (let count = 0; count < 20; count++) answers.push(lookPatiently(answers.length));
             await cluster.sleep(100 + random.next() * 300);
+            if (fault !== "timeouts" && fault !== "close") casualties++;
             if (fault === "timeouts") {
               await Promise.all(Array.from({ length: 10 }, () => look(0, 30)));
-              answers.push(look(answers.length, 60_000));
+              answers.push(lookPatiently(answers.length));
             } else if (fault === "block") {
               await cluster.block(handler, 9_000);
             } else if (fault === "partition") {
