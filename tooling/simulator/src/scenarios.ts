@@ -2,6 +2,7 @@ import { outbox } from "../../../packages/adapters/test/postgres/simulation/work
 import { webStores } from "../../../packages/adapters/test/simulation/stores-workload.ts";
 import { webClients } from "../../../packages/adapters/test/simulation/workload.ts";
 import { verdict } from "../../../packages/cli/test/simulation/workload.ts";
+import { calls } from "../../../packages/functions/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
@@ -115,6 +116,8 @@ const solitary: readonly Workload[] = [
   consumerGroups,
   // Its host refuses peers, and its seeds last for ten minutes.
   rules,
+  // It aims its own faults, and each must be the only explanation of a failed call.
+  calls,
 ];
 
 /** What `pnpm sim` can run, by name. */

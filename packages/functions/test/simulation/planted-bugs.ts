@@ -1,0 +1,113 @@
+import type { PlantedBug } from "@mosaik/simulator";
+import type { Plan } from "./plan.ts";
+
+/** Bugs that the model must find. */
+export const plantedBugs: readonly PlantedBug<Plan>[] = [
+  {
+    name: "third-casualty",
+    bug: "a call goes to a third handler after two have died or fallen silent with it",
+    patches: [{ from: "export const casualtiesMax = 2;", to: "export const casualtiesMax = 3;" }],
+    violation: /harmed three handlers/,
+    seed: 1,
+  },
+  {
+    name: "silent-handlers-given-up",
+    bug: "a call fails at its second casualty, although a blocked handler may still answer",
+    patches: [
+      {
+        from: "if (!this.#silent?.size) this.#fail(this.#lostError());",
+        to: "this.#fail(this.#lostError());",
+      },
+    ],
+    violation: /not waited for a blocked handler/,
+    seed: 1,
+  },
+  {
+    name: "repeat-without-pause",
+    bug: "a call is repeated as soon as its connection is lost, so one fault counts twice",
+    patches: [{ from: "export const repeatPauseMs = 250;", to: "export const repeatPauseMs = 1;" }],
+    violation: /one fault \((crashes|reset)\)/,
+    seed: 1,
+  },
+  {
+    name: "repeat-on-unresponsive-handler",
+    bug: "a call is repeated on a handler that has fallen silent together with the first",
+    patches: [{ from: "!this.#context.isResponsive(choice.peer)", to: "false" }],
+    violation: /one fault \(silent-machines\)/,
+    seed: 1,
+  },
+  {
+    name: "close-is-casualty",
+    bug: "a handler that closes gracefully counts as a casualty of its calls",
+    patches: [{ from: 'return this.onLost("closed");', to: 'return this.onLost("broken");' }],
+    violation: /graceful closes and one crash/,
+    seed: 1,
+  },
+  {
+    name: "refusal-is-casualty",
+    bug: "a handler that refuses a call counts as its casualty",
+    patches: [
+      {
+        from: "this.#refused ??= new Map();",
+        to: "this.#refused ??= new Map(); this.#casualties++;",
+      },
+    ],
+    violation: /refusals and one crash/,
+    seed: 1,
+  },
+  {
+    name: "deploy-cuts-answers",
+    bug: "a closing node takes every streaming call for a subscription",
+    patches: [
+      {
+        from: "calls.filter(({ timeoutMs }) => timeoutMs === Number.POSITIVE_INFINITY)",
+        to: "calls",
+      },
+    ],
+    violation: /a deploy has cut/,
+    seed: 1,
+  },
+  {
+    name: "shutdown-awaits-subscriptions",
+    bug: "a closing node waits for streaming calls that have no deadline",
+    patches: [{ from: "this.#isStreaming && closeTimeoutMs < withinMs", to: "false" }],
+    violation: /a shutdown has outlasted/,
+    seed: 1,
+  },
+  {
+    name: "header-closes-circuit",
+    bug: "a caller takes the first item of a stream for a success",
+    patches: [
+      {
+        from: "return this.#output?.push(frame.value) ?? false;",
+        to: "this.#countSuccess(handler); return this.#output?.push(frame.value) ?? false;",
+      },
+    ],
+    violation: /a broken handler is not avoided/,
+    seed: 1,
+  },
+  {
+    name: "header-hides-failures",
+    bug: "a handler takes each item of a stream for a success",
+    patches: [
+      {
+        from: 'send({ kind: "item", value });',
+        to: 'send({ kind: "item", value }); this.#health.succeed();',
+      },
+    ],
+    violation: /a broken handler is not reported/,
+    seed: 1,
+  },
+  {
+    name: "subscription-never-succeeds",
+    bug: "a stream is a success only when it has ended well",
+    patches: [
+      {
+        from: "export const streamSuccessMs = 10_000;",
+        to: "export const streamSuccessMs = 3_600_000;",
+      },
+    ],
+    violation: /the handler of healthy subscriptions/,
+    seed: 1,
+  },
+];

@@ -1,0 +1,15 @@
+import { simulate } from "@mosaik/simulator";
+import { expect, test } from "vitest";
+import { calls } from "./workload.ts";
+
+// Each seed has every episode. More seeds: pnpm sim calls --seeds 200
+test.each([1, 2])(
+  "long and fatal calls are safe through crashes, resets and deploys (seed %i)",
+  { tags: "slow" },
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([calls], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const what of ["answers", "longAnswers", "lateFailures", "sourceResets"])
+      expect(counts[what], what).toBeGreaterThan(0);
+  },
+);
