@@ -28,6 +28,12 @@ async function fleetOf(cluster: Cluster, onBook: (node: Node) => unknown) {
   return { nodes, begun, call };
 }
 
+async function readAll(items: AsyncIterable<string>): Promise<string[]> {
+  const all: string[] = [];
+  for await (const item of items) all.push(item);
+  return all;
+}
+
 const never = () => new Promise<never>(() => {});
 
 describe("an idempotent call", () => {
@@ -126,7 +132,7 @@ describe("a handler that throws after its first item", () => {
     for (let call = 0; call < 40; call++) {
       caller.functions
         .call(Chat, 1)
-        .then((items) => Array.fromAsync(items))
+        .then(readAll)
         .catch(() => failed++);
       await cluster.sleep(2_000);
     }
@@ -167,7 +173,7 @@ describe("subscriptions that have lasted for ten seconds", () => {
         });
       }
       const read = async (lifeMs: number) =>
-        Array.fromAsync(
+        readAll(
           await caller.functions.call(Chat, lifeMs, {
             prefer: ({ peer }) => (peer === near.peer ? 0 : 1),
             timeoutMs: Number.POSITIVE_INFINITY,

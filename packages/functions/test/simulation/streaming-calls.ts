@@ -157,7 +157,9 @@ export class StreamingCalls {
 }
 
 async function countItems(items: AsyncIterable<number>): Promise<number> {
-  return (await Array.fromAsync(items)).length;
+  let count = 0;
+  for await (const _ of items) count++;
+  return count;
 }
 
 function isReported({ node }: Process): boolean {
