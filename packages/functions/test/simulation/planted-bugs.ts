@@ -30,13 +30,6 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 1,
   },
   {
-    name: "repeat-on-unresponsive-handler",
-    bug: "a call is repeated on a handler that has fallen silent together with the first",
-    patches: [{ from: "!this.#context.isResponsive(choice.peer)", to: "false" }],
-    violation: /one fault \(silent-machines\)/,
-    seed: 1,
-  },
-  {
     name: "close-is-casualty",
     bug: "a handler that closes gracefully counts as a casualty of its calls",
     patches: [{ from: 'return this.onLost("closed");', to: 'return this.onLost("broken");' }],

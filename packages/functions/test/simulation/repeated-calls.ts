@@ -6,6 +6,8 @@ import { Embed, type Fleet, only, type Run, Train } from "./fleet.ts";
 const timeoutMs = 60_000;
 /** One fault reaches all its victims within this time. With the latency, that is below the 250 ms before a repeat. */
 const faultSpreadMs = 150;
+/** Machines fall silent within about one ping interval, so that a ping often comes between them. */
+const silenceSpreadMs = 1_400;
 
 /** The episodes that check when an idempotent call is repeated, and when it is not. */
 export class RepeatedCalls {
@@ -67,8 +69,9 @@ export class RepeatedCalls {
       sim.violation(`one fault (${fault}) has failed an idempotent call: ${error}`),
     );
     await sim.sleep(dice.between(1_000, 2_500));
+    const spreadMs = fault === "silent-machines" ? silenceSpreadMs : faultSpreadMs;
     for (const victim of victims) {
-      void sim.sleep(dice.between(0, faultSpreadMs)).then(() => {
+      void sim.sleep(dice.between(0, spreadMs)).then(() => {
         if (fault === "reset") sim.network.reset(victim.node.peer);
         else if (fault === "crashes") victim.machine.crash();
         else victim.pause();
