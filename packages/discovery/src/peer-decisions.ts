@@ -13,7 +13,7 @@ import type { PeerInfo } from "./discovery.ts";
  * changed peer is refused if that promise rejects or takes longer than 10 seconds. While the peer
  * is in use, the rule is asked again in the background every 15 seconds, or sooner if its answer
  * ends sooner. If it fails then, its last answer stands, and the node reports the problem
- * `rule.failing`.
+ * `rule.failing`. The last answer also stands for a peer that has changed only its offers.
  *
  * So refuse a peer by returning `false`, and never by throwing. Return `{ until }` if access must
  * end when the rule cannot answer.

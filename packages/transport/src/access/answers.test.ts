@@ -6,10 +6,18 @@ import { NodeGate } from "./gate.ts";
 import { RenewalWatch } from "./renewal-watch.ts";
 import type { Rule } from "./rules.ts";
 
-/** A version of a peer's catalog entry. */
-function peer(sequence = 0) {
+/** A version of a peer's catalog entry. Versions differ in their offers, and in the fields of `changes`. */
+function peer(sequence = 0, changes: object = {}) {
   const id = digest("test", "peer") as PeerId; // any digest will do here
-  return { peer: id, version: { epoch: 1, sequence } };
+  return {
+    peer: id,
+    version: { epoch: 1, sequence },
+    at: new Date(sequence),
+    addresses: ["/memory/1"],
+    tags: new Set(["worker"]),
+    offers: new Map([["topic", new Set([sequence])]]),
+    ...changes,
+  };
 }
 
 type Entry = ReturnType<typeof peer>;
@@ -50,6 +58,18 @@ describe("the decision about a peer", () => {
       parts: [() => new Promise<never>(() => {}), () => false],
     });
     expect(await decide(rule).gate.decide(peer(), { rule })).toBe(false);
+  });
+
+  it("is a no if one of several rules says no, although another says yes", async () => {
+    const [yes, no] = [() => true, () => false];
+    for (const parts of [
+      [yes, no],
+      [no, yes],
+      [async () => true, async () => false],
+    ]) {
+      const rule = Object.assign(() => true, { parts });
+      expect(await decide(rule).gate.decide(peer(), { rule })).toBe(false);
+    }
   });
 
   it("ends at its time, unless a renewed ticket has extended it", async () => {
@@ -166,13 +186,54 @@ describe("the renewal of an answer", () => {
     expect(allows(peer())).toBe(false);
   });
 
-  it("does not delay the question about a changed peer, whose error refuses", async () => {
+  it.each([
+    { tickets: ["malformed"] },
+    { tags: new Set(["admin"]) },
+    { addresses: ["/memory/2"] },
+    { learned: ["/memory/1"] },
+    { partial: true },
+    { version: { epoch: 2, sequence: 0 } },
+    { fieldOfALaterRelease: 1 },
+  ])("does not delay the question about a peer with %o, whose error refuses", async (changes) => {
     const { world, state, allows } = await allowed(hang);
     await world.run(16_000);
     state.rule = reject;
+    allows(peer(1, changes));
+    await world.run(1);
+    expect(allows(peer(1, changes))).toBe(false);
+  });
+
+  it.each([hang, reject, fail])(
+    "leaves the last answer if it fails for a peer that has changed only its offers (%#)",
+    async (next) => {
+      const { world, state, allows } = await allowed(next);
+      for (let step = 1; step <= 30; step++) {
+        const more = new Map([["topic", { count: 100, revision: step }]]);
+        expect(allows(peer(step, { more, rttMs: step, estimatedRttMs: step }))).toBe(true);
+        await world.run(1_000);
+      }
+      expect(state.interruptions).toBe(0);
+    },
+  );
+
+  it("shows new offers to the rule as soon as it is free, and its no ends the access", async () => {
+    const { world, state, allows } = await allowed(hang);
+    await world.run(16_000);
+    state.rule = async ({ offers }) => !offers.get("topic")?.has(1);
+    allows(peer(1));
+    expect(state.asked).toBe(2);
+    await world.run(9_001);
     allows(peer(1));
     await world.run(1);
     expect(allows(peer(1))).toBe(false);
+  });
+
+  it("gives way to a first question if a refused peer changes its offers", async () => {
+    const { gate, right } = await allowed(
+      async () => true,
+      async () => false,
+    );
+    expect(await gate.decide(peer(1), right)).toBe(true);
   });
 
   it("must have succeeded within a minute for a new link, whose refusal leaves the old link alone", async () => {

@@ -3,7 +3,8 @@
 // A rule is asked two kinds of questions about a peer:
 //
 //   first question   The peer is unknown or has changed. `pending` shows the question, and a failure refuses the peer.
-//   renewal          The same question again. Nothing waits for it, and after a failure the last answer stands.
+//   renewal          The same question again, or one about an allowed peer that has changed only its offers. Nothing
+//                    waits for it, and after a failure the last answer stands.
 //
 // No timer starts a renewal. It begins when somebody uses an answer that is due, and the services use the answers about
 // their open links in every review. So a rule is left alone once its producer, function or group has closed.
@@ -15,14 +16,20 @@ import {
   MosaikError,
   type PeerId,
 } from "@mosaik/primitives";
-import { checkDate, detached, isPromise, TokenBucket } from "@mosaik/primitives/internal";
+import {
+  checkDate,
+  detached,
+  hasSameContent,
+  isPromise,
+  TokenBucket,
+} from "@mosaik/primitives/internal";
 import { decidingMsMax, decisionsMax, renewals, reviewIntervalMs, ruleReports } from "../config.ts";
 import { GrantSet } from "./grants.ts";
 import { checkTicketLimits, type TicketLimits } from "./limits.ts";
 import type { RenewalWatch } from "./renewal-watch.ts";
 import { endOf, type PeerDecision, type Rule, type TicketHolder } from "./rules.ts";
 
-/** What a rule is asked about: a peer's tickets, and the version of its catalog entry if the rule sees the entry. */
+/** What a rule is asked about: a peer's tickets, and all fields of its catalog entry if the rule sees the entry. */
 export interface Question extends TicketHolder {
   readonly version?: { readonly epoch: number; readonly sequence: number } | undefined;
 }
@@ -340,9 +347,14 @@ function dueEvaluation(
   const { latest, answer } = standing;
   // A peer that changes faster than the rule answers could otherwise delay a refusal forever.
   if (latest.pending !== undefined && latest.kind === "first") return undefined;
-  if (hasChanged(question, standing.question)) return "first";
 
   const isAllowed = now.wallMs < answer.until;
+  if (hasChanged(question, standing.question)) {
+    // A peer that can make the rule throw, as with a malformed ticket, must not keep its access that way.
+    if (!isAllowed || !differsOnlyInOffers(question, standing.question)) return "first";
+    return latest.pending === undefined ? "renewal" : undefined;
+  }
+
   const hasExpired = !isAllowed && latest.at.wallMs < answer.until;
   if (hasExpired) return "first";
   if (latest.pending !== undefined) return undefined;
@@ -394,6 +406,22 @@ function hasChanged(question: Question, last: Question): boolean {
   const order = compareVersions(question, last);
   // Two services may hold entries of different ages, and must not make the rule alternate between them.
   return order === 0 ? !areEqual(question.tickets, last.tickets) : order > 0;
+}
+
+/** Compares all fields but those named here, so a field that is added to entries later does not count as an offer. */
+function differsOnlyInOffers(question: Question, last: Question): boolean {
+  const rest = (whole: Question) => ({
+    ...whole,
+    offers: undefined,
+    more: undefined, // the offers that do not fit into the entry
+    // Every change has a new time and sequence number. A new epoch is more than that, such as a restart.
+    at: undefined,
+    version: whole.version?.epoch,
+    // These are measured or estimated here, and change all the time.
+    rttMs: undefined,
+    estimatedRttMs: undefined,
+  });
+  return hasSameContent(rest(question), rest(last));
 }
 
 function compareVersions({ version: one }: Question, { version: other }: Question): number {
