@@ -20,3 +20,11 @@ it("a rule that throws leaves no rejection of an earlier rule unhandled", async 
   expect(await allRules(rule, () => false)?.(peer, 0)).toBe(false);
   expect(isHandled).toBe(true);
 });
+
+it("combined rules refuse a peer if one says no, although another says yes", async () => {
+  const peer = { ...testEntry({ peer: testPeer(0) }), rttMs: 0 };
+  const [yes, no] = [() => true, () => false];
+  expect(await allRules(yes, no)?.(peer, 0)).toBe(false);
+  expect(await allRules(no, yes)?.(peer, 0)).toBe(false);
+  expect(allRules(yes, no)?.parts).toEqual([yes, no]);
+});
