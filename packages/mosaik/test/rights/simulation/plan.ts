@@ -19,6 +19,8 @@ export interface Plan {
   readonly idleMs: readonly number[];
   /** Machine 0 is the host, and the others are its guests. */
   readonly pauses: readonly { machine: number; from: number; to: number }[];
+  /** One guest keeps changing its offers, in a way that concerns no rule. The other leaves its entry alone. */
+  readonly offers: { readonly guest: number; readonly everyMs: number };
 }
 
 export const runMs = 600_000;
@@ -31,6 +33,7 @@ export function planOf(dice: Dice, seed: number): Plan {
     hasAdmit: seed % 2 === 0,
     idleMs: [1_000, dice.pick([20_000, 45_000, 130_000])],
     pauses: seed % 3 === 0 ? [{ machine: dice.between(0, guests), from, to }] : [],
+    offers: { guest: dice.between(0, guests - 1), everyMs: dice.pick([3_000, 11_000, 40_000]) },
   };
 }
 

@@ -26,4 +26,26 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     violation: /older than a minute/,
     seed: 1,
   },
+  {
+    name: "offers-cause-first-question",
+    bug: "a peer that changes its offers while a rule fails loses its access",
+    patches: [{ from: "!differsOnlyInOffers(question, standing.question)", to: "true" }],
+    violation: /interrupted by a renewal/,
+    seed: 1,
+  },
+  {
+    name: "offers-postpone-renewal",
+    bug: "a change of offers counts as a renewal, although the rule is not asked",
+    patches: [
+      {
+        from: "const standing = known ?? this.#add(question, latest);",
+        to: `const standing = known ?? this.#add(question, latest);
+          if (kind === "renewal" && hasChanged(question, standing.question))
+            return Object.assign(standing, { question, latest }).answer;`,
+      },
+    ],
+    violation: /kept its access after a rule's no/,
+    seed: 1,
+    needs: ({ offers }) => offers.everyMs < 15_000,
+  },
 ];

@@ -11,5 +11,6 @@ test.each([1, 2, 3, 6])(
     expect([...errors, ...violations]).toEqual([]);
     expect(counts["served"]).toBeGreaterThan(0);
     expect(counts["refused"]).toBeGreaterThan(0);
+    expect(counts["new offers"]).toBeGreaterThan(0);
   },
 );

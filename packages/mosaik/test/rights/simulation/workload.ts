@@ -1,6 +1,7 @@
 import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
-import type { PeerRule, TicketRule } from "../../../src/index.ts";
+import { z } from "zod";
+import { defineTopic, type PeerRule, type TicketRule } from "../../../src/index.ts";
 import { judge, type ModelledRule } from "./model.ts";
 import { type Probe, paths } from "./paths.ts";
 import { type Plan, planOf, rulePlanOf, runMs } from "./plan.ts";
@@ -8,6 +9,8 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 /** A link for calls closes when it has been idle for this long. */
 const idleLinkMs = 60_000;
+
+const Unrelated = defineTopic("unrelated", { schema: z.number() });
 
 /** A host guards all that it offers with asynchronous rules that change their minds about its guests, throw and hang. */
 export const rules: Workload<Plan> = {
@@ -65,7 +68,7 @@ class RulesRun implements WorkloadRun {
       using _ = [this.#host, ...this.#guests][machine]?.pause();
       await sim.sleep(to - from);
     });
-    await Promise.all([...uses, ...pauses]);
+    await Promise.all([...uses, ...pauses, this.#keepChangingOffers()]);
   }
 
   async settle(): Promise<void> {
@@ -105,6 +108,18 @@ class RulesRun implements WorkloadRun {
     };
     this.#models.set(rule, model);
     return rule;
+  }
+
+  async #keepChangingOffers(): Promise<void> {
+    const sim = this.#sim;
+    const { guest, everyMs } = this.#plan.offers;
+    const machine = this.#guests[guest];
+    if (machine === undefined) throw new Error(`there is no guest ${guest}`);
+    for (; sim.now < runMs; await sim.sleep(everyMs)) {
+      await using _ = await processOf(machine).node.topics.subscribe(Unrelated, "all");
+      sim.count("new offers");
+      await sim.sleep(everyMs);
+    }
   }
 
   async #keepUsing(probe: Probe, guest: number): Promise<void> {
