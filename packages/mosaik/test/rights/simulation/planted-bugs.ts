@@ -10,7 +10,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       { from: "everyMs: 15_000,\n  /** The shortest", to: "everyMs: 24_000,\n  /** The shortest" },
     ],
     violation: /kept its access after a rule's no/,
-    seed: 1,
+    seed: 3,
   },
   {
     name: "failed-renewal-refuses",
