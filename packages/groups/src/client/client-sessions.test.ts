@@ -44,12 +44,12 @@ class Client {
   readonly failures: unknown[] = [];
   #sent: Uint8Array | undefined;
 
-  constructor() {
+  constructor(peerByte = "11") {
     const world = new World({ seed: 1 });
     this.sessions = new ClientSessions({
       clock: world.clock(),
       random: world.random("client"),
-      peer: "11".repeat(32) as PeerId,
+      peer: peerByte.repeat(32) as PeerId,
       timeoutMs: 1_000,
       retryMs: 100,
       recordDuration: () => {},
@@ -91,6 +91,18 @@ class Client {
     return this.#sent;
   }
 }
+
+it("a command stays pending if another session's command with the same number takes its position", () => {
+  const [state, client] = [new State(), new Client()];
+  client.moveTo(state);
+  client.send("overwritten");
+  const other = new Client("22");
+  other.moveTo(state);
+  const applied = state.append(other.send("other"));
+  if (applied) client.sessions.applied(applied);
+  client.sessions.abandon(); // It fails only the commands that are still pending.
+  expect([state.texts, client.failures]).toMatchObject(["other", [{ code: "UNKNOWN_OUTCOME" }]]);
+});
 
 describe("a command whose answer was lost", () => {
   function applyUnanswered() {
