@@ -36,6 +36,16 @@ async function groupAt(
 }
 
 describe("prefetching", () => {
+  it("keeps a handler busy whose items take a tenth of the round trip", () =>
+    inCluster(async (cluster) => {
+      const { producer, calls } = await groupAt(cluster, [200], () => cluster.sleep(20));
+      await producer.sendMany(numbers(150), queued);
+      await cluster.sleep(1_000);
+      calls.fill(0);
+      await cluster.sleep(1_000);
+      expect(calls[0]).toBeGreaterThan(45); // of 50
+    }));
+
   it.each([80, 150])("keeps eight handlers busy at a round trip of %i ms", { tags: "slow" }, (ms) =>
     inCluster(async (cluster) => {
       const { producer, calls } = await groupAt(cluster, [ms], () => cluster.sleep(5), 8);

@@ -92,6 +92,17 @@ test("one passing error of a step leaves its handler with its temporary file", a
   expect(await scene.queue.counts()).toMatchObject({ completed: 1 });
 });
 
+test("a success lets a worker's count of failures start again, so the next retry stays with it", async () => {
+  await using scene = await start(1, { retry: { attempts: 2, backoffMs: 100 } });
+  await scene.addBusyWorker(hourMs);
+  const { runs } = await scene.addFailingWorker((job) => job === "good" || refuse());
+  await scene.add(1, "good");
+  await scene.pass(0.1);
+  await scene.add(1, "bad");
+  await scene.pass(0.5);
+  expect(runs).toEqual(["good", "bad", "bad"]);
+});
+
 describe.each(kinds)("the last attempt of a $kind", ({ wrap }) => {
   test.each([
     { does: "stays after two failures of its own", jobs: ["bad"], attempts: 3, waiting: 0 },

@@ -1,5 +1,3 @@
-/** @module-tag slow */
-
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineEventLog, type EventLog } from "../../src/work/event-log/index.ts";
@@ -45,10 +43,18 @@ async function longestWaitMs(log: EventLog<string>, { world }: Cluster): Promise
   return longestMs;
 }
 
+test("a distant worker prefetches, so that its handler does not wait a round trip for each event", () =>
+  farFrom({ events: 60 }, async (log, cluster) => {
+    let handled = 0;
+    log.work("g", () => cluster.sleep(20).then(() => void handled++), { concurrency: 1 });
+    await cluster.sleep(4_000); // 60 round trips would take 9 seconds
+    expect(handled).toBe(60);
+  }));
+
 test.each([
   { what: "events without keys", events: 4_000, perSecond: 800 },
   { what: "events of one key", events: 1_000, key: "one", perSecond: 54 },
-])("a distant worker finishes $perSecond $what a second", (backlog) =>
+])("a distant worker finishes $perSecond $what a second", { tags: "slow" }, (backlog) =>
   farFrom(backlog, async (log, cluster) => {
     let handled = 0;
     log.work("g", () => cluster.sleep(5).then(() => void handled++), { concurrency: 8 });
@@ -59,6 +65,7 @@ test.each([
 
 test.each([200, 5_000])(
   "a distant worker whose handlers slow down to %i ms gives back what it holds",
+  { tags: "slow" },
   (slowMs) =>
     farFrom({ events: 1_500 }, async (log, cluster) => {
       const other = await (await cluster.client()).open(Texts);
@@ -71,7 +78,7 @@ test.each([200, 5_000])(
     }),
 );
 
-test("a distant worker does not flood a slow link with prefetched events", () =>
+test("a distant worker does not flood a slow link with prefetched events", { tags: "slow" }, () =>
   farFrom(
     { events: 2_500, bytes: 1_000 },
     async (log, cluster) => {
@@ -79,21 +86,25 @@ test("a distant worker does not flood a slow link with prefetched events", () =>
       expect(await longestWaitMs(log, cluster)).toBeLessThan(750);
     },
     megabit,
-  ));
-
-test.each([false, true])("a distant reader gets larger pages (follow: %s)", (follow) =>
-  farFrom({ events: 10_000, bytes: 1_000 }, async (log, { world }) => {
-    const arrivalsMs: number[] = [];
-    for await (const { offset } of log.read({ follow })) {
-      expect(offset).toBe(arrivalsMs.length);
-      if (arrivalsMs.push(world.elapsedMs) === 10_000) break;
-    }
-    // There would be 39 usual pages. A simulated channel holds only 256 KiB, so the time shows no gain here.
-    expect(new Set(arrivalsMs).size).toBeLessThan(24);
-  }),
+  ),
 );
 
-test("on a slow link, a request waits behind no more than one usual page", () =>
+test.each([false, true])(
+  "a distant reader gets larger pages (follow: %s)",
+  { tags: "slow" },
+  (follow) =>
+    farFrom({ events: 10_000, bytes: 1_000 }, async (log, { world }) => {
+      const arrivalsMs: number[] = [];
+      for await (const { offset } of log.read({ follow })) {
+        expect(offset).toBe(arrivalsMs.length);
+        if (arrivalsMs.push(world.elapsedMs) === 10_000) break;
+      }
+      // There would be 39 usual pages. A simulated channel holds only 256 KiB, so the time shows no gain here.
+      expect(new Set(arrivalsMs).size).toBeLessThan(24);
+    }),
+);
+
+test("on a slow link, a request waits behind no more than one usual page", { tags: "slow" }, () =>
   farFrom(
     { events: 2_000, bytes: 1_000 },
     async (log, cluster) => {
@@ -102,4 +113,5 @@ test("on a slow link, a request waits behind no more than one usual page", () =>
       expect((await reading).length).toBeGreaterThanOrEqual(2_000);
     },
     megabit,
-  ));
+  ),
+);

@@ -126,6 +126,19 @@ describe("the lease of a worker", () => {
     expect(attempt(exchange(next, grant()))).toBe("LEASE_LOST");
   });
 
+  it("holds the keys of its jobs for one more period after it has expired, because their handlers may still run", async () => {
+    space = new ScriptedKeyspace();
+    space.run(call(queue, addJobs, [{ id, value: Uint8Array.of(1), key: encodeKey("ann") }]));
+    startRun();
+    await space.pass(1_000);
+    const lease = space.grant({ collection: queue, key: "", isExclusive: false, leaseMs: 5_000 });
+    const { worker } = space.run(register(lease));
+    await space.pass(999);
+    expect(job().state).toBe("waiting");
+    await space.pass(1);
+    expect(job()).toMatchObject({ state: "running", worker });
+  });
+
   it("earns its job a longer lease by expiring, until the job has lost too many workers", async () => {
     for (let losses = 1; losses <= queueLimits.losses; losses++) {
       startRun();
