@@ -267,9 +267,9 @@ export const brokenRules: readonly BrokenRule[] = [
     rule: "R22",
     test: "starting-again.test.ts",
     ...bug(
-      "starts the group again without evidence that its voters have stopped",
-      "if ((voters.length - ended.length) * 2 <= voters.length) return true;",
-      "return true;",
+      "takes the silence of a voter for evidence that it has stopped",
+      "const ended = absent.filter(hasEnded);",
+      "const ended = absent;",
     ),
   },
   {
