@@ -122,6 +122,14 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       time(functions.functionsDefaults.closeTimeoutMs),
       "tuning.functions.closeTimeoutMs",
     ],
+    [
+      "Wait of a closing node for streaming calls without a deadline",
+      time(functions.functionsDefaults.closeTimeoutMs),
+      "tuning.functions.closeTimeoutMs",
+    ],
+    ["Handlers that may die or fall silent with one call", count(functions.casualtiesMax)],
+    ["Wait of an idempotent call after a lost connection", time(functions.repeatPauseMs)],
+    ["Time after which a running stream is a success", time(functions.streamSuccessMs)],
   ],
   Streams: [
     ["An item", size(streams.itemBytesMax)],
