@@ -210,17 +210,15 @@ class Subject {
 
 function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
   if (leaseKinds.includes(collection.kind))
-    return page
-      .map(leaseOf)
-      .flatMap((id) => [
-        call(leasesCollection, grantLease, { ...leaseTerms, id, seen: 0 }),
-        call(locksCollection, claimLock, {
-          name: holder,
-          lease: id,
-          mayWait: true,
-          standing: "in-order",
-        }),
-      ]);
+    return page.map(leaseOf).flatMap((id) => [
+      call(leasesCollection, grantLease, { ...leaseTerms, id, seen: 0 }),
+      call(locksCollection, claimLock, {
+        name: holder,
+        lease: id,
+        mayWait: true,
+        standing: "in-order",
+      }),
+    ]);
   switch (collection.kind) {
     case "inventory":
       return page.map((key) =>

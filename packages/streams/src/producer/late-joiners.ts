@@ -7,7 +7,7 @@ import {
   framesCost,
   itemCost,
 } from "@mosaik/transport/internal";
-import { packBytes, initialStateCostMax, type StreamsEnvironment } from "../config.ts";
+import { initialStateCostMax, packBytes, type StreamsEnvironment } from "../config.ts";
 import {
   decodeItem,
   encodeValidItem,

@@ -2,8 +2,8 @@ import { BufferPool, concatBytes } from "@mosaik/primitives/internal";
 import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { PackWriter } from "./pack-writer.ts";
 import type { EncodedPack } from "./outgoing-queue.ts";
+import { PackWriter } from "./pack-writer.ts";
 import { SendQueue } from "./send-queue.ts";
 
 /** Writes items, cutting where the writer asks for it and after those whose number is in `cuts`. */

@@ -1,7 +1,7 @@
 // The resources that all producers of a node share, so that a thousand of them cost little.
 import type { Clock } from "@mosaik/primitives";
 import { BufferPool, OncePerTurn } from "@mosaik/primitives/internal";
-import { packBytes, freeBufferBytesMax, queueMemory, smallPackBytes } from "../config.ts";
+import { freeBufferBytesMax, packBytes, queueMemory, smallPackBytes } from "../config.ts";
 import type { Lag, LagPolicy, MeasuredQueues, MemoryShare, QueueLimits } from "./outgoing-queue.ts";
 
 /** Creates the pool of a node's send buffers: small buffers for quiet producers, large buffers for busy producers. */
