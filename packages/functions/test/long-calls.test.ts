@@ -187,3 +187,17 @@ describe("subscriptions that have lasted for ten seconds", () => {
     }),
   );
 });
+
+it("a subscription that is always read until a short deadline is healthy", () =>
+  inCluster(async (cluster) => {
+    const [caller, server] = [await cluster.node(), await cluster.node()];
+    server.functions.serve(Chat, async function* (_, { signal }) {
+      yield "news";
+      await sleep(server.clock, 3_600_000, signal);
+    });
+    const read = async () => {
+      for await (const _ of await caller.functions.call(Chat, 1, { timeoutMs: 5_000 }));
+    };
+    for (let call = 0; call < 8; call++) await expect(read()).rejects.toThrow("within 5000 ms");
+    expect(server.status.value.problems).toEqual([]);
+  }));

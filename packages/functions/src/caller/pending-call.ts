@@ -428,7 +428,9 @@ export class PendingCall implements OutgoingCall {
   }
 
   #timeOut(handler: KnownHandler): void {
-    this.#countFailure(handler);
+    // A deadline is an ordinary way to end a subscription.
+    if (this.#lasting === undefined) this.#countFailure(handler);
+    else this.#countSuccess(handler);
     this.#fail(this.#timeoutError());
   }
 

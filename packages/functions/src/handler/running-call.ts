@@ -175,9 +175,9 @@ export class RunningCall implements CallContext {
     if (this.#endReason !== undefined) return;
     this.#endReason = new MosaikError("CLOSED", `the call ended early: ${why}`);
     this.#timer?.cancel();
-    if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
-    // A reader that leaves after some items has got what it wanted.
-    else if (this.lasting !== undefined) this.countSuccess();
+    // A reader that leaves after some items, or whose deadline comes, has got what it wanted.
+    if (this.lasting !== undefined) this.countSuccess();
+    else if (this.isOutOfTime) this.health?.timeOut(this.shardedInput);
     const error = this.#endReason;
     this.#abort ??= new AbortController();
     interrupt(this.#abort, error);

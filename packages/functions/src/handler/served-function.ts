@@ -563,7 +563,7 @@ export class FunctionServer implements ServedFunction {
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
     if (!call.isAborted && last.kind !== "failed") {
-      if (call.isOutOfTime) this.#health.timeOut(call.shardedInput);
+      if (call.isOutOfTime && call.lasting === undefined) this.#health.timeOut(call.shardedInput);
       else this.#health.succeed();
     }
     this.#figures.calls++;
