@@ -36,7 +36,8 @@ async function startTrading(cluster: TestCluster) {
 
 /** Expects that each market's stored orders are numbered from 1, and have the numbers that their callers got. */
 async function expectStored(node: Node, answers: readonly { order: Order; number: number }[]) {
-  const stored = await Array.fromAsync((await node.open(Orders)).entries());
+  const stored: [readonly [number, string, number], Order][] = [];
+  for await (const [key, order] of (await node.open(Orders)).entries()) stored.push([key, order]);
   for (const book of Map.groupBy(stored, ([, { market }]) => market).values())
     expect(book.map(([[, , number]]) => number - 1)).toEqual([...book.keys()]);
   const numbers = new Map(stored.map(([[, , number], { trader }]) => [trader, number]));

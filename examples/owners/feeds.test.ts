@@ -28,9 +28,11 @@ test("a new worker takes some feeds, its crash gives them back, and each trade i
   await cluster.advance(16_000);
   expect(workersInUse()).toEqual(["first"]);
 
-  const events = await Array.fromAsync((await first.open(Trades)).read({ follow: false }));
+  const trades: { venue: string; id: number }[] = [];
+  for await (const { value } of (await first.open(Trades)).read({ follow: false }))
+    trades.push(value);
   for (const venue of venues) {
-    const ids = events.flatMap(({ value }) => (value.venue === venue ? [value.id] : []));
+    const ids = trades.filter((trade) => trade.venue === venue).map(({ id }) => id);
     expect(ids.length).toBeGreaterThanOrEqual(7);
     expect(ids).toEqual([...ids.keys()]);
   }

@@ -57,6 +57,12 @@ function streamWork(method: "work" | "workBatches"): StartWork {
   };
 }
 
+async function valuesOf(letters: AsyncIterable<{ readonly value?: unknown }>): Promise<unknown[]> {
+  const values: unknown[] = [];
+  for await (const { value } of letters) values.push(value);
+  return values;
+}
+
 const logWork: StartWork = async (node, handler) => {
   const log = await node.open(Log);
   const group = log.consumerGroup("shipping");
@@ -66,7 +72,7 @@ const logWork: StartWork = async (node, handler) => {
     outcomes: async () => {
       const { nextOffset } = await log.status();
       const { lag } = (await group.status()) ?? { lag: nextOffset };
-      const deadLetters = (await Array.fromAsync(group.deadLetters())).map(({ value }) => value);
+      const deadLetters = await valuesOf(group.deadLetters());
       return { completed: nextOffset - lag - deadLetters.length, deadLetters };
     },
   };
@@ -79,9 +85,7 @@ const queueWork: StartWork = async (node, handler) => {
     submit: (value) => queue.add(value, { key: "key" }),
     outcomes: async () => ({
       completed: (await queue.counts()).completed,
-      deadLetters: (await Array.fromAsync(queue.jobs({ state: "failed" }))).map(
-        ({ value }) => value,
-      ),
+      deadLetters: await valuesOf(queue.jobs({ state: "failed" })),
     }),
   };
 };

@@ -84,7 +84,7 @@ test("a function that outlasts its term is a problem until it ends, because its 
     const problems = () => node.status.value.problems.map(({ name }) => name);
     const hanging = Promise.withResolvers<void>();
     let terms = 0;
-    const result = node.elect("books", () => (++terms === 1 ? hanging.promise : "done"));
+    const result = node.elect<unknown>("books", () => (++terms === 1 ? hanging.promise : "done"));
     await cluster.until(() => terms === 1);
     await endLeases(node.data, { kind: "election", name: "books" });
     await cluster.until(() => problems().includes("election.blocked"), 20_000);

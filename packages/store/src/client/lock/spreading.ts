@@ -38,7 +38,7 @@ export class Readiness {
     this.#standsSinceMs = Math.min(this.#standsSinceMs, clock.monotonic());
     if (queuedAs === "ready" || place.token !== null) return undefined;
     const { collection, name, lease } = place;
-    let known = queuedAs;
+    let known: Standing | undefined = queuedAs;
     let failures = 0;
     let timer: Timer | undefined;
     const review = async (): Promise<void> => {
