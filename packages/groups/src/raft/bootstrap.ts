@@ -240,7 +240,7 @@ export class GroupBootstrap implements Bootstrapping {
     const answers = new Map([[core.id, accepted]]);
     this.#round = { ballot, genesis, asked, answers, generation, sinceMs: core.now };
     // The second phase gets its own time, or distant founders would cancel each of their own proposals.
-    if (genesis) this.#deadlineMs = core.now + roundTimeoutMs(core);
+    if (genesis) this.#deadlineMs = Math.max(this.#deadlineMs, core.now + phaseMs(core));
     this.#ask(core);
     this.#proceed(core);
   }
@@ -446,8 +446,12 @@ function latestOf(answers: Iterable<AcceptedGenesis | undefined>): Genesis | und
 }
 
 function roundTimeoutMs(core: Core): number {
-  const { bootstrapDelayMs, electionTimeoutFactor } = core.limits;
-  return bootstrapDelayMs * electionTimeoutFactor * (1 + core.random.next() / 4);
+  return phaseMs(core) * (1 + core.random.next() / 4);
+}
+
+/** The time that each phase of a proposal gets at least, in milliseconds. */
+function phaseMs({ limits }: Core): number {
+  return limits.bootstrapDelayMs * limits.electionTimeoutFactor;
 }
 
 /** Makes a chosen record the first log entry: from here on this node belongs to the group. */
