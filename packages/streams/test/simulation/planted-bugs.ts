@@ -10,7 +10,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [
       {
         from: 'return firstParcel.giveBack("failed");',
-        to: "return this.#finish({ size, parts }, 0);",
+        to: "return this.#finish({ size, parts, startedAtMs: 0 }, 0);",
       },
     ],
     violation: /of its key has only failed/,
