@@ -1,4 +1,4 @@
-import { rawCodec } from "@mosaik/primitives";
+import { rawCodec, superjsonCodec } from "@mosaik/primitives";
 import "@mosaik/primitives/system";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
@@ -244,6 +244,22 @@ describe("a handler that throws", () => {
       await cluster.until(() => firstLines.length === 2);
       expect(firstLines).toEqual([1, 1]);
     }));
+
+  it.each([superjsonCodec, rawCodec])("gets bytes again as they were sent, with $id", (codec) =>
+    inCluster(async (cluster) => {
+      const Bytes = defineStream<Uint8Array>("bytes", { codec });
+      const node = await cluster.node();
+      const seen: number[][] = [];
+      node.streams.work(Bytes, group, (bytes, { attempt }) => {
+        seen.push([...bytes]);
+        bytes.fill(0);
+        if (attempt === 1) throw new Error("not yet");
+      });
+      await node.streams.produce(Bytes).send(Uint8Array.of(7));
+      await cluster.until(() => seen.length === 2);
+      expect(seen).toEqual([[7], [7]]);
+    }),
+  );
 
   it("does not slow down the other items", () =>
     inCluster(async (cluster) => {

@@ -452,7 +452,10 @@ class OutgoingParcels {
 
   /** The frames in order. Small ranges are copied into one, which costs less than a write for each. */
   parts(): Uint8Array[] {
-    const parts = this.#ranges.map(({ frames, from, to }) => frames.subarray(from, to));
+    // V8 keeps a small array on its heap, and would have to move it out to make a view of it.
+    const parts = this.#ranges.map(({ frames, from, to }) =>
+      to - from === frames.byteLength ? frames : frames.subarray(from, to),
+    );
     return this.bytes >= parts.length * uncopiedBytesMin ? parts : [joinBytes(parts)];
   }
 }

@@ -1,4 +1,4 @@
-import type { TraceContext } from "@mosaik/primitives";
+import { jsonCodec, superjsonCodec, type TraceContext } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
 import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
@@ -115,8 +115,11 @@ export class HandlerBatch<Item> {
     const { traces, version } = parcel.account.source;
     const received = parcel.bytesAt(index);
     const bytes = traces ? itemOfTraced(received) : received;
-    // A decoded item may share memory with its bytes, which are read again unless the handler succeeds.
-    return decodeItem(this.#definition, bytes.slice(), version);
+    // The bytes are read again unless the handler succeeds, so the item must not share memory with them.
+    // The values of these two codecs never do, and a copy takes longer than decoding a small item.
+    const { codec } = this.#definition;
+    const mayShare = codec !== superjsonCodec && codec !== jsonCodec;
+    return decodeItem(this.#definition, mayShare ? bytes.slice() : bytes, version);
   }
 }
 
