@@ -78,8 +78,10 @@ async function clone({ sim, nemesis, victim, space, ms, skip }: Strike): Promise
   await kept.start();
 }
 
-/** Tries to start a second process on the disk of a data node. */
-async function shareDisk({ sim, victim, space }: Strike): Promise<void> {
+/** Tries to start a second process on the disk of a data node, which the lock of its log must prevent. */
+async function shareDisk({ sim, victim, space, skip }: Strike): Promise<void> {
+  // A spare has no log. A real one is protected by the lock of its data folder, which simulated machines lack.
+  if (victim.groupOf(space) === undefined) return skip();
   const twin = sim.addDataNode(space, { twinOf: { machine: victim, disk: "shared" } });
   const refusal = await twin.startOnce().catch((error: unknown) => error);
   if (!isMosaikError(refusal, "STORAGE_LOCKED"))
