@@ -93,6 +93,20 @@ test("a function that outlasts its term is a problem until it ends, because its 
     expect(problems()).toEqual([]);
   }));
 
+test("a function that outlasts its term is no problem once its node has left the election", () =>
+  inCluster(async (cluster) => {
+    const { node } = await loggingClient(cluster);
+    const problems = () => node.status.value.problems.map(({ name }) => name);
+    const stop = new AbortController();
+    const leading = Promise.withResolvers<void>();
+    void node.elect("books", () => new Promise(() => leading.resolve()), { signal: stop.signal });
+    await leading.promise;
+    await endLeases(node.data, { kind: "election", name: "books" });
+    await cluster.until(() => problems().includes("election.blocked"), 20_000);
+    stop.abort();
+    await cluster.until(() => problems().length === 0, 100);
+  }));
+
 test("the run of a schedule that fails after its signal has aborted is logged", () =>
   inCluster(async (cluster) => {
     const { node, lines } = await loggingClient(cluster);

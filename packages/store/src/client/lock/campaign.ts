@@ -57,17 +57,21 @@ export class Campaign {
       for (let failures = 0; ; ) {
         const { place, token } = await this.#win();
         const wonMs = clock.monotonic();
+        const longTerm =
+          this.#throws === 0
+            ? undefined
+            : clock.after(failingElection.resetAfterMs, () => this.#forgetThrows());
         const ending = await this.#lead(lead, place, token);
+        longTerm?.cancel();
         if (ending.state === "finished") return ending.result;
         stopped.throwIfAborted();
-        const ledMs = clock.monotonic() - wonMs;
-        if (ledMs >= failingElection.resetAfterMs) this.#forgetThrows();
         if (ending.state === "interrupted") continue;
         this.#recordThrow(ending.error);
-        if (ledMs > electionBackoff.longestMs) failures = 0;
+        if (clock.monotonic() - wonMs > electionBackoff.longestMs) failures = 0;
         await sleep(clock, backoffMs(electionBackoff, ++failures, random), stopped);
       }
     } finally {
+      this.#readiness?.[Symbol.dispose]();
       this.#forgetThrows();
     }
   }

@@ -11,71 +11,79 @@ import { followClaim, type QueuedClaim } from "./acquire.ts";
 /**
  * When a candidate may take an election from its leader: once it has stood for a while without a break, and
  * not soon after its function has thrown. So a process in a crash loop, or with a broken function, displaces nobody.
+ *
+ * It goes by timers, because they count the idle time that the test kit skips, and the monotonic clock does not.
  */
-export class Readiness {
+export class Readiness implements Disposable {
   readonly #client: KeyspaceClient;
-  /** These two times are in milliseconds of the monotonic clock. */
-  #standsSinceMs = Number.POSITIVE_INFINITY;
-  #unreadyUntilMs = Number.NEGATIVE_INFINITY;
+  /** It is set when the candidate first joins the queue, and again after each absence. */
+  #probation: Timer | undefined;
+  #hasPassedProbation = false;
+  /** It exists while the candidate is not ready because its function has thrown. */
+  #recovery: Timer | undefined;
+  /** Tells the data nodes of the candidate's standing. It exists while the candidate waits in the queue. */
+  #declare: (() => void) | undefined;
 
   constructor(client: KeyspaceClient) {
     this.#client = client;
   }
 
   get standing(): Exclude<Standing, "in-order"> {
-    const now = this.#client.context.clock.monotonic();
-    if (now < this.#hasStoodAtMs) return "new";
-    return now < this.#unreadyUntilMs ? "recovering" : "ready";
-  }
-
-  get #hasStoodAtMs(): number {
-    return this.#standsSinceMs + spreading.readyAfterMs;
+    if (!this.#hasPassedProbation) return "new";
+    return this.#recovery === undefined ? "ready" : "recovering";
   }
 
   /** Records that the candidate has joined the queue. Until the result is disposed, it tells the data nodes of each promotion. */
   stand(place: QueuedClaim, queuedAs: Standing | undefined): Disposable | undefined {
     const { clock, random } = this.#client.context;
-    this.#standsSinceMs = Math.min(this.#standsSinceMs, clock.monotonic());
+    this.#probation ??= clock.after(spreading.readyAfterMs, () => {
+      this.#hasPassedProbation = true;
+      this.#declare?.();
+    });
     if (queuedAs === "ready" || place.token !== null) return undefined;
     const { collection, name, lease } = place;
-    let known: Standing | undefined = queuedAs;
     let failures = 0;
-    let timer: Timer | undefined;
-    const review = async (): Promise<void> => {
+    let retry: Timer | undefined;
+    const declare = (): void => {
       const { standing } = this;
-      let waitMs: number;
-      try {
-        if (standing !== known && standing !== "new")
-          await this.#client.run(
-            call(collection, promoteClaim, { name, lease: lease.id, standing }),
-          );
-        known = standing;
-        waitMs =
-          (standing === "new" ? this.#hasStoodAtMs : this.#unreadyUntilMs) - clock.monotonic();
-      } catch {
-        // The campaign hears of a lasting failure, because it ends the lease too.
-        waitMs = backoffMs(retryBackoff, ++failures, random);
-      }
-      if (timer !== undefined && known !== "ready")
-        timer = clock.after(Math.max(1, Math.ceil(waitMs)), review);
+      if (standing === "new" || standing === queuedAs) return;
+      const promotion = call(collection, promoteClaim, { name, lease: lease.id, standing });
+      // The campaign hears of a lasting failure, because it ends the lease too.
+      this.#client.run(promotion).catch(() => {
+        if (this.#declare !== declare) return;
+        retry?.cancel();
+        retry = clock.after(backoffMs(retryBackoff, ++failures, random), declare);
+      });
     };
-    timer = clock.after(0, review);
+    this.#declare = declare;
+    declare(); // its standing may have changed while it was joining the queue
     return {
       [Symbol.dispose]: () => {
-        timer?.cancel();
-        timer = undefined;
+        this.#declare = undefined;
+        retry?.cancel();
       },
     };
   }
 
   /** Records that the candidate has lost its lease, or could not get one. It may soon be cut off or paused again. */
   recordAbsence(): void {
-    this.#standsSinceMs = Number.POSITIVE_INFINITY;
+    this.#probation?.cancel();
+    this.#probation = undefined;
+    this.#hasPassedProbation = false;
   }
 
   recordThrow(throwsInARow: number): void {
     const unreadyMs = backoffMs(spreading.unreadyAfterThrow, throwsInARow, "no-jitter");
-    this.#unreadyUntilMs = this.#client.context.clock.monotonic() + unreadyMs;
+    this.#recovery?.cancel();
+    this.#recovery = this.#client.context.clock.after(unreadyMs, () => {
+      this.#recovery = undefined;
+      this.#declare?.();
+    });
+  }
+
+  [Symbol.dispose](): void {
+    this.#probation?.cancel();
+    this.#recovery?.cancel();
   }
 }
 
@@ -91,7 +99,11 @@ export function whenOutranked(
     if (claim?.isOutranked !== true) {
       timer?.cancel();
       timer = undefined;
-    } else timer ??= clock.after(Math.ceil(random.next() * spreading.stepDownWithinMs), stepDown);
+    } else if (timer === undefined) {
+      const waitMs = Math.ceil(random.next() * spreading.stepDownWithinMs);
+      clock.preventSkips?.(waitMs); // the test kit would take this timer for a heartbeat
+      timer = clock.after(waitMs, stepDown);
+    }
   };
   // A leader that cannot follow its claim would never hear of a better candidate, so it stands anew.
   const following = followClaim(client, place, look, stepDown);

@@ -25,7 +25,7 @@ interface TermInit {
 type Phase =
   | { readonly state: "leading" }
   /** The signal has aborted. The lock is kept until the function has ended, or the timer has expired. */
-  | { readonly state: "stopping"; readonly patience: Timer }
+  | { readonly state: "stopping"; readonly patience: Timer; readonly busy: Disposable | undefined }
   /** The lease has been given up, but the function is still running, and keeps its node from standing again. */
   | { readonly state: "abandoned"; readonly problems: Disposable }
   | { readonly state: "ended" };
@@ -41,8 +41,11 @@ export class Term {
   constructor(init: TermInit) {
     this.#init = init;
     // The cause may be an error of the application, whose rejections must not be ignored.
-    const leave = (cause: unknown): void =>
+    const leave = (cause: unknown): void => {
       this.#stop(new MosaikError("CLOSED", `this node has left ${init.title}`, { cause }));
+      // A node that has left is no longer kept from standing again.
+      if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
+    };
     this.#listeners = [
       onAbort(init.stopped, leave),
       onAbort(init.lease.signal, (reason) => this.#stop(reason)),
@@ -93,13 +96,18 @@ export class Term {
         name,
         error: reason,
       });
-    const patience = context.clock.after(electedStopMs(leaseMs), () => this.abandon());
-    this.#phase = { state: "stopping", patience };
+    const patienceMs = electedStopMs(leaseMs);
+    const patience = context.clock.after(patienceMs, () => this.abandon());
+    const busy = context.clock.preventSkips?.(patienceMs); // the test kit could take the timer for a renewal
+    this.#phase = { state: "stopping", patience, busy };
     interrupt(this.#controller, reason);
   }
 
   #release(next: Phase): void {
-    if (this.#phase.state === "stopping") this.#phase.patience.cancel();
+    if (this.#phase.state === "stopping") {
+      this.#phase.patience.cancel();
+      this.#phase.busy?.[Symbol.dispose]();
+    }
     if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
     this.#phase = next;
     // The client sends this before it closes, so the next node starts at once.

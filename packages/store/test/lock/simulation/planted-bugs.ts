@@ -10,7 +10,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "ready-at-once",
     bug: "a candidate is ready as soon as it stands, so a process in a crash loop displaces leaders",
-    patches: [{ from: "this.#standsSinceMs + spreading.readyAfterMs", to: "0" }],
+    patches: [{ from: "clock.after(spreading.readyAfterMs,", to: "clock.after(0," }],
     violation: /although no better candidate was ready/,
     needs: (plan, conditions) => plan.hasCrashLoop && isCalmAndSpreads(plan, conditions),
     seed: 16,
@@ -50,7 +50,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "short-stop-time",
     bug: "a leader that must stop gets five seconds, whatever its lease time",
-    patches: [{ from: "after(electedStopMs(leaseMs),", to: "after(5_000," }],
+    patches: [{ from: "= electedStopMs(leaseMs);", to: "= 5_000;" }],
     violation: /before its stop time was over/,
     needs: (plan, conditions) => plan.leaseMs > 5_000 && isCalmAndSpreads(plan, conditions),
     seed: 8,
@@ -58,7 +58,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "endless-stop-time",
     bug: "a function that ignores its signal keeps its name for as long as it runs",
-    patches: [{ from: "after(electedStopMs(leaseMs),", to: "after(600_000," }],
+    patches: [{ from: "= electedStopMs(leaseMs);", to: "= 600_000;" }],
     violation: /nobody has led since/,
     needs: (plan, conditions) =>
       plan.mischief > 0.1 && plan.leaseMs < 5_000 && isCalmAndSpreads(plan, conditions),
