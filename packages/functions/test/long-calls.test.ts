@@ -186,6 +186,24 @@ describe("subscriptions that have lasted for ten seconds", () => {
       expect(await read(0)).toEqual([near.peer]);
     }),
   );
+
+  it("do not hide a handler that has broken since, by ending well", () =>
+    inCluster(async (cluster) => {
+      const [caller, node] = [await cluster.node(), await cluster.node()];
+      node.functions.serve(Chat, async function* (lifeMs) {
+        if (lifeMs === 0) throw new Error("the model is gone");
+        yield node.peer;
+        await cluster.sleep(lifeMs);
+      });
+      const read = async (lifeMs: number) =>
+        readAll(await caller.functions.call(Chat, lifeMs, { timeoutMs: Number.POSITIVE_INFINITY }));
+      const subscriptions = Promise.all([25_000, 40_000].map(read));
+      await cluster.sleep(11_000);
+      for (let second = 0; second < 35; second++)
+        await Promise.allSettled([read(0), cluster.sleep(1_000)]);
+      await subscriptions;
+      expect(node.status.value.problems).toMatchObject([{ name: "handler.failing" }]);
+    }));
 });
 
 it("a subscription that is always read until a short deadline is healthy", () =>

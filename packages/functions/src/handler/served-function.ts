@@ -558,13 +558,14 @@ export class FunctionServer implements ServedFunction {
   #end(call: RunningCall, send: Send, last: HandlerFrame): void {
     if (!this.#running.delete(call)) return; // it was ended before its handler returned
     this.#occupancy.release(call.peer, "running", call.inputBytes);
+    const { health } = call; // a stream that has already counted as a success has none
     call.end();
     if (call.span !== undefined) endServerSpan(call.span, last, call.failure);
     const ms = this.#environment.context.clock.monotonic() - call.startedAt;
     // Aborts and failures are judged where they happen. An answer after the deadline is a timeout to its caller.
     if (!call.isAborted && last.kind !== "failed") {
-      if (call.isOutOfTime && call.lasting === undefined) this.#health.timeOut(call.shardedInput);
-      else this.#health.succeed();
+      if (call.isOutOfTime && call.lasting === undefined) health?.timeOut(call.shardedInput);
+      else health?.succeed();
     }
     this.#figures.calls++;
     this.#figures.totalMs += ms;
