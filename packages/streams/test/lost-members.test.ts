@@ -1,6 +1,6 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
-import { fatalItemPauseMs } from "../src/config.ts";
+import { fatalItemPauseMs, lostKeysHoldMs } from "../src/config.ts";
 import { defineStream } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
@@ -12,9 +12,14 @@ const fatal = 13;
 const numbers = (count: number) => Array.from({ length: count }, (_, index) => index);
 
 /** Starts a producer with 40 items, and workers that crash on one of them and are started again. */
-async function startCrashing(cluster: Cluster, stream: typeof Count, workers: number) {
+async function startCrashing(
+  cluster: Cluster,
+  stream: typeof Count,
+  workers: number,
+  requiredGroups = [group],
+) {
   const hub = await cluster.node();
-  const producer = hub.streams.produce(stream, { requiredGroups: [group] });
+  const producer = hub.streams.produce(stream, { requiredGroups });
   const state = { hub, producer, done: [] as number[], crashes: 0, isMended: false };
   const startWorker = async (): Promise<void> => {
     const node = await cluster.node();
@@ -27,6 +32,7 @@ async function startCrashing(cluster: Cluster, stream: typeof Count, workers: nu
     });
   };
   for (let count = 0; count < workers; count++) await startWorker();
+  if (requiredGroups.length === 0) await producer.when.subscribed();
   await producer.sendMany(numbers(40), { until: "queued" });
   return state;
 }
@@ -127,6 +133,19 @@ it("a closing producer still sets an item apart that crashes the workers of a re
     expect(state.done).toHaveLength(39);
   }));
 
+it("a closing producer ends the pause of an item that has crashed the workers of a group that is not required", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, ByDigit, 2, []);
+    await cluster.until(() => state.done.length === 37 && failing(state.hub).length > 0, 200_000);
+    const { crashes } = state;
+    await cluster.until(() => state.crashes > crashes, 2 * fatalItemPauseMs);
+    state.isMended = true;
+    await cluster.sleep(lostKeysHoldMs + 100);
+    expect(state.done).toHaveLength(37);
+    await cluster.within(1_000, state.producer.close());
+    expect(state.done.slice(37)).toEqual([13, 23, 33]);
+  }));
+
 it("a batch that blocks its worker until it is given up is repeated in smaller batches", () =>
   inCluster(async (cluster) => {
     const [hub, node] = [await cluster.node(), await cluster.node()];
@@ -190,4 +209,35 @@ it("after three crashes, an item shares no batch with the items of other produce
     streams.workBatches(Count, group, (items) => cluster.sleep(500 + batches.push(items)));
     await cluster.until(() => batches.flat().length === 3);
     expect(batches.toSorted()).toEqual([[0], [1], [2]]);
+  }));
+
+it("after three crashes, the items that a batch has left of a key share no batch with other producers", () =>
+  inCluster(async (cluster) => {
+    const suspects = (await cluster.node()).streams.produce(ByDigit, { requiredGroups: [group] });
+    const items = numbers(20).map((index) => 10 * index);
+    await suspects.sendMany(items, { until: "queued" });
+    let lostThrice: readonly number[] = [];
+    for (let crashes = 0; crashes < 3; crashes++) {
+      const node = await cluster.node();
+      const worker = node.streams.workBatches(ByDigit, group, (batch) => {
+        lostThrice = batch;
+        return new Promise(() => {});
+      });
+      await cluster.until(() => worker.totals.items > 0, 20_000);
+      cluster.kill(node);
+    }
+    // The worker's own node always has items waiting, each of which ends in 5.
+    const { streams } = await cluster.node();
+    const own = streams.produce(ByDigit, { requiredGroups: [group] });
+    await own.sendMany(
+      numbers(900).map((index) => 10 * index + 5),
+      { until: "queued" },
+    );
+    const batches: (readonly number[])[] = [];
+    const handle = (batch: number[]) => cluster.sleep(20).then(() => batches.push(batch));
+    await cluster.sleep(lostKeysHoldMs + 1_000);
+    streams.workBatches(ByDigit, group, handle, { size: 3 });
+    await cluster.within(10_000, suspects.flush());
+    const neighbours = batches.filter((batch) => batch.some((item) => lostThrice.includes(item)));
+    expect(neighbours.flat().filter((item) => item % 10 === 5)).toEqual([]);
   }));

@@ -150,15 +150,16 @@ export class LiveGroup implements MemberOwner {
 
   #withdraw(item: GroupItem): void {
     const { lane } = item;
-    const pause = item === lane.first ? this.#pauses.get(lane) : undefined;
+    const isPaused = item === lane.first && this.#pauses.has(lane);
     this.queue.withdraw(item);
-    if (pause !== undefined) {
-      // The pause was for this item, and not for its key.
-      pause.cancel();
-      this.#pauses.delete(lane);
-      this.queue.release(lane, "last");
-    }
+    if (isPaused) this.#endPause(lane); // the pause was for this item, and not for its key
     this.#afterWithdrawals.schedule();
+  }
+
+  #endPause(lane: Lane): void {
+    this.#pauses.get(lane)?.cancel();
+    this.#pauses.delete(lane);
+    this.queue.release(lane, "last");
   }
 
   /** Records items that the group will not get. */
@@ -224,8 +225,8 @@ export class LiveGroup implements MemberOwner {
   }
 
   /**
-   * Ignores circuits and the holds on the keys of lost members, because the producer will have closed
-   * before they end. Losing the items would be worse than an overlap with a handler that ignores its abort.
+   * Ignores circuits, the holds on the keys of lost members and the long pauses of fatal items, because the
+   * producer will have closed before they end. Losing the items would be worse than an overlap with a handler that ignores its abort.
    */
   finish(): void {
     this.#isFinishing = true;
@@ -234,6 +235,8 @@ export class LiveGroup implements MemberOwner {
       this.queue.release(lane, "first");
     }
     this.#holds.clear();
+    for (const lane of this.#pauses.keys())
+      if (lane.first !== undefined && seemsFatal(lane.first)) this.#endPause(lane);
     this.hurry();
   }
 

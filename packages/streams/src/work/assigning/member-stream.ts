@@ -452,7 +452,7 @@ class OutgoingParcels {
 
   /** The frames in order. Small ranges are copied into one, which costs less than a write for each. */
   parts(): Uint8Array[] {
-    // V8 keeps a small array on its heap, and would have to move it out to make a view of it.
+    // `subarray` is slow for the small array of a single item, which V8 must first move out of its heap.
     const parts = this.#ranges.map(({ frames, from, to }) =>
       to - from === frames.byteLength ? frames : frames.subarray(from, to),
     );

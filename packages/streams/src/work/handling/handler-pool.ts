@@ -378,7 +378,10 @@ export class HandlerPool<Item> implements MemberListener {
     for (const { parcel, count } of batch.parts) {
       parcel.finish(count);
       if (parcel.length === 0) continue;
-      if (this.#flow.holdsUpOthers(parcel, now)) parcel.giveBack("not-begun");
+      // The rest of a parcel counts as fresh, so it would fill a batch together with other producers' items.
+      const wouldMix =
+        parcel.staysApart && parcel.cohort === "fresh" && this.#settings.batchSize > 1;
+      if (wouldMix || this.#flow.holdsUpOthers(parcel, now)) parcel.giveBack("not-begun");
       else this.#queue.putBack(parcel);
     }
   }

@@ -69,9 +69,14 @@ export class Parcel implements Linked<Parcel> {
     return this.#at < this.#failedBatchEnd ? this.#failedBatch : undefined;
   }
 
+  /** True if so many members were lost with it that it shares no batch with the items of other producers. */
+  get staysApart(): boolean {
+    return this.#losses >= lossesBeforeOwnBatch;
+  }
+
   get cohort(): Cohort {
     if (this.#isBegun) return this.failedBatch ?? "fresh";
-    if (this.#losses >= lossesBeforeOwnBatch) return this.account;
+    if (this.staysApart) return this.account;
     return this.#failures > 0 ? "failed-alone" : "fresh";
   }
 
