@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { fatalItemPauseMs, lostKeysHoldMs } from "../src/config.ts";
-import { defineStream } from "../src/index.ts";
+import { defineStream, type ProduceOptions } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Count = defineStream("count", { schema: v.number() });
@@ -16,10 +16,10 @@ async function startCrashing(
   cluster: Cluster,
   stream: typeof Count,
   workers: number,
-  requiredGroups = [group],
+  options: ProduceOptions = { requiredGroups: [group] },
 ) {
   const hub = await cluster.node();
-  const producer = hub.streams.produce(stream, { requiredGroups });
+  const producer = hub.streams.produce(stream, options);
   const state = { hub, producer, done: [] as number[], crashes: 0, isMended: false };
   const startWorker = async (): Promise<void> => {
     const node = await cluster.node();
@@ -32,9 +32,18 @@ async function startCrashing(
     });
   };
   for (let count = 0; count < workers; count++) await startWorker();
-  if (requiredGroups.length === 0) await producer.when.subscribed();
+  if (options.requiredGroups === undefined) await producer.when.subscribed();
   await producer.sendMany(numbers(40), { until: "queued" });
   return state;
+}
+
+/** Waits until the fatal item of {@link ByDigit} is set apart, has crashed one more worker, and is paused. */
+async function awaitPause(cluster: Cluster, state: Awaited<ReturnType<typeof startCrashing>>) {
+  await cluster.until(() => state.done.length === 37 && failing(state.hub).length > 0, 200_000);
+  const { crashes } = state;
+  await cluster.until(() => state.crashes > crashes, 2 * fatalItemPauseMs);
+  await cluster.sleep(lostKeysHoldMs + 100);
+  expect(state.crashes).toBe(crashes + 1);
 }
 
 /** Starts a worker that takes eight items at once, each for ten seconds. */
@@ -135,15 +144,32 @@ it("a closing producer still sets an item apart that crashes the workers of a re
 
 it("a closing producer ends the pause of an item that has crashed the workers of a group that is not required", () =>
   inCluster(async (cluster) => {
-    const state = await startCrashing(cluster, ByDigit, 2, []);
-    await cluster.until(() => state.done.length === 37 && failing(state.hub).length > 0, 200_000);
-    const { crashes } = state;
-    await cluster.until(() => state.crashes > crashes, 2 * fatalItemPauseMs);
+    const state = await startCrashing(cluster, ByDigit, 2, {});
+    await awaitPause(cluster, state);
     state.isMended = true;
-    await cluster.sleep(lostKeysHoldMs + 100);
-    expect(state.done).toHaveLength(37);
     await cluster.within(1_000, state.producer.close());
     expect(state.done.slice(37)).toEqual([13, 23, 33]);
+  }));
+
+it("an item that is still fatal costs one more worker when its producer closes, and not all of them", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, ByDigit, 6, {});
+    await awaitPause(cluster, state);
+    const { crashes } = state;
+    await cluster.within(5_000, state.producer.close());
+    expect(state.crashes).toBe(crashes + 1);
+  }));
+
+it("the key of a fatal item goes on at once when the item is dropped during its pause", () =>
+  inCluster(async (cluster) => {
+    const state = await startCrashing(cluster, ByDigit, 2, {
+      lag: { policy: "drop-oldest", maxItems: 40 },
+    });
+    await awaitPause(cluster, state);
+    const later = numbers(38).map((index) => 103 + 10 * index);
+    await state.producer.sendMany(later);
+    await cluster.until(() => state.done.length === 77, 1_000);
+    expect(state.done.slice(37)).toEqual([23, 33, ...later]);
   }));
 
 it("a batch that blocks its worker until it is given up is repeated in smaller batches", () =>
@@ -234,7 +260,8 @@ it("after three crashes, the items that a batch has left of a key share no batch
       { until: "queued" },
     );
     const batches: (readonly number[])[] = [];
-    const handle = (batch: number[]) => cluster.sleep(20).then(() => batches.push(batch));
+    // The handler is so quick that a parcel holds more than one batch.
+    const handle = (batch: number[]) => cluster.sleep(1).then(() => batches.push(batch));
     await cluster.sleep(lostKeysHoldMs + 1_000);
     streams.workBatches(ByDigit, group, handle, { size: 3 });
     await cluster.within(10_000, suspects.flush());

@@ -152,10 +152,11 @@ export class LiveGroup implements MemberOwner {
     const { lane } = item;
     const isPaused = item === lane.first && this.#pauses.has(lane);
     this.queue.withdraw(item);
-    if (isPaused) this.#endPause(lane); // the pause was for this item, and not for its key
+    if (isPaused) this.#endPause(lane);
     this.#afterWithdrawals.schedule();
   }
 
+  /** A pause is for an item, and not for its key, so it also ends when that item leaves the queue. */
   #endPause(lane: Lane): void {
     this.#pauses.get(lane)?.cancel();
     this.#pauses.delete(lane);
@@ -174,7 +175,9 @@ export class LiveGroup implements MemberOwner {
       const { items, bytes } = this.queue.waiting;
       return items > maxItems || (items > 1 && bytes > maxBytes);
     };
-    this.queue.drop(isTooMuch);
+    this.queue.drop(isTooMuch, ({ lane }) => {
+      if (this.#pauses.has(lane)) this.#endPause(lane);
+    });
     const dropped = before - this.queue.waiting.items;
     this.lose(dropped);
     return dropped;
@@ -226,7 +229,8 @@ export class LiveGroup implements MemberOwner {
 
   /**
    * Ignores circuits, the holds on the keys of lost members and the long pauses of fatal items, because the
-   * producer will have closed before they end. Losing the items would be worse than an overlap with a handler that ignores its abort.
+   * producer will have closed before they end. Losing the items would be worse than an overlap with a handler
+   * that ignores its abort. A fatal item gets only one more attempt, or it would crash all members in a row.
    */
   finish(): void {
     this.#isFinishing = true;
@@ -273,7 +277,7 @@ export class LiveGroup implements MemberOwner {
       item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
       this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
-    } else if (reason === "lost" && seemsFatal(item) && !this.#isFinishing) {
+    } else if (reason === "lost" && seemsFatal(item)) {
       this.#pauseFatal(item);
     } else if (reason === "lost" && lane.key !== undefined && !this.#isFinishing) {
       // A crash looks the same as a lost connection, behind which the handler goes on. The member
@@ -282,7 +286,7 @@ export class LiveGroup implements MemberOwner {
     } else this.queue.release(lane, "first");
   }
 
-  /** Holds the key of an item that seems fatal, and then pauses the item. Only the pause ends if it is withdrawn. */
+  /** Holds the key of an item that seems fatal, and then pauses the item. Only the pause ends if it leaves. */
   #pauseFatal(item: GroupItem): void {
     const { lane } = item;
     // The innocent items of other producers are paused by the same crash, and must not meet it again.

@@ -269,10 +269,13 @@ export class WorkQueue {
   }
 
   /** Drops the oldest items that no member has, while `isTooMuch` says so. */
-  drop(isTooMuch: () => boolean): void {
+  drop(isTooMuch: () => boolean, onDropped: (item: GroupItem) => void): void {
     for (let item = this.#items.first; item !== undefined && isTooMuch(); ) {
       const { after } = item;
-      if (!item.isAssigned) this.#removeWaiting(item);
+      if (!item.isAssigned) {
+        this.#removeWaiting(item);
+        onDropped(item);
+      }
       item = after;
     }
   }
