@@ -23,6 +23,7 @@ test("the story without a terminal: all checks hold, and it ends with one line o
   expect(demo.stderr()).toContain("pass  a new leader is elected and commits entries");
   expect(demo.stderr()).toContain("pass  no acknowledged entry was lost");
   expect(demo.stderr()).toContain("pass  every transaction was applied completely");
+  expect(demo.stderr()).toContain("pass  the bad line becomes a dead letter");
   expect(demo.stderr()).toContain("pass  the job is completed exactly once");
   expect(demo.stderr()).toContain("pass  the event log has each summary once");
   expect(demo.stderr()).toContain("pass  its presence entry disappears with it");

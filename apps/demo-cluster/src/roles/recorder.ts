@@ -2,6 +2,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { archive, SummaryLog } from "../archive.ts";
 import { anyOf, flowOf, type Reading, Summaries, Telemetry } from "../contract.ts";
 import { Digests, writeDigest } from "../digests.ts";
+import { storeLines } from "../imports.ts";
 import { followLatest } from "../latest.ts";
 import { joinLedger } from "../ledger.ts";
 import { ownKeys } from "../owners.ts";
@@ -19,7 +20,7 @@ const writingMs = 1_500;
 
 /**
  * Keeps the newest readings and copies of the aggregators' replicated state. Records the summaries into an event log,
- * archives its share of them, writes reports and digests, analyses samples, and owns a share of some keys.
+ * archives its share of them, writes reports and digests, analyses samples, imports files, and owns a share of some keys.
  */
 export function recorder({ node, name, reporter, key }: RoleContext): Work {
   const readings: Reading[] = [];
@@ -50,6 +51,7 @@ export function recorder({ node, name, reporter, key }: RoleContext): Work {
   );
   whenOpen(node, Digests, (digests) => digests.work((span, run) => writeDigest(name, span, run)));
   analyseSamples(node);
+  storeLines(node);
   ownKeys(node);
   return { close: () => {} };
 }

@@ -1,5 +1,6 @@
 import { calibrate } from "../calibration.ts";
 import { anyOf, flowOf, readingsPerSecond, Telemetry } from "../contract.ts";
+import { sendFiles } from "../imports.ts";
 import { produceSamples } from "../samples.ts";
 import { createTelemetry } from "../telemetry.ts";
 import type { RoleContext, Work } from "./role.ts";
@@ -10,9 +11,10 @@ const waitingReadingsMax = 16;
 /** The clock is compared with that of an aggregator this often. */
 const calibrationMs = 2_000;
 
-/** Streams readings of this machine, once its clock is calibrated. Adds samples to a queue when it is asked to. */
+/** Streams readings of this machine, once its clock is calibrated. Adds samples and sends files when it is asked to. */
 export function sensor({ node, name, reporter }: RoleContext): Work {
   produceSamples(node, name);
+  sendFiles(node);
   const readings = node.streams.produce(Telemetry, {
     allow: anyOf(flowOf(Telemetry).to),
     lag: { policy: "drop-oldest", maxItems: waitingReadingsMax },

@@ -1,6 +1,7 @@
 import { sumOf } from "../audit.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Act, Stage } from "./act.ts";
+import { badLine } from "./bad-line.ts";
 import { type CheckResult, Checks } from "./checks.ts";
 import { killAndRestart, partitionAndHeal, pauseAndResume, seedDies } from "./faults.ts";
 import { leaderFreezes } from "./frozen-leader.ts";
@@ -45,6 +46,7 @@ const acts: readonly Act[] = [
   slowReader,
   newConsumer,
   lateReader,
+  badLine,
   workerDies,
   workflowSurvives,
   ownerJoins,
