@@ -84,6 +84,22 @@ describe("an idempotent call", () => {
       for (const node of victims) cluster.kill(node);
     }),
   );
+
+  it("does not spend its last chance on a handler that has stopped answering pings", () =>
+    inCluster(async (cluster) => {
+      const { nodes, call } = await fleetOf(cluster, async (first) => {
+        cluster.pause(first);
+        // The others are overdue, but not yet given up, when the caller gives up on the first.
+        await cluster.sleep(2_500);
+        for (const node of nodes) if (node !== first) cluster.pause(node);
+        return never();
+      });
+      const answer = call();
+      await cluster.sleep(8_000);
+      (await cluster.node()).functions.serve(Embed, (text) => text);
+      expect(await answer).toBe("book");
+      for (const node of nodes) cluster.kill(node);
+    }));
 });
 
 describe("a closing node", () => {
