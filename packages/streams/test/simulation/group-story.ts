@@ -1,3 +1,4 @@
+import { PermanentError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type {
   Dice,
@@ -177,7 +178,9 @@ class GroupStory implements WorkloadRun {
     if (items.length > acceptedSizeMax) throw new Error("the batch is too large");
     machine.throwIfFailing();
     const isBad = ({ id }: KeyedItem): boolean => id % 97 === 13 && attempt <= 3;
-    if (misbehaves() || (hostility > 0 && items.some(isBad))) throw new Error("no luck");
+    if (misbehaves()) throw new Error("no luck");
+    // These workers have no `onDeadLetter`, so they must retry such an item like any other.
+    if (hostility > 0 && items.some(isBad)) throw new PermanentError("a bad item");
     this.#ledger.handled(items);
   }
 
