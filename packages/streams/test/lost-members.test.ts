@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { expect, it } from "vitest";
 import { fatalItemPauseMs, lostKeysHoldMs } from "../src/config.ts";
-import { defineStream, type ProduceOptions } from "../src/index.ts";
+import { defineStream, type ItemRun, type ProduceOptions } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 
 const Count = defineStream("count", { schema: v.number() });
@@ -235,6 +235,25 @@ it("after three crashes, an item shares no batch with the items of other produce
     streams.workBatches(Count, group, (items) => cluster.sleep(500 + batches.push(items)));
     await cluster.until(() => batches.flat().length === 3);
     expect(batches.toSorted()).toEqual([[0], [1], [2]]);
+  }));
+
+it("after three crashes, an item that has failed alone still shares no batch with fresh items", () =>
+  inCluster(async (cluster) => {
+    const producer = (await cluster.node()).streams.produce(Count, { requiredGroups: [group] });
+    await producer.sendMany(numbers(16), { until: "queued" });
+    for (let crashes = 0; crashes < 3; crashes++) {
+      const node = await cluster.node();
+      const handle = (item: number, { attempt }: ItemRun) =>
+        item === 0 && attempt === 1 ? Promise.reject(new Error("no")) : new Promise(() => {});
+      node.streams.work(Count, group, handle, { concurrency: 16 });
+      await cluster.sleep(3_000);
+      cluster.kill(node);
+    }
+    const batches: { items: number[]; attempt: number }[] = [];
+    const { streams } = await cluster.node();
+    streams.workBatches(Count, group, (items, { attempt }) => batches.push({ items, attempt }));
+    await cluster.within(10_000, producer.flush());
+    expect(batches.filter(({ attempt }) => attempt > 1)).toEqual([{ items: [0], attempt: 2 }]);
   }));
 
 it("after three crashes, the items that a batch has left of a key share no batch with other producers", () =>

@@ -56,7 +56,7 @@ export class ParcelQueue {
     if (cohort === "fresh") return this.#begun.shift() ?? this.#fresh.shift();
     if (cohort === "failed-alone") return this.#failedAlone.shift();
     if (!(cohort instanceof FailedBatch))
-      return this.#suspects.first?.account === cohort ? this.#suspects.shift() : undefined;
+      return this.#suspects.first?.cohort === cohort ? this.#suspects.shift() : undefined;
     const parcel = cohort.parcels.shift();
     if (cohort.parcels.first === undefined) this.#failedBatches.delete(cohort);
     return parcel;

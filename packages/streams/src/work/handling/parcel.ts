@@ -14,9 +14,9 @@ import type { ProducerAccount } from "./producer-account.ts";
  * - An item that has failed alone may be bad, so it must not spoil a batch of fresh items. It does share a batch
  *   with its like, because after an outage that may be all items.
  * - An item that may crash its member stays among the items of its own producer, which is the only one that can
- *   set it apart from them.
+ *   set it apart from them. If it has also failed alone, its parcel is a cohort by itself.
  */
-export type Cohort = "fresh" | "failed-alone" | FailedBatch<Parcel> | ProducerAccount;
+export type Cohort = "fresh" | "failed-alone" | FailedBatch<Parcel> | ProducerAccount | Parcel;
 
 /** Items with the same key, which a member finishes in order or gives back. */
 export class Parcel implements Linked<Parcel> {
@@ -76,7 +76,7 @@ export class Parcel implements Linked<Parcel> {
 
   get cohort(): Cohort {
     if (this.#isBegun) return this.failedBatch ?? "fresh";
-    if (this.staysApart) return this.account;
+    if (this.staysApart) return this.#failures > 0 ? this : this.account;
     return this.#failures > 0 ? "failed-alone" : "fresh";
   }
 
