@@ -1,3 +1,4 @@
+import { RetryLaterError } from "@mosaik/primitives";
 import * as v from "valibot";
 import { describe, expect, it } from "vitest";
 import { defineStream } from "../src/index.ts";
@@ -74,6 +75,51 @@ describe("producers with a backlog", () => {
       expect(worker.totals.items).toBeLessThan(1_200);
     }),
   );
+
+  it.each([
+    ["refuses large batches", (rows: number[]) => rows.length > 2 && new Error("too large")],
+    [
+      "keeps asking to wait",
+      (_: number[], call: number) => call % 10 > 0 && new RetryLaterError("wait", { delayMs: 100 }),
+    ],
+  ])("all get turns at a sink that %s, although one is far away", { tags: "slow" }, (_, errorOf) =>
+    inCluster(async (cluster) => {
+      const sources = await sourcesOf(cluster, 2);
+      const far = sources[1]?.node.peer;
+      const stored: number[] = [];
+      let calls = 0;
+      const handle = async (rows: number[]) => {
+        await cluster.sleep(100);
+        const error = errorOf(rows, calls++);
+        if (error) throw error;
+        stored.push(...rows);
+      };
+      (await cluster.node()).streams.workBatches(Rows, "sink", handle, { size: 32 });
+      cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 150 : 1) });
+      await cluster.sleep(30_000); // pings measure the distance
+      for (const { send } of sources) await send(1_000);
+      await cluster.until(() => stored.length >= 600, 60_000);
+      expect(stored.filter((from) => from === 1).length).toBeGreaterThan(200);
+    }),
+  );
+
+  it("all get turns at a handler that stalls before a distant one could answer", () =>
+    inCluster(async (cluster) => {
+      const sources = await sourcesOf(cluster, 3);
+      const far = sources[2]?.node.peer;
+      const stalledOn: number[] = [];
+      let calls = 0;
+      (await cluster.node()).streams.work(Rows, "sink", (row) => {
+        if (++calls % 10 > 0) return cluster.sleep(1);
+        stalledOn.push(row);
+        return cluster.sleep(1_500);
+      });
+      cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 150 : 1) });
+      await cluster.sleep(5_000);
+      for (const { send } of sources) await send(200);
+      await cluster.until(() => stalledOn.length === 9, 30_000);
+      expect(new Set(stalledOn)).toEqual(new Set([0, 1, 2]));
+    }));
 
   it("are not held up by one that is frozen", () =>
     inCluster(async (cluster) => {

@@ -44,10 +44,21 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     seed: 14,
   },
   {
+    name: "nearest-refills-first",
+    bug: "after items have gone back, all producers get room at once",
+    patches: [
+      { from: "const isAwaiting = this.#awaited.size > 0;", to: "const isAwaiting = false;" },
+    ],
+    violation: /has had no turn/,
+    needs: ({ producers, workers, regions }) =>
+      producers.length > 2 && workers.length === 1 && regions > 1,
+    seed: 14,
+  },
+  {
     name: "frozen-producer-keeps-room",
     bug: "a worker grants no more credit until a frozen producer has used its own",
     patches: [
-      { from: "credit === 0 || now < dueAtMs", to: "true" },
+      { from: "account.credit === 0 || now < account.dueAtMs", to: "true" },
       { from: "left -= Math.min(credit, share);", to: "if (credit > 0) return;" },
     ],
     violation: /has been idle/,

@@ -26,7 +26,7 @@ export interface CreditAccount {
   servedAt: number;
   /** What `servedAt` was when a handler last began one of its items. */
   usedAt: number;
-  /** When it should have used its credit if it waits, in milliseconds of the monotonic clock. */
+  /** When it should have used its credit if it waits, or asked for some if its items went back, in milliseconds of the monotonic clock. */
   dueAtMs: number;
 }
 
@@ -48,6 +48,8 @@ export interface HandlerLoad {
  * 3. If a handler is idle and no producer waits, every producer has credit.
  * 4. A member that says when it is busy takes back the credit of those that do not wait. If items gather for its
  *    next batch, it takes back only the invitations while that batch has room, and leaves what was asked for.
+ * 5. After items have gone back, no other producer gets credit while one that is owed a turn may still send items.
+ *    This comes before 1 and 3.
  */
 export class CreditLedger<Account extends CreditAccount> {
   readonly #accounts = new Set<Account>();
@@ -57,10 +59,14 @@ export class CreditLedger<Account extends CreditAccount> {
   readonly #holders = new Set<Account>();
   /** The producers whose credit is to be renewed as soon as there is room for everybody. */
   readonly #uninvited = new Set<Account>();
+  /** The producers that were owed a turn when items last went back, until they send items or are overdue. */
+  #awaited = new Set<Account>();
   /** The producers that have to be told their limit. */
   #changed = new Set<Account>();
   #held = 0;
   #turns = 0;
+  /** The turn with which the current round began. A producer that has only used earlier turns is owed one. */
+  #roundAt = 0;
   /** True if a producer has been invited since the member last said that it is busy. */
   #hasInvited = true;
 
@@ -86,6 +92,7 @@ export class CreditLedger<Account extends CreditAccount> {
       this.#line,
       this.#holders,
       this.#uninvited,
+      this.#awaited,
       this.#changed,
     ])
       accounts.delete(account);
@@ -106,6 +113,7 @@ export class CreditLedger<Account extends CreditAccount> {
     account.held += count;
     this.#held += count;
     this.#holders.add(account);
+    this.#awaited.delete(account);
     account.credit = Math.max(0, account.credit - count);
     account.servedAt = ++this.#turns;
     account.dueAtMs = now + refillMs(account.rttMs);
@@ -127,11 +135,21 @@ export class CreditLedger<Account extends CreditAccount> {
   }
 
   /**
-   * Forgets the turns of a producer that have come to nothing. One that was used still counts, or the same few
-   * producers would go first each time that a handler stalls and the waiting items go back.
+   * Records that the waiting items of these producers have gone back, so their unused turns do not count. They and
+   * the line lose their credit, and those that are owed a turn get the next room alone. If nobody is owed one, a new
+   * round begins with the latest turn. Otherwise the nearest producer would refill the room first after each stall,
+   * and the items of the others would go back for ever.
    */
-  restoreTurn(account: Account): void {
-    account.servedAt = account.usedAt;
+  passOver(accounts: ReadonlySet<Account>, now: number): void {
+    for (const account of accounts) {
+      account.servedAt = account.usedAt;
+      account.dueAtMs = now + refillMs(account.rttMs);
+    }
+    const passed = [...accounts, ...this.#waiting(now)];
+    for (const account of passed) this.#setCredit(account, 0);
+    const isOwed = ({ usedAt }: Account): boolean => usedAt < this.#roundAt;
+    if (!passed.some(isOwed)) this.#roundAt = Math.max(...passed.map(({ usedAt }) => usedAt));
+    this.#awaited = new Set(passed.filter(isOwed));
   }
 
   /** How many items the member has, if its running batches count as full ones. */
@@ -145,10 +163,13 @@ export class CreditLedger<Account extends CreditAccount> {
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
     const free = Math.max(room.items - occupied, load.idle);
     const isBusy = load.idle === 0 && occupied >= room.unaskedItems;
-    const waiting = [...this.#line].filter(({ credit, dueAtMs }) => credit === 0 || now < dueAtMs);
+    for (const account of this.#awaited)
+      if (now >= account.dueAtMs && !this.#waits(account, now)) this.#awaited.delete(account);
+    const isAwaiting = this.#awaited.size > 0;
+    const waiting = this.#waiting(now).filter((one) => !isAwaiting || this.#awaited.has(one));
 
     if (waiting.length > 0) this.#serve(waiting, Math.max(room.items, load.idle), free, now);
-    else if (!isBusy) this.#invite(room, load);
+    else if (!isBusy && !isAwaiting) this.#invite(room, load);
     if (isBusy && room.saysWhenBusy) this.#takeCreditBack(room, free);
 
     const changed = this.#changed;
@@ -161,7 +182,17 @@ export class CreditLedger<Account extends CreditAccount> {
     let atMs = Number.POSITIVE_INFINITY;
     for (const { credit, dueAtMs } of this.#line)
       if (credit > 0 && dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
+    for (const { dueAtMs } of this.#awaited) if (dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
     return atMs;
+  }
+
+  #waiting(now: number): Account[] {
+    return [...this.#line].filter((account) => this.#waits(account, now));
+  }
+
+  /** True if the producer is in the line, and is not taken for frozen. */
+  #waits(account: Account, now: number): boolean {
+    return this.#line.has(account) && (account.credit === 0 || now < account.dueAtMs);
   }
 
   /** Gives the free room to those that wait, in turn, and to each at most an equal share of the whole room. */

@@ -150,10 +150,9 @@ export class FlowControl {
   #giveBackWaiting(room: Room, now: number): void {
     const waitedMs = now - (this.#queue.waitingSinceMs ?? now);
     if (waitedMs >= prefetchWaitMs + room.waitMs) this.times.markOverdue();
-    for (const parcel of this.#queue.removeWaiting()) {
-      parcel.giveBack("not-begun");
-      this.#ledger.restoreTurn(parcel.account);
-    }
+    const parcels = this.#queue.removeWaiting();
+    for (const parcel of parcels) parcel.giveBack("not-begun");
+    this.#ledger.passOver(new Set(parcels.map(({ account }) => account)), now);
   }
 
   /** An alarm that is too early does no harm, so a busy member need not move it in each turn. */
