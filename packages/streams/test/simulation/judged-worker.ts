@@ -68,18 +68,21 @@ export class JudgedWorker<Item extends KeyedItem> {
     return this.#worker.close();
   }
 
-  async #call(items: readonly Item[], run: BatchRun): Promise<void> {
+  /**
+   * The models listen to the same promise as the worker, and just before it. If they learned of an outcome any earlier,
+   * they would expect the worker to know it too, when several calls end at the same moment.
+   */
+  #call(items: readonly Item[], run: BatchRun): Promise<void> {
     const { progress, handle } = this.#init;
-    if (!this.#process.isAlive) return;
+    if (!this.#process.isAlive) return Promise.resolve();
     this.#batches.began(items, run);
     progress.began(this.#member, items, run);
-    try {
-      await handle(items, run);
-    } catch (error) {
-      this.#threw(items, run, error);
-      throw error;
-    }
-    this.#ended(run, "handled");
+    const call = handle(items, run);
+    call.then(
+      () => this.#ended(run, "handled"),
+      (error: unknown) => this.#threw(items, run, error),
+    );
+    return call;
   }
 
   #threw(items: readonly Item[], run: BatchRun, error: unknown): void {
@@ -96,18 +99,17 @@ export class JudgedWorker<Item extends KeyedItem> {
     } else this.#ended(run, "failed");
   }
 
-  async #setAside(item: Item, error: unknown, run: BatchRun): Promise<void> {
-    if (!this.#process.isAlive) return;
+  #setAside(item: Item, error: unknown, run: BatchRun): Promise<void> {
+    if (!this.#process.isAlive) return Promise.resolve();
     this.#checkDeadLetter(item, error, run);
     this.#batches.beganDeadLetter(item, run);
     this.#init.progress.began(this.#member, [item], run);
-    let outcome: CallOutcome = "failed";
-    try {
-      await this.#init.setAside?.(item);
-      outcome = "set-aside";
-    } finally {
-      this.#ended(run, outcome);
-    }
+    const call = Promise.resolve(this.#init.setAside?.(item));
+    call.then(
+      () => this.#ended(run, "set-aside"),
+      () => this.#ended(run, "failed"),
+    );
+    return call;
   }
 
   #checkDeadLetter({ id }: Item, error: unknown, run: BatchRun): void {

@@ -52,10 +52,11 @@ export class App implements Program {
       this.#trace(`${group} begins ${namesOf(copies)}`);
       model.arrived(group, copies, run, process);
       try {
-        const takesMs = Math.max(...copies.map((copy) => copy.takesMs ?? 0));
-        if (takesMs > 0) await sleep(process.clock, takesMs);
         await this.#useDatabase(copies);
         if (copies.some((copy) => model.isBad(group, copy))) throw new PermanentError("a bad item");
+        // A closing producer waits 25 seconds for each item, which two slow calls and a restart would exceed.
+        const takesMs = Math.max(...copies.map((copy) => copy.takesMs ?? 0));
+        if (takesMs > 0) await sleep(process.clock, takesMs);
         await passOn?.(copies, run.signal);
         if (this.#misbehaves()) throw new Error("the handler throws at its end");
         if (process.isAlive) for (const copy of copies) model.handled(group, copy);
@@ -88,7 +89,10 @@ export class App implements Program {
 
   async watch({ kind, input, msPerItem }: Bystander): Promise<void> {
     const { node, clock } = this.#process;
-    const read = (): Promise<void> => sleep(clock, msPerItem);
+    // A producer that must wait for a slow reader would need minutes for the backlog of a dozen sources.
+    const mayHoldUp = this.#plan.lags[input]?.policy === "wait";
+    const read = (): Promise<void> =>
+      sleep(clock, mayHoldUp && !this.#sim.isStormy ? 1 : msPerItem);
     if (kind === "group") node.streams.work(this.#stream(input), "bystanders", read);
     else for await (const _ of node.streams.consume(this.#stream(input))) await read();
   }
