@@ -99,7 +99,9 @@ describe("producers with a backlog", () => {
       await cluster.sleep(30_000); // pings measure the distance
       for (const { send } of sources) await send(1_000);
       await cluster.until(() => stored.length >= 600, 60_000);
-      expect(stored.filter((from) => from === 1).length).toBeGreaterThan(200);
+      // The near one has at most three turns for each turn of the other.
+      for (let from = 0; from < 600; from += 4 * 32)
+        expect(stored.slice(from, from + 4 * 32)).toContain(1);
     }),
   );
 
@@ -107,18 +109,32 @@ describe("producers with a backlog", () => {
     inCluster(async (cluster) => {
       const sources = await sourcesOf(cluster, 3);
       const far = sources[2]?.node.peer;
-      const stalledOn: number[] = [];
-      let calls = 0;
-      (await cluster.node()).streams.work(Rows, "sink", (row) => {
-        if (++calls % 10 > 0) return cluster.sleep(1);
-        stalledOn.push(row);
-        return cluster.sleep(1_500);
-      });
+      const rows: number[] = [];
+      (await cluster.node()).streams.work(Rows, "sink", (row) =>
+        cluster.sleep(rows.push(row) % 10 > 0 ? 1 : 1_500),
+      );
       cluster.memory.change({ latencyMs: (from, to) => (from === far || to === far ? 150 : 1) });
       await cluster.sleep(5_000);
       for (const { send } of sources) await send(200);
-      await cluster.until(() => stalledOn.length === 9, 30_000);
-      expect(new Set(stalledOn)).toEqual(new Set([0, 1, 2]));
+      await cluster.until(() => rows.length >= 90, 30_000);
+      for (const from of [0, 30, 60])
+        expect(new Set(rows.slice(from, from + 30))).toEqual(new Set([0, 1, 2]));
+    }));
+
+  it("get a turn beside a near one that stalls the handler without a backlog of its own", () =>
+    inCluster(async (cluster) => {
+      const [near, far] = await sourcesOf(cluster, 2);
+      const rows: number[] = [];
+      (await cluster.node()).streams.work(Rows, "sink", (row) =>
+        cluster.sleep(rows.push(row) % 10 > 0 ? 1 : 5_000),
+      );
+      const { peer } = far?.node ?? {};
+      cluster.memory.change({ latencyMs: (from, to) => (from === peer || to === peer ? 150 : 1) });
+      await cluster.sleep(5_000);
+      await far?.send(200);
+      const { signal } = new AbortController();
+      while (rows.length < 40) await near?.producer.send(0, { until: "handled", signal });
+      expect(rows).toContain(1);
     }));
 
   it("are not held up by one that is frozen", () =>

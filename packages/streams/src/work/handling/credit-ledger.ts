@@ -26,6 +26,8 @@ export interface CreditAccount {
   servedAt: number;
   /** What `servedAt` was when a handler last began one of its items. */
   usedAt: number;
+  /** How often items have gone back while it was waiting, since it last used or missed a turn. */
+  passedOver: number;
   /** When it should have used its credit if it waits, or asked for some if its items went back, in milliseconds of the monotonic clock. */
   dueAtMs: number;
 }
@@ -48,8 +50,8 @@ export interface HandlerLoad {
  * 3. If a handler is idle and no producer waits, every producer has credit.
  * 4. A member that says when it is busy takes back the credit of those that do not wait. If items gather for its
  *    next batch, it takes back only the invitations while that batch has room, and leaves what was asked for.
- * 5. After items have gone back, no other producer gets credit while one that is owed a turn may still send items.
- *    This comes before 1 and 3.
+ * 5. After items have gone back, no other producer gets credit while one that was passed over most often may still
+ *    send items. This comes before 1 and 3.
  */
 export class CreditLedger<Account extends CreditAccount> {
   readonly #accounts = new Set<Account>();
@@ -59,14 +61,12 @@ export class CreditLedger<Account extends CreditAccount> {
   readonly #holders = new Set<Account>();
   /** The producers whose credit is to be renewed as soon as there is room for everybody. */
   readonly #uninvited = new Set<Account>();
-  /** The producers that were owed a turn when items last went back, until they send items or are overdue. */
+  /** The producers that get room before all others because they were passed over, until they send or are overdue. */
   #awaited = new Set<Account>();
   /** The producers that have to be told their limit. */
   #changed = new Set<Account>();
   #held = 0;
   #turns = 0;
-  /** The turn with which the current round began. A producer that has only used earlier turns is owed one. */
-  #roundAt = 0;
   /** True if a producer has been invited since the member last said that it is busy. */
   #hasInvited = true;
 
@@ -132,24 +132,26 @@ export class CreditLedger<Account extends CreditAccount> {
   /** Records that a handler has begun an item of a producer. */
   useTurn(account: Account): void {
     account.usedAt = account.servedAt;
+    account.passedOver = 0;
   }
 
   /**
    * Records that the waiting items of these producers have gone back, so their unused turns do not count. They and
-   * the line lose their credit, and those that are owed a turn get the next room alone. If nobody is owed one, a new
-   * round begins with the latest turn. Otherwise the nearest producer would refill the room first after each stall,
-   * and the items of the others would go back for ever.
+   * the line lose their credit. Those that were passed over most often, and more than once, get the next room alone.
+   * Otherwise the nearest producer would refill it first after each stall, and the others' items would go back for ever.
    */
   passOver(accounts: ReadonlySet<Account>, now: number): void {
     for (const account of accounts) {
       account.servedAt = account.usedAt;
       account.dueAtMs = now + refillMs(account.rttMs);
     }
-    const passed = [...accounts, ...this.#waiting(now)];
-    for (const account of passed) this.#setCredit(account, 0);
-    const isOwed = ({ usedAt }: Account): boolean => usedAt < this.#roundAt;
-    if (!passed.some(isOwed)) this.#roundAt = Math.max(...passed.map(({ usedAt }) => usedAt));
-    this.#awaited = new Set(passed.filter(isOwed));
+    const passed = [...new Set([...accounts, ...this.#waiting(now)])];
+    for (const account of passed) {
+      account.passedOver++;
+      this.#setCredit(account, 0);
+    }
+    const most = Math.max(2, ...passed.map(({ passedOver }) => passedOver));
+    this.#awaited = new Set(passed.filter(({ passedOver }) => passedOver === most));
   }
 
   /** How many items the member has, if its running batches count as full ones. */
@@ -163,8 +165,7 @@ export class CreditLedger<Account extends CreditAccount> {
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
     const free = Math.max(room.items - occupied, load.idle);
     const isBusy = load.idle === 0 && occupied >= room.unaskedItems;
-    for (const account of this.#awaited)
-      if (now >= account.dueAtMs && !this.#waits(account, now)) this.#awaited.delete(account);
+    this.#giveUpOnOverdue(now);
     const isAwaiting = this.#awaited.size > 0;
     const waiting = this.#waiting(now).filter((one) => !isAwaiting || this.#awaited.has(one));
 
@@ -184,6 +185,15 @@ export class CreditLedger<Account extends CreditAccount> {
       if (credit > 0 && dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
     for (const { dueAtMs } of this.#awaited) if (dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
     return atMs;
+  }
+
+  /** An awaited producer misses its turn if it sends nothing in time. It may be frozen, or have used another member. */
+  #giveUpOnOverdue(now: number): void {
+    for (const account of this.#awaited) {
+      if (now < account.dueAtMs || this.#waits(account, now)) continue;
+      this.#awaited.delete(account);
+      account.passedOver = 0;
+    }
   }
 
   #waiting(now: number): Account[] {

@@ -20,6 +20,7 @@ export class ProducerAccount implements CreditAccount {
   credit: number;
   servedAt = 0;
   usedAt = 0;
+  passedOver = 0;
   dueAtMs = 0;
   readonly #onNews: (account: ProducerAccount, settledItems: number) => void;
   readonly #done: number[] = [];
