@@ -52,7 +52,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     violation: /has had no turn/,
     needs: ({ producers, workers, regions }) =>
       producers.length > 2 && workers.length === 1 && regions > 1,
-    seed: 14,
+    seed: 193,
   },
   {
     name: "frozen-producer-keeps-room",
