@@ -136,7 +136,7 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
   },
   {
     name: "members",
-    title: "Members, with unacknowledged items",
+    title: "Members and their items",
     by: ({ members }) => members.size,
     cell: ({ members }) =>
       members.size === 0 ? (
