@@ -39,7 +39,7 @@ function importFiles(stage: Stage): Promise<string[]> {
     await functions.call(
       ImportFile,
       { file, texts },
-      { peers: ({ peer }) => peer === state.peer, timeoutMs },
+      { peers: ({ peer }) => peer === state.peer, timeoutMs, signal: stage.checks.signal },
     );
     return file;
   });
@@ -54,6 +54,7 @@ async function readImported(stage: Stage) {
     const imported = await functions.call(ListImported, undefined, {
       peers: ({ peer }) => peer === state.peer,
       timeoutMs,
+      signal: stage.checks.signal,
     });
     for (const kind of ["stored", "rejected"] as const)
       for (const { file, number } of imported[kind]) all[kind].add(`${file}:${number}`);
