@@ -26,7 +26,7 @@ export interface CreditAccount {
   servedAt: number;
   /** What `servedAt` was when a handler last began one of its items. */
   usedAt: number;
-  /** How often items have gone back while it was waiting, since it last used or missed a turn. */
+  /** How often items have gone back while it was waiting, since it last used a turn or was awaited in vain. */
   passedOver: number;
   /** When it should have used its credit if it waits, or asked for some if its items went back, in milliseconds of the monotonic clock. */
   dueAtMs: number;
@@ -137,10 +137,12 @@ export class CreditLedger<Account extends CreditAccount> {
 
   /**
    * Records that the waiting items of these producers have gone back, so their unused turns do not count. They and
-   * the line lose their credit. Those that were passed over most often, and more than once, get the next room alone.
-   * Otherwise the nearest producer would refill it first after each stall, and the others' items would go back for ever.
+   * the others that wait lose their credit. Those that were passed over most often, and more than once, get the next
+   * room alone. Otherwise the nearest producer would refill it first after each stall, and the items of the others
+   * would go back for ever.
    */
   passOver(accounts: ReadonlySet<Account>, now: number): void {
+    this.#giveUpOnOverdue(now);
     for (const account of accounts) {
       account.servedAt = account.usedAt;
       account.dueAtMs = now + refillMs(account.rttMs);
