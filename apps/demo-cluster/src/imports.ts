@@ -24,8 +24,8 @@ export const ListImported = defineFunction("demo.list-imported", { output: Impor
 
 /** Sends a file on request. */
 export function sendFiles(node: Node): void {
+  const producer = node.streams.produce(Lines, { requiredGroups: ["importers"] });
   node.functions.serve(ImportFile, async ({ file, texts }, { signal }) => {
-    await using producer = node.streams.produce(Lines, { requiredGroups: ["importers"] });
     const lines = texts.map((text, index) => ({ file, number: index + 1, text }));
     await producer.sendMany(lines, { until: "handled", signal });
   });
