@@ -67,6 +67,19 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     seed: 23,
   },
   {
+    name: "permanent-error-drops-item",
+    bug: "a worker without onDeadLetter acknowledges an item on which a PermanentError was thrown",
+    patches: [
+      {
+        from: "this.#reporter.failed(batch, error);",
+        to: "if (maySetAside && isPermanent(error)) { this.#finish(batch, now); return now; }",
+      },
+    ],
+    violation: /has been idle/,
+    needs: ({ hostility }) => hostility > 0,
+    seed: 1,
+  },
+  {
     name: "aborted-batch-is-given-back",
     bug: "the items that are left of an aborted batch go back to their producers",
     patches: [
