@@ -15,7 +15,7 @@ export {
   DismissAction,
   discoveryMetrics,
 } from "./diagnostics.ts";
-export type { EntryVersion, MoreOffers } from "./discovery.ts";
+export type { EntryVersion, MoreOffers, OfferSearch } from "./discovery.ts";
 export { LinkSupervisor, type LinkSupervisorInit } from "./link-supervisor.ts";
 export { medianOf } from "./median.ts";
 export { parseTicketFile } from "./own-tickets/ticket-file.ts";

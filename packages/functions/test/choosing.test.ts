@@ -319,3 +319,14 @@ it("a call to all handlers keeps to its deadline and its signal while `peers` de
     stop.abort(new Error("enough"));
     await expect(cluster.within(100, aborted)).rejects.toThrow("enough");
   }));
+
+it("a call that one handler refuses waits for a node that has to be asked whether it serves the function", () =>
+  inCluster(async (cluster) => {
+    const [caller, busy] = [await cluster.node(), await cluster.node()];
+    const Newer = defineFunction<string, string>("where", { codec: jsonCodec });
+    caller.functions.serve(Where, () => "older");
+    for (let at = 0; at < 70; at++) busy.functions.serve(defineFunction(`other-${at}`), () => {});
+    busy.functions.serve(Newer, () => "newer");
+    await cluster.sleep(1_000);
+    expect(await caller.functions.call(Newer, "")).toBe("newer");
+  }));

@@ -1,5 +1,5 @@
 import type { Catalog, Discovery } from "@mosaik/discovery";
-import { type Digest, digest, MosaikError, type PeerId } from "@mosaik/primitives";
+import { condition, type Digest, digest, MosaikError, type PeerId } from "@mosaik/primitives";
 import { serversPerNodeMax } from "./config.ts";
 
 const offerKind = "socket.io";
@@ -80,6 +80,8 @@ export class Servers {
     };
     // Each of them may know of further servers.
     while (!signal.aborted) {
+      const isKnown = (): boolean => !this.#discovery.expectsAnswer(offerKind, this.#memberId);
+      await condition(this.#discovery.catalog, isKnown, { signal });
       const members = this.#discovery.catalog.value.offering(offerKind, this.#memberId);
       const next = members.filter(({ peer }) => !told.has(peer));
       if (next.length === 0) break;

@@ -113,3 +113,66 @@ test("a node reports an address that does not fit into its entry", async () => {
   expect(a.network.status.value.problems).toMatchObject([{ name: "addresses.omitted" }]);
   await cluster.close();
 });
+
+/** Two nodes, of which the second holds searches for 200 ids. The first offers the lower half of them. */
+async function searching(seed: number) {
+  const cluster = new Cluster({ seed });
+  const [a, b] = [await cluster.start("a"), await cluster.start("b")];
+  await cluster.converge({ withinMs: 2_000 });
+  const offers = Array.from({ length: 100 }, (_, at) => a.discovery.offer(kind, stream(at)));
+  const notified: number[] = [];
+  const searches = Array.from({ length: 200 }, (_, at) =>
+    b.discovery.holdSearch(kind, stream(at), () => {
+      notified.push(at);
+      offerers(b, stream(at));
+    }),
+  );
+  /** Makes a change, and returns the numbers of the searches that are notified of it. */
+  const notifiedOf = async (change: () => void): Promise<number[]> => {
+    await cluster.world.run(1_000);
+    notified.length = 0;
+    change();
+    await cluster.world.run(1_000);
+    return [...new Set(notified)].sort((one, other) => one - other);
+  };
+  return { cluster, a, b, offers, searches, notifiedOf };
+}
+
+test("a change of one offer concerns only the search for that id", async () => {
+  const { cluster, a, b, offers, notifiedOf } = await searching(75);
+  expect(await notifiedOf(() => a.discovery.offer(kind, stream(150)))).toEqual([150]);
+  expect(await notifiedOf(() => offers[90]?.[Symbol.dispose]())).toEqual([90]);
+  expect(await notifiedOf(() => b.discovery.offer(kind, stream(7)))).toEqual([7]);
+  // The 65th offer takes the place of one that the entry has listed.
+  expect(await notifiedOf(() => offers[3]?.[Symbol.dispose]())).toEqual([3, 64]);
+  const found = [150, 90, 3, 64].map((at) => offerers(b, stream(at)));
+  expect(found).toEqual([[a.peer], [], [], [a.peer]]);
+  await cluster.close();
+});
+
+test("a change of a tag concerns every search that has not ended", async () => {
+  const { cluster, a, b, searches, notifiedOf } = await searching(76);
+  searches[0]?.[Symbol.dispose]();
+  expect(await notifiedOf(() => a.discovery.addTags("busy"))).toHaveLength(199);
+  expect(await notifiedOf(() => b.discovery.addTags("busy"))).toHaveLength(199);
+  await cluster.close();
+});
+
+test("a search that follows all changes is also notified of other ids", async () => {
+  const { cluster, a, searches, notifiedOf } = await searching(77);
+  searches[5]?.followAll(true);
+  expect(await notifiedOf(() => a.discovery.offer(kind, stream(150)))).toEqual([5, 150]);
+  searches[5]?.followAll(false);
+  expect(await notifiedOf(() => a.discovery.offer(kind, stream(151)))).toEqual([151]);
+  await cluster.close();
+});
+
+test("a node asks about everything after more changes than an entry names", async () => {
+  const { cluster, a, b, notifiedOf } = await searching(78);
+  const added = Array.from({ length: 100 }, (_, at) => stream(100 + at));
+  await notifiedOf(() => {
+    for (const id of added) a.discovery.offer(kind, id);
+  });
+  expect(added.flatMap((id) => offerers(b, id))).toHaveLength(100);
+  await cluster.close();
+});

@@ -162,7 +162,11 @@ export class KnownHandlers {
     if (handler !== undefined) return handler;
     if (able.some(({ link }) => link.isOpening)) return "waiting";
     if (filter.only !== undefined) return "refused";
-    return [...reasons.values()].some(isFinal) ? "refused" : "waiting";
+    if (![...reasons.values()].some(isFinal)) return "waiting";
+    // A peer that has not yet said whether it serves the function may still take the call.
+    return this.#environment.discovery.expectsAnswer(handlerOffer, this.identity.id)
+      ? "waiting"
+      : "refused";
   }
 
   /**

@@ -100,6 +100,11 @@ export class Subscription implements IncomingStreamEvents {
     return !this.#isOffered && this.#stream === undefined;
   }
 
+  /** True if the subscription continues although the catalog no longer shows the producer's offer. */
+  get outlivesOffer(): boolean {
+    return !this.#isOffered && this.#stream !== undefined;
+  }
+
   /** Reason why there is no subscription, while the producer is in the catalog. */
   get refusal(): RefusalReason | undefined {
     const { state } = this.#retry;

@@ -187,7 +187,7 @@ export class Source implements LinkListener<LinkMessage> {
   review(): void {
     const { topic, environment } = this.#subscriber;
     const { gate } = environment.context;
-    const info = this.#info;
+    const info = this.#refreshInfo();
     if (info === undefined) return;
     this.#mayPublishAll = gate.stillAllows(info, rightTo(topic, "publish", ">"));
     if (this.#publisherState === "refused") {
@@ -200,6 +200,16 @@ export class Source implements LinkListener<LinkMessage> {
       // Entries that were discarded are allowed now, and only a new link brings them again.
       this.#link?.close("cancelled", "a right has changed");
     }
+  }
+
+  /** Returns the publisher's entry for a rule, which may read offers whose changes do not reach {@link follow}. */
+  #refreshInfo(): PeerInfo | undefined {
+    const entry = this.#subscriber.environment.discovery.catalog.value.peers.get(this.#peer);
+    const known = this.#info;
+    const isSameRun = entry !== undefined && entry.version.epoch === known?.version.epoch;
+    if (isSameRun && entry.version !== known.version)
+      this.#info = { ...entry, rttMs: this.#link?.rttMs };
+    return this.#info;
   }
 
   close(): void {
@@ -313,7 +323,7 @@ export class Source implements LinkListener<LinkMessage> {
     const { topic, environment } = this.#subscriber;
     const { gate } = environment.context;
     // Only now is the publisher connected, and has shown its tickets.
-    const info = this.#info;
+    const info = this.#refreshInfo();
     const isAllowed = info && (await gate.decide(info, rightToSome(topic, "publish"), "new"));
     // If the publisher has restarted or gone meanwhile, the supervisor has closed this link.
     if (this.#supervisor.link === link) this.#begin(link, isAllowed === true);
