@@ -2,9 +2,11 @@ import type { Clock, Digest } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
 import { differsOnlyInOffers } from "./catalog/entry.ts";
 import type { Catalog, CatalogChange, OfferSearch, PeerEntry } from "./discovery.ts";
+import { concernsManyOffers, selectors } from "./partial/selectors.ts";
 
 /** One call of `holdSearch`. */
 interface Holder {
+  readonly kind: string;
   readonly changed: (() => void) | undefined;
 }
 
@@ -18,10 +20,11 @@ interface Holder {
  * 2. A holder is not called after its disposal.
  */
 export class Searches {
-  /** The holders by kind and id. No inner map and no set is empty. */
-  readonly #holders = new Map<string, Map<Digest, Set<Holder>>>();
+  /** The holders by the selector of their offer. No set is empty. */
+  readonly #holders = new Map<string, Set<Holder>>();
   readonly #followingAll = new Set<Holder>();
   readonly #due = new Set<Holder>();
+  #hasCatalogChanged = false;
   readonly #turnEnd: OncePerTurn;
   readonly #ended: (kind: string, id: Digest) => void;
   #me: PeerEntry;
@@ -30,17 +33,15 @@ export class Searches {
   constructor(clock: Clock, me: PeerEntry, ended: (kind: string, id: Digest) => void) {
     this.#me = me;
     this.#ended = ended;
-    this.#turnEnd = new OncePerTurn(clock, () => {
-      for (const holder of [...this.#due]) if (this.#due.delete(holder)) holder.changed?.();
-    });
+    this.#turnEnd = new OncePerTurn(clock, () => this.#callDue());
   }
 
   /** Adds a holder to the search for an id. See `Discovery.holdSearch`. */
   hold(kind: string, id: Digest, changed?: () => void): OfferSearch {
-    const holder = { changed };
-    const ids = this.#holders.get(kind) ?? new Map<Digest, Set<Holder>>();
-    const holders = ids.get(id) ?? new Set();
-    this.#holders.set(kind, ids.set(id, holders.add(holder)));
+    const holder = { kind, changed };
+    const selector = selectors.offer(kind, id);
+    const holders = this.#holders.get(selector) ?? new Set();
+    this.#holders.set(selector, holders.add(holder));
     return {
       followAll: (isFollowing) => {
         if (isFollowing && holders.has(holder)) this.#followingAll.add(holder);
@@ -51,8 +52,7 @@ export class Searches {
         this.#followingAll.delete(holder);
         this.#due.delete(holder);
         if (holders.size > 0) return;
-        ids.delete(id);
-        if (ids.size === 0) this.#holders.delete(kind);
+        this.#holders.delete(selector);
         this.#ended(kind, id);
       },
     };
@@ -62,8 +62,10 @@ export class Searches {
   catalogChanged({ me }: Catalog): void {
     const before = this.#me;
     this.#me = me;
-    if (me === before || differsOnlyInOffers(before, me)) this.#schedule(this.#followingAll);
-    else this.notifyAll();
+    if (me !== before && !differsOnlyInOffers(before, me)) this.notifyAll();
+    if (this.#followingAll.size === 0) return;
+    this.#hasCatalogChanged = true;
+    this.#turnEnd.schedule();
   }
 
   /** Handles a change of another peer's entry. */
@@ -75,22 +77,25 @@ export class Searches {
     this.#notifyUnlisted(entry, previous);
     // An entry that has just outgrown its limit may hide any id, and the peer is asked about the ids that are looked up.
     for (const kind of entry.more?.keys() ?? []) {
-      if (!previous.more?.has(kind)) this.#notifyKind(kind);
+      if (!previous.more?.has(kind)) this.notifyAll(kind);
     }
+  }
+
+  /** Handles the answer of a partial catalog's source about some selectors. */
+  sourceAnswered(answered: readonly string[]): void {
+    if (answered.some(concernsManyOffers)) return this.notifyAll();
+    for (const selector of answered) this.#schedule(this.#holders.get(selector) ?? []);
   }
 
   /** Notifies the holders of some ids. */
   notify(kind: string, ids: Iterable<Digest>): void {
-    for (const id of ids) this.#schedule(this.#holders.get(kind)?.get(id) ?? []);
+    for (const id of ids) this.#schedule(this.#holders.get(selectors.offer(kind, id)) ?? []);
   }
 
-  /** Notifies every holder. */
-  notifyAll(): void {
-    for (const kind of this.#holders.keys()) this.#notifyKind(kind);
-  }
-
-  #notifyKind(kind: string): void {
-    for (const holders of this.#holders.get(kind)?.values() ?? []) this.#schedule(holders);
+  /** Notifies every holder, or those of one kind. */
+  notifyAll(kind?: string): void {
+    for (const holders of this.#holders.values())
+      this.#schedule([...holders].filter((holder) => kind === undefined || holder.kind === kind));
   }
 
   /** Notifies the holders of the ids that `entry` lists, and `other` does not. */
@@ -104,5 +109,11 @@ export class Searches {
   #schedule(holders: Iterable<Holder>): void {
     for (const holder of holders) if (holder.changed !== undefined) this.#due.add(holder);
     if (this.#due.size > 0) this.#turnEnd.schedule();
+  }
+
+  #callDue(): void {
+    if (this.#hasCatalogChanged) for (const holder of this.#followingAll) this.#due.add(holder);
+    this.#hasCatalogChanged = false;
+    for (const holder of [...this.#due]) if (this.#due.delete(holder)) holder.changed?.();
   }
 }

@@ -19,6 +19,8 @@ export const fullSeedsRemedy =
 export interface WatcherListener {
   /** The source has answered all questions. */
   answered(): void;
+  /** Some selectors have begun or ceased to count as answered. `selectors.all` stands for any of them. */
+  answersChanged(changed: readonly string[]): void;
   /** The source has removed a peer, because it could not reach the peer at this version. */
   removed(id: EntryId): void;
   /** A new source does not know a peer of the catalog, which may have gone meanwhile. */
@@ -185,7 +187,7 @@ export class CatalogWatcher implements Dissemination {
     this.#hasSource = false;
     this.#hadSource = true;
     this.#withoutSourceSinceMs = this.#context.clock.monotonic();
-    this.#store.touch();
+    this.#answersChanged([selectors.all]);
   }
 
   #ask(): void {
@@ -220,7 +222,7 @@ export class CatalogWatcher implements Dissemination {
       if (this.#wanted.has(selector)) this.#wanted.set(selector, true);
     this.#hasSource = true;
     this.#problems.clear(CatalogUnavailable);
-    this.#store.touch();
+    this.#answersChanged(answered);
     if (this.#asked.length > 0) return;
     const { peers } = this.#store.catalog;
     for (const peer of this.#unconfirmed) if (peers.has(peer)) this.#listener.unknown(peer);
@@ -228,10 +230,15 @@ export class CatalogWatcher implements Dissemination {
     this.#listener.answered();
   }
 
+  #answersChanged(changed: readonly string[]): void {
+    this.#store.touch();
+    this.#listener.answersChanged(changed);
+  }
+
   #sweep(): void {
     if (this.#context.clock.monotonic() >= (this.#doubtsUntilMs ?? Number.POSITIVE_INFINITY)) {
       this.#doubtsUntilMs = undefined;
-      this.#store.touch();
+      this.#answersChanged([selectors.all]);
     }
     if (this.neighbours.all.some(this.#listener.hasOtherClock)) this.neighbours.renew();
     this.neighbours.fill();

@@ -30,6 +30,11 @@ export function selectedPeer(selector: string): PeerId | undefined {
   return /^peer ([0-9a-f]{64})$/.exec(selector)?.[1] as PeerId | undefined; // it has the form of an id
 }
 
+/** True for a selector whose answer can complete the search for any offer. */
+export function concernsManyOffers(selector: string): boolean {
+  return selector === selectors.all || selector.startsWith(selectors.more(""));
+}
+
 function selectorsOf(entry: PeerEntry): readonly string[] {
   const { peer, tags, offers, more } = entry;
   const all = [selectors.all, selectors.peer(peer), ...[...tags].map(selectors.tag)];
