@@ -1,6 +1,6 @@
 import { becomeLeader } from "./leader.ts";
 import type { Log } from "./log.ts";
-import { hasMajority, type MemberId } from "./membership.ts";
+import { compareTurns, hasMajority, type MemberId } from "./membership.ts";
 import type { VoteReply, VoteRequest } from "./messages.ts";
 import type { Candidate, Core } from "./state.ts";
 
@@ -132,9 +132,9 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
   // behind it, a candidate that lacks such an entry cannot win and overwrite it.
   const upToDate = isUpToDate(lastTerm, lastIndex, core.log);
-  // If two pre-votes cross, both succeed and the real vote is split. The higher id gives way.
+  // If two pre-votes cross, both succeed and the real vote is split. The later turn gives way.
   const isRival = message.pre && core.role.state === "candidate" && core.role.pre;
-  if (isRival && upToDate && message.term > core.term && from < core.id)
+  if (isRival && upToDate && message.term > core.term && compareTurns(from, core.id) < 0)
     core.follow(core.term, undefined);
   // A pre-vote changes neither our term nor our vote, so several members may be granted it (R11).
   if (message.pre) return answer(core, from, message, upToDate && message.term > core.term);

@@ -1,4 +1,5 @@
 import type { LogEnd } from "./election.ts";
+import { compareTurns } from "./membership.ts";
 import type { Core } from "./state.ts";
 
 /*
@@ -17,7 +18,7 @@ export interface Survivor extends LogEnd {
 /**
  * Sorts the survivor that should continue the group first. As in an election, a later last term
  * counts before a higher last index, because the additional entries of an earlier term were never
- * committed. Among equal logs, one on a disk comes first. The id breaks the remaining ties, so that
+ * committed. Among equal logs, one on a disk comes first. Their turns break the remaining ties, so that
  * two members never both continue the group.
  */
 export function compareSurvivors(a: Survivor, b: Survivor): number {
@@ -25,7 +26,7 @@ export function compareSurvivors(a: Survivor, b: Survivor): number {
     b.lastTerm - a.lastTerm ||
     b.lastIndex - a.lastIndex ||
     Number(b.durable) - Number(a.durable) ||
-    Number(a.id > b.id) - Number(a.id < b.id)
+    compareTurns(a.id, b.id)
   );
 }
 

@@ -7,6 +7,7 @@ import {
 } from "./limits.ts";
 import {
   type Configuration,
+  compareTurns,
   configuration,
   hasPredecessor,
   haveSameVoters,
@@ -187,7 +188,7 @@ function sparesFor(
     return !staying.some((voter) => peerOf(voter.id) === peerOf(id));
   });
   const neighbours = (member: Member): number => votersBeside(core, staying, member);
-  return spares.sort((a, b) => neighbours(a) - neighbours(b));
+  return spares.sort((a, b) => neighbours(a) - neighbours(b) || compareTurns(a.id, b.id));
 }
 
 /** The number of voters in the domain of a member. Members without a domain share one. */
@@ -379,7 +380,10 @@ const surplus: Plan = function* (core, leader, current) {
   const positionOf = ({ id }: Member): number => leader.progress.get(id)?.match ?? 0;
   const others = staying.filter(({ id }) => id !== core.id);
   const neighbours = (voter: Member): number => votersBeside(core, staying, voter);
-  others.sort((a, b) => neighbours(b) - neighbours(a) || positionOf(a) - positionOf(b));
+  others.sort(
+    (a, b) =>
+      neighbours(b) - neighbours(a) || positionOf(a) - positionOf(b) || compareTurns(a.id, b.id),
+  );
   for (const voter of others) {
     yield [withMember(current, { ...voter, voting: false }), minVoters];
   }

@@ -301,4 +301,14 @@ export const brokenRules: readonly BrokenRule[] = [
       "return true;",
     ),
   },
+  {
+    rule: "R26",
+    test: "turns.test.ts",
+    titles: "get different",
+    ...bug(
+      "orders members by peer id",
+      "const [a, b] = [turnOf(one), turnOf(other)];",
+      "const [a, b] = [one, other];",
+    ),
+  },
 ];

@@ -12,7 +12,7 @@ import type { LeaderClient } from "../../client/leader-client.ts";
 import { reluctantRetryMs, requestTimeoutMsOf } from "../../config.ts";
 import { type GroupMember, type GroupStatus, hasStopped } from "../../groups.ts";
 import type { PeerLinks } from "../../peers/peer-links.ts";
-import { type MemberId, type MemberKind, peerOf } from "../../raft/membership.ts";
+import { compareTurns, type MemberId, type MemberKind, peerOf } from "../../raft/membership.ts";
 import type { RaftDriver } from "../raft-driver.ts";
 
 interface SuccessionInit {
@@ -33,7 +33,7 @@ interface SuccessionInit {
  * Moves the leadership between members that keep running.
  *
  * 1. A reluctant member, or a member that is known to be unreachable, is never asked to take over.
- * 2. Voters take turns in the order of their ids, so two failing members cannot keep the lead from a third.
+ * 2. Voters take turns in a fixed order (R26), so two failing members cannot keep the lead from a third.
  * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
  * 4. A reluctant leader hands over once a normal voter has caught up.
  */
@@ -60,8 +60,9 @@ export class Succession {
     const { members, leader = "" } = this.#init.status.value;
     const able = members
       .filter((member) => member.id !== leader && this.refusalOf(member) === undefined)
-      .sort((one, other) => (one.id < other.id ? -1 : 1));
-    return [...able.filter(({ id }) => id > leader), ...able.filter(({ id }) => id <= leader)];
+      .sort((one, other) => compareTurns(one.id, other.id));
+    const isAfterLeader = ({ id }: GroupMember): boolean => compareTurns(id, leader) > 0;
+    return [...able.filter(isAfterLeader), ...able.filter((member) => !isAfterLeader(member))];
   }
 
   /** Says why a member cannot take over, as far as this node knows. */

@@ -85,7 +85,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "two failing leaders pass the lead between them",
     patches: [
       {
-        from: "[...able.filter(({ id }) => id > leader), ...able.filter(({ id }) => id <= leader)]",
+        from: "[...able.filter(isAfterLeader), ...able.filter((member) => !isAfterLeader(member))]",
         to: "able",
       },
     ],
