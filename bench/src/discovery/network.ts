@@ -153,6 +153,7 @@ export class Host {
         addSection: () => nothing,
         addTransfer: () => nothing,
         addAction: () => nothing,
+        addSameUserAction: () => nothing,
         problems: () => new ProblemRegistry(this.clock).createReporter(silentLogger),
         emit: () => {},
       },

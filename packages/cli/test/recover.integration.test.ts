@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { noMachine } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
 import { expect, test, vi } from "vitest";
@@ -112,4 +113,28 @@ test("a group continues after most disks were lost, and from a snapshot", async 
   expect(await other.execute("add", 0)).toBe(0);
   expect((await invoke([...copy, "--from-other-group"])).exitCode).toBe(0);
   expect(await other.execute("add", 0)).toBe(5);
+});
+
+test("a group in memory is recovered without an authority, but only by the survivor's user", async () => {
+  const key = createGroupKey();
+  await using node = await createNode({ network: "kiosk", listen: ["127.0.0.1:0"] });
+  const seed = node.addresses[0] ?? "";
+  const other = startMember({ network: "kiosk", seed, key });
+  const options = { key, storage: "memory", founders: 2, timings: lanTimings } as const;
+  const group = await node.groups.join(noMachine, options);
+  await group.when.settled();
+  await vi.waitUntil(() => group.status.value.version > 0, { timeout: 60_000 }); // an entry of the log
+  other.kill("SIGKILL");
+  const isAlone = () => !group.status.value.online && node.discovery.catalog.value.peers.size === 0;
+  await vi.waitUntil(isAlone, { timeout: 60_000 });
+
+  const recover = ["groups", "recover", group.id, "--yes", "--network", "kiosk", "--seed", seed];
+  // A command that is given a read key does not show the key of its user.
+  const input = "acf34345b4d512bec12999285075b726";
+  const refused = await invoke([...recover, "--read-key-file", "-"], { input });
+  expect(refused.err).toContain("or the same user on the machine of");
+  expect(refused.err).toContain("do not restart it");
+  expect(group.status.value.online).toBe(false);
+  expect((await invoke(recover)).exitCode).toBe(0);
+  expect(group.status.value.online).toBe(true);
 });

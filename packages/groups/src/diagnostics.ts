@@ -15,7 +15,7 @@ import { answerOperator, queryNamesOf } from "./member/operator/operator-query.t
 import { decodeCommandFrame, writerOf } from "./peers/frames.ts";
 import { type GroupSettings, settingNames, settingsOf } from "./raft/limits.ts";
 import type { RaftEntry } from "./raft/log.ts";
-import type { MemberId } from "./raft/membership.ts";
+import { isMemoryInstance, type MemberId } from "./raft/membership.ts";
 import type { Hash } from "./storage/records.ts";
 
 const textLengthMax = 512;
@@ -228,7 +228,8 @@ export const JoinInstanceAction = defineAction("groups.join-instance", {
 
 /**
  * Makes a member continue its group alone after most voters are lost for good. Fails while the
- * group has a leader, or if `compareSurvivors` puts another reachable member first.
+ * group has a leader, or if `compareSurvivors` puts another reachable member first. For an application's group in
+ * memory, the same user on the member's machine may run it too.
  */
 export const RecoverAction = defineAction("groups.recover", {
   version: 1,
@@ -321,11 +322,24 @@ export function describeGroups(
     if (joined === undefined) throw new RangeError("this node is not in that group");
     return joined.joinInstance(instance, position);
   });
-  addAction(RecoverAction, async ({ group }) => {
-    const member = memberOf(group);
-    const instance = await member.operator.recover();
-    return { instance, position: member.status.value.lastPosition };
-  });
+  // Adding an authority takes a restart, which would lose the only copy of a state in memory. The user who runs this
+  // member can read the key of its group anyway. The instance decides and not the storage, because a
+  // member in memory may be a spare of a group on disks.
+  const isOwnGroupInMemory = (input: { readonly group: string }): boolean => {
+    const member = memberships.get(input.group as GroupId)?.present; // as above
+    return (
+      member !== undefined && isPrivate(input) && isMemoryInstance(member.status.value.instance)
+    );
+  };
+  diagnostics.addSameUserAction(
+    RecoverAction,
+    async ({ group }) => {
+      const member = memberOf(group);
+      const instance = await member.operator.recover();
+      return { instance, position: member.status.value.lastPosition };
+    },
+    { isRestricted: isPrivate, allowsSameUser: isOwnGroupInMemory },
+  );
   const snapshots = new SnapshotExport(context.clock, hash);
   diagnostics.addTransfer(
     SnapshotDownload,

@@ -39,6 +39,7 @@ export {
   GroupSplit,
 } from "./problems.ts";
 export { queryMember } from "./query-member.ts";
+export { recoveryAdvice } from "./raft/bootstrap.ts";
 export { compareSurvivors } from "./raft/longest-log.ts";
 export { isMemoryInstance, peerOf } from "./raft/membership.ts";
 export { Sessions, type SessionsCapture } from "./replica/sessions.ts";

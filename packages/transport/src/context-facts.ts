@@ -13,6 +13,7 @@ export function withFacts(context: ServiceContext, always: LogFacts | undefined)
       addTransfer: (...given) => diagnostics.addTransfer(...given),
       addSection: (...given) => diagnostics.addSection(...given),
       addAction: (...given) => diagnostics.addAction(...given),
+      addSameUserAction: (...given) => diagnostics.addSameUserAction(...given),
       emit: (...given) => diagnostics.emit(...given),
       problems: (own = log) => diagnostics.problems(own),
     },

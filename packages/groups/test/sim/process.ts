@@ -85,6 +85,7 @@ export class Process {
           this.#actions.set(name, act as (input: unknown) => unknown); // by the action's schema
           return { [Symbol.dispose]: () => void this.#actions.delete(name) };
         },
+        addSameUserAction: () => ({ [Symbol.dispose]: () => {} }),
         addTransfer: () => ({ [Symbol.dispose]: () => {} }),
         emit: () => {},
         problems: () => new ProblemRegistry(this.clock).createReporter(log),

@@ -37,8 +37,8 @@ export interface AccessRules {
 
 /**
  * Why a client may read diagnostics: it runs as the same user on this machine, it knows the read key, or it only
- * connects from this machine. None of them allows actions, because the node knows these keys itself and could use them
- * on every other node.
+ * connects from this machine. None of them makes it an operator, because the node knows these keys itself and could use
+ * them on every other node. The same user may run only what was added with `addSameUserAction`.
  */
 export type Entrance = "same-user" | "read-key" | "same-machine";
 

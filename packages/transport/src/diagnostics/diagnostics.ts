@@ -77,6 +77,15 @@ export interface Diagnostics {
     isRestricted?: (input: Input) => boolean,
   ): Disposable;
   /**
+   * @internal Adds an action that, for the inputs that `allowsSameUser` accepts, is also open to the clients that may
+   * download content as the same user on this machine. Accept only what that user could do anyway.
+   */
+  addSameUserAction<Input, Output>(
+    action: Action<Input, Output>,
+    act: (input: Input) => Output | Promise<Output>,
+    rules: SameUserRules<Input>,
+  ): Disposable;
+  /**
    * @internal Adds a transfer. No rate limit applies, so `run` must bound its concurrent calls. The stream is aborted
    * when the client stops, stalls or loses its right.
    */
@@ -126,6 +135,14 @@ export interface Action<Input, Output> {
   readonly version: number;
   readonly input: Schema<Input>;
   readonly output: Schema<Output>;
+}
+
+/** @internal Who may run an action, apart from operators. */
+export interface SameUserRules<Input> {
+  /** True if the network's secret alone is not enough. */
+  readonly isRestricted: (input: Input) => boolean;
+  /** True if it is enough to be the same user on this machine. */
+  readonly allowsSameUser: (input: Input) => boolean;
 }
 
 /** An action with a stream of bytes. A download needs the right to read content, and an upload the right to act. */

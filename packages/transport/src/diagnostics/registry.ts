@@ -2,7 +2,14 @@ import type { Clock, Logger, Meter } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import { transportMetrics } from "../metrics.ts";
-import type { Action, DiagnosticEvent, Diagnostics, Section, Transfer } from "./diagnostics.ts";
+import type {
+  Action,
+  DiagnosticEvent,
+  Diagnostics,
+  SameUserRules,
+  Section,
+  Transfer,
+} from "./diagnostics.ts";
 import type { ProblemReporter } from "./problem.ts";
 import { ProblemRegistry } from "./problem-registry.ts";
 import type { TransferStream } from "./transfer.ts";
@@ -17,6 +24,7 @@ export interface RegisteredSection {
 
 interface RegisteredAction {
   readonly isRestricted: Restriction;
+  readonly allowsSameUser?: Restriction;
   readonly action: Action<unknown, unknown>;
   /** Only a transfer has a direction, and gets a stream. */
   readonly direction?: Transfer<unknown, unknown>["direction"];
@@ -85,6 +93,18 @@ export class DiagnosticsRegistry implements Diagnostics {
     });
   }
 
+  addSameUserAction<Input, Output>(
+    action: Action<Input, Output>,
+    act: (input: Input) => Output | Promise<Output>,
+    rules: SameUserRules<Input>,
+  ): Disposable {
+    return add(this.actions, action.name, {
+      action,
+      act: act as (input: unknown) => unknown, // an input is checked before it is given
+      ...(rules as SameUserRules<unknown>), // likewise
+    });
+  }
+
   addTransfer<Input, Output>(
     transfer: Transfer<Input, Output>,
     run: (input: Input, stream: TransferStream) => Promise<Output>,
@@ -140,6 +160,14 @@ export class DiagnosticsScope implements Diagnostics {
     isRestricted?: (input: Input) => boolean,
   ): Disposable {
     return this.registry.addAction(action, act, isRestricted);
+  }
+
+  addSameUserAction<Input, Output>(
+    action: Action<Input, Output>,
+    act: (input: Input) => Output | Promise<Output>,
+    rules: SameUserRules<Input>,
+  ): Disposable {
+    return this.registry.addSameUserAction(action, act, rules);
   }
 
   addTransfer<Input, Output>(

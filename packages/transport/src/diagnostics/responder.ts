@@ -97,6 +97,14 @@ export class DiagnosticsResponder {
     return asked.ok && registered.isRestricted(asked.value);
   }
 
+  /** True if the same user on this machine may run an action with this input. */
+  allowsSameUser(name: string, input: unknown): boolean {
+    const registered = this.#actions.get(name);
+    if (registered?.allowsSameUser === undefined) return false;
+    const asked = readValue(registered.action.input, input);
+    return asked.ok && registered.allowsSameUser(asked.value);
+  }
+
   /** Milliseconds until the value of a section may be computed again. */
   dueInMs(name: string, query: unknown): number {
     const registered = this.#sections.get(name);

@@ -263,10 +263,13 @@ export class DiagnosticsServer {
     if (this.#isOperator()) return undefined;
     if (this.#hello?.isForwarded) return refused("reading this data");
     if (this.#isSecretEnough() && !isRestricted()) return undefined;
-    // Every node that has the read key could use it on the others, so it opens no content. If grants are checked, the
-    // key of this machine's user does not count either.
-    if (this.#entrance === "same-user" && !this.#context.gate.checksGrants) return undefined;
-    return refused("reading this data");
+    // Every node that has the read key could use it on the others, so it opens no content.
+    return this.#isSameUserEnough() ? undefined : refused("reading this data");
+  }
+
+  /** True for a client with the key of this machine's user. If grants are checked, that key does not count. */
+  #isSameUserEnough(): boolean {
+    return this.#entrance === "same-user" && !this.#context.gate.checksGrants;
   }
 
   #read(request: MessageOfKind<"read">): void {
@@ -300,7 +303,8 @@ export class DiagnosticsServer {
   #refusalOfAction(name: string, input: unknown): DiagnosticsResponse | undefined {
     const isAllowed =
       this.#isOperator() ||
-      (this.#isSecretEnough() && !this.#responder.isRestrictedAction(name, input));
+      (this.#isSecretEnough() && !this.#responder.isRestrictedAction(name, input)) ||
+      (this.#isSameUserEnough() && this.#responder.allowsSameUser(name, input));
     return !isAllowed || this.#hello?.isForwarded ? refused("acting") : undefined;
   }
 

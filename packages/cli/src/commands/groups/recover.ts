@@ -6,6 +6,7 @@ import {
   compareSurvivors,
   type GroupMembership,
   GroupsSection,
+  isMemoryInstance,
   RecoverAction,
   streamSnapshot,
 } from "@mosaik/groups/internal";
@@ -17,7 +18,7 @@ import { isPlaced, isTrusted } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
-import { inspectToWrite } from "../../network/inspect.ts";
+import { inspectToRead, inspectToWrite } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
@@ -74,15 +75,22 @@ export async function recoverIn(
     throw new CliError("USAGE", message, { hint: "mosaik groups status" });
   }
   const names = lost.map((one) => peerLabel(one.peer)).join(", ");
-  const question =
-    `are the disks of ${names} permanently lost? ${group.name} will continue with the log of ` +
-    `${peerLabel(peer)} up to position ${view.lastIndex}; commands that were only on those disks will be lost`;
+  const isInMemory = isMemoryInstance(view.instance);
+  const plan = `${group.name} will continue with the log of ${peerLabel(peer)} up to position ${view.lastIndex}`;
+  const question = isInMemory
+    ? `have ${names} stopped? ${plan}; commands that only they had will be lost, and if they still run, the group splits in two`
+    : `are the disks of ${names} permanently lost? ${plan}; commands that were only on those disks will be lost`;
   await confirm(environment, options, question);
-  await using client = await inspectToWrite(environment, options, session, peer);
-  const request = { group: group.id };
-  const { instance, position } = await client.act(RecoverAction, request, {
-    signal: session.deadline,
-  });
+  // Only the member can tell whether this command runs as its user, so it is asked even without an operator's rights.
+  const allowsSameUser = isInMemory && spaceOfMachine(group.name) === undefined;
+  const inspect = allowsSameUser ? inspectToRead : inspectToWrite;
+  await using client = await inspect(environment, options, session, peer);
+  const { instance, position } = await client
+    .act(RecoverAction, { group: group.id }, { signal: session.deadline })
+    .catch((error: unknown) => {
+      const isRefused = allowsSameUser && isMosaikError(error, "NOT_ALLOWED");
+      throw isRefused ? notTheSameUser(group.name, peer, error) : error;
+    });
   await awaitService(session, client, group, instance);
   const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
   const next = isPlaced(group)
@@ -92,6 +100,16 @@ export async function recoverIn(
     [{ text: `${peerLabel(peer)} continues ${group.name} from position ${position}` }],
     [{ text: next }],
   ]);
+}
+
+/** The refusal to recover a group in memory. The usual advice, to restart with an authority, would lose its state. */
+function notTheSameUser(name: string, peer: PeerId, cause: unknown): CliError {
+  const member = peerLabel(peer);
+  const message = `recovering ${name} needs the grant "operate:node", or the same user on the machine of ${member}`;
+  const hint =
+    `run this command on that machine, as the user who runs ${member} and without a read key; if that node has ` +
+    "`admit` or `grants`, add --authority-key or a ticket with that grant; do not restart it, because it keeps the state in memory";
+  return new CliError("NOT_ALLOWED", message, { cause, hint, detail: "diagnostics-grant" });
 }
 
 /**
@@ -176,7 +194,7 @@ async function discardUnapplied(
 async function awaitService(
   { deadline: signal }: NodeSession<CliNode>,
   client: DiagnosticsClient,
-  { id, name }: GroupView,
+  { id, name, best }: GroupView,
   instance: string,
 ): Promise<void> {
   const isServing = async (): Promise<boolean> => {
@@ -190,7 +208,8 @@ async function awaitService(
   try {
     while (!(await isServing())) await pause(followEveryMs, signal);
   } catch (cause) {
-    const message = `${peerLabel(client.peer)} began to recover ${name}, but does not serve it; its data is still in its folder`;
+    const kept = best.durable ? "; its data is still in its folder" : "";
+    const message = `${peerLabel(client.peer)} began to recover ${name}, but does not serve it${kept}`;
     const hint =
       "if its process has ended, start it again until it stays up, and then run mosaik status";
     throw new CliError("UNKNOWN_OUTCOME", message, { cause, hint });

@@ -1,9 +1,18 @@
+import type { PeerId } from "@mosaik/primitives";
 import { expect, it } from "vitest";
+import { noInstance } from "../../raft/membership.ts";
 import { offlineText } from "./group-problems.ts";
 
 function withoutLeader(...answering: boolean[]): string {
-  const members = answering.map((bonded) => ({ voting: true, bonded }));
-  return offlineText({ members, reason: undefined, catchUp: undefined });
+  const peer = "voter" as PeerId; // only compared
+  const members = answering.map((bonded) => ({ peer, voting: true, bonded }));
+  return offlineText({
+    members,
+    bonds: [],
+    instance: noInstance,
+    reason: undefined,
+    catchUp: undefined,
+  });
 }
 
 it("a member without a leader asks for more voters only where no majority answers", () => {

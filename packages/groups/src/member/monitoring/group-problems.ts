@@ -10,7 +10,14 @@ import {
   GroupRefused,
   GroupSplit,
 } from "../../problems.ts";
-import { ancestorsMax, areTooFarApart, type MemberId, peerOf } from "../../raft/membership.ts";
+import { recoveryAdvice } from "../../raft/bootstrap.ts";
+import {
+  ancestorsMax,
+  areTooFarApart,
+  isMemoryInstance,
+  type MemberId,
+  peerOf,
+} from "../../raft/membership.ts";
 import { storageRemedy } from "../../storage/port.ts";
 
 /** The problems of a group in the status of its node, for all members that it has here one after the other. */
@@ -33,7 +40,7 @@ export class GroupProblems {
     this.#problems[Symbol.dispose]();
   }
 
-  /** Shows the problems of the present member. Called when its state, conflicts or alarms have changed. */
+  /** Shows the problems of the present member. Called when its state, bonds, conflicts or alarms have changed. */
   update(status: Watch<GroupStatus>): void {
     const { state, reason, online, conflicts, alarms } = status.value;
     const own = alarms.findLast(({ peer }) => peer === this.#context.peer);
@@ -113,12 +120,14 @@ export function noGroupText(observer: {
 /** The cause and the remedy for a member that stays offline. */
 export function offlineText({
   members,
+  bonds,
+  instance,
   reason,
   catchUp,
   hasLostData,
 }: {
-  readonly members: readonly Pick<GroupMember, "voting" | "bonded">[];
-} & Pick<GroupStatus, "reason" | "catchUp" | "hasLostData">): string {
+  readonly members: readonly Pick<GroupMember, "peer" | "voting" | "bonded">[];
+} & Pick<GroupStatus, "bonds" | "instance" | "reason" | "catchUp" | "hasLostData">): string {
   if (hasLostData) {
     return "the data of a group was damaged or removed on this node: start the other members, or restore a backup if there are none";
   }
@@ -131,9 +140,14 @@ export function offlineText({
   const voters = members.filter(({ voting }) => voting);
   const present = voters.filter(({ bonded }) => bonded);
   const count = `${present.length} of ${voters.length} voters answer`;
+  const hasNewNodes = bonds.some((bond) => members.every(({ peer }) => peer !== bond));
+  const remedy =
+    hasNewNodes && isMemoryInstance(instance)
+      ? `new nodes have appeared, but cannot vote: ${recoveryAdvice()}`
+      : "start the others";
   const why =
     present.length * 2 > voters.length
       ? `${count}, but elect none, as when they have lost their data, or their leader cannot reach this member; see their warnings`
-      : `${count}, and more than half must; start the others`;
+      : `${count}, and more than half must; ${remedy}`;
   return `a group has had no leader for a minute, so it accepts no writes: ${why}`;
 }

@@ -489,6 +489,7 @@ export function reportChanges(
 function haveSameProblems(one: GroupStatus, other: GroupStatus): boolean {
   const isSame = one.state === other.state && one.online === other.online;
   if (one.catchUp?.phase !== other.catchUp?.phase) return false;
+  if (one.bonds !== other.bonds || one.reason !== other.reason) return false;
   return isSame && one.conflicts === other.conflicts && one.alarms === other.alarms;
 }
 

@@ -256,6 +256,25 @@ test("a lost quorum names who is missing and what to do, once", () => {
   expect(summary).toBe("1 node, 0 of 1 group healthy, 1 problem");
 });
 
+test("a group in memory names its new nodes, and is to be recovered only if the missing voters have stopped", () => {
+  const instance = "i-memory";
+  const disappeared = { ...gone("aggregator-2").disappeared, ...gone("aggregator-3").disappeared };
+  const survivor = members(trio, trio.slice(1), { instance, durable: false }).map((one) => ({
+    ...one,
+    disappeared,
+  }));
+  const waiting = { instance: "", online: false, durable: false, term: 0, lastIndex: 0 };
+  const newcomer = node("aggregator-4", { groups: { g: membership("aggregator-4", [], waiting) } });
+  const missing = "1 of 3 voters are present; missing: aggregator-2 and aggregator-3";
+  const remedy = expect.stringMatching(
+    /only if the missing voters have stopped, run mosaik groups recover g .*fixed `secretKey`/,
+  );
+  expect(assess(survivor).problems).toMatchObject([{ evidence: missing, remedy }]);
+  expect(assess([newcomer, ...survivor]).problems).toMatchObject([
+    { evidence: `${missing}; new nodes have appeared, but cannot vote: aggregator-4`, remedy },
+  ]);
+});
+
 test.each([1, 3])("a reader that reaches none of %i nodes blames none of them", (count) => {
   const silent = trio.slice(0, count).map((name) => node(name, { access: "silent" }));
   const reader = node("reader", { ...gone("aggregator-1"), tags: [toolTag] });

@@ -4,6 +4,8 @@ import {
   GroupHalted,
   GroupOffline,
   GroupSplit,
+  isMemoryInstance,
+  recoveryAdvice,
 } from "@mosaik/groups/internal";
 import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
@@ -50,7 +52,9 @@ export function groupProblems(snapshot: NetworkSnapshot): FoundProblem[] {
       stopped.filter((group) => group.voters === 0 && !awaitsMissingSpace(snapshot, group)),
       membersOf,
     ).map((same) => notStarted(snapshot, same)),
-    ...alike(lost, ({ missing }) => missing).map((same) => withoutQuorum(snapshot, same)),
+    ...[lost.filter((group) => !isOwnGroupInMemory(group)), lost.filter(isOwnGroupInMemory)]
+      .flatMap((some) => alike(some, ({ missing }) => missing))
+      .map((same) => withoutQuorum(snapshot, same)),
     ...alike(leaderless, membersOf).map(withoutLeader),
     ...alike(
       groups.filter((group) => changesOf(snapshot, group).count > leaderChangesMax),
@@ -90,6 +94,10 @@ function membersOf({ best }: ObservedGroup): readonly string[] {
 /** True for the group of the data nodes. */
 export function isKeyspace({ name }: ObservedGroup): boolean {
   return spaceOfMachine(name) !== undefined;
+}
+
+function isOwnGroupInMemory(group: ObservedGroup): boolean {
+  return !isKeyspace(group) && isMemoryInstance(group.best.instance);
 }
 
 const namesOf = (groups: GroupsWithSamePeers): string => listOf(groups.map(({ name }) => name));
@@ -346,14 +354,23 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
   const recover = (spaces.length > 0 ? spaces : [first])
     .map((group) => recoverCommand(snapshot, group))
     .join(", and ");
+  const isInMemory = isOwnGroupInMemory(first);
+  const newNodes = [...reports]
+    .filter(([peer, { preference }]) => preference !== "observer" && !members.includes(peer))
+    .map(([peer]) => snapshot.nameOf(peer));
+  const appeared = `; new nodes have appeared, but cannot vote: ${listOf(newNodes)}`;
+  const forEach = groups.length > 1 ? " (and likewise for the other groups)" : "";
   return found({
     ...about("stopped", first, "error"),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
     title: `${namesOf(groups)} cannot commit`,
     evidence:
       `${present} of ${voters} voters are present; missing: ${names}` +
-      (reset.length > 0 ? without : ""),
-    remedy: `start ${wanted} again with its data; if its data is permanently lost: ${recover}`,
+      (reset.length > 0 ? without : "") +
+      (isInMemory && newNodes.length > 0 ? appeared : ""),
+    remedy: isInMemory
+      ? `if the missing voters still run, repair their connections; ${recoveryAdvice(recover + forEach)}`
+      : `start ${wanted} again with its data; if its data is permanently lost: ${recover}`,
     since: times.length === 0 ? undefined : Math.max(...times),
     causedBy: [...new Set([...missing, ...gone])],
   });
