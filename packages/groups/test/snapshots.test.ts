@@ -4,7 +4,7 @@ import { equalBytes } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { noData } from "../src/raft/log.ts";
 import { snapshotChunkBytesMax } from "../src/storage/port.ts";
-import { type Cluster, inCluster, type Node } from "./cluster.ts";
+import { at, type Cluster, inCluster, type Node } from "./cluster.ts";
 import { Member as AnyMember } from "./grower.ts";
 
 class Member extends AnyMember<Node> {}
@@ -24,6 +24,9 @@ async function scene(cluster: Cluster, records: number, tuning = {}): Promise<Sc
   await Promise.all(members.map((member) => member.join(3, { tuning })));
   await cluster.until(() => members.every(({ group }) => group.status.value.online), 20_000);
   const [any] = members;
+  // A newcomer has its bond with the lowest peer id no sooner than its other bonds. If it had only the leader's when
+  // the offer arrives, it would ask the leader for the first window of chunks, which is all of these states.
+  await any?.group.transferLeadership(at(members.map(({ node }) => node.peer).sort(), 0));
   await any?.group.execute("grow", records);
   for (let count = 0; count < 40; count++) await any?.group.execute("grow", 0);
   await cluster.sleep(2_000);
