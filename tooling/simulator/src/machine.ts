@@ -44,6 +44,7 @@ export interface MachineOptions {
       NodeOptions,
       | "network"
       | "data"
+      | "catalog"
       | "tags"
       | "tickets"
       | "seeds"

@@ -6,6 +6,7 @@ import { calls } from "../../../packages/functions/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
+import { offers } from "../../../packages/mosaik/test/offers/simulation/workload.ts";
 import { rules } from "../../../packages/mosaik/test/rights/simulation/workload.ts";
 import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
 import { definitions } from "../../../packages/store/test/bounds/simulation/workload.ts";
@@ -118,6 +119,8 @@ const solitary: readonly Workload[] = [
   rules,
   // It aims its own faults, and each must be the only explanation of a failed call.
   calls,
+  // It needs calm between its trials, because any change of a catalog could repair a stale answer.
+  offers,
 ];
 
 /** What `pnpm sim` can run, by name. */
