@@ -151,7 +151,12 @@ export class Bootstrap {
     const reasons = seeds
       .slice(0, bootstrapLimits.seedsInErrorMax)
       .map((seed) => `${labelOf(seed)}: ${reasonOf(seed.failures?.error)}`);
-    return `it cannot join through its seeds (${reasons.join("; ")}): check their addresses, and that nodes run there`;
+    // A seed that is full has answered, and its reason names the remedy.
+    const areFull = seeds.every(({ failures }) =>
+      isMosaikError(failures?.error, "OVERLOADED", "no-capacity"),
+    );
+    const advice = areFull ? "" : ": check their addresses, and that nodes run there";
+    return `it cannot join through its seeds (${reasons.join("; ")})${advice}`;
   }
 
   /** True for the peer that has last answered at the address of a seed. */
@@ -561,7 +566,8 @@ const refusals: Readonly<Partial<Record<ErrorDetail, string>>> = {
 
 /** The remedies for temporary errors, by their detail. */
 const hindrances: Readonly<Partial<Record<ErrorDetail, string>>> = {
-  "no-capacity": "it has as many connections as it may, still trying: use more seeds",
+  "no-capacity":
+    "it has reached its limit of connections, still trying: raise its `tuning.connections.maxConnections`, or run fewer processes that use it",
 };
 
 /** Resets the failures of a contact, and withdraws the problem that was reported for it. */

@@ -29,7 +29,8 @@ export interface ConnectionTuning {
   readonly idleMs?: number;
   /**
    * The maximum number of connections to admitted peers. At the limit, a new connection replaces
-   * the connection that has been idle longest, or is refused if none is idle. Default: 1,024.
+   * the connection that has been idle longest, or is refused if none is idle. The node then reports a
+   * problem. Up to 16 connections of tools, such as `mosaik status`, do not count. Default: 1,024.
    */
   readonly maxConnections?: number;
 }
@@ -50,6 +51,14 @@ export const connectionDefaults: Required<ConnectionTuning> = {
  * that has the most. With a lower limit, nodes that start together would have to retry.
  */
 export const halfOpenMax = 128;
+
+/**
+ * The default limit of the libp2p transport for a node that admits `admittedMax` connections. It leaves room for tools,
+ * for handshakes, and for the peers that the node turns away with a reason.
+ */
+export function transportConnectionsMax(admittedMax = 0): number {
+  return Math.max(admittedMax, connectionDefaults.maxConnections) + 2 * halfOpenMax;
+}
 
 /**
  * Of two peers, the peer with the greater id waits this long for the other to dial, in
@@ -79,6 +88,12 @@ export const waitingChannelsMax = 16;
  * too long, the nodes of a large network have to wait when they start together.
  */
 export const spareMs = 1_000;
+
+/**
+ * How many connections of tools, such as `mosaik status`, do not count towards `maxConnections`, so that an operator can
+ * still look at a full node. Any admitted peer can call itself a tool, so further tools count like other peers.
+ */
+export const toolConnectionsMax = 16;
 
 /**
  * A timer that fires this many milliseconds late shows that this process is busy. If it is too

@@ -12,7 +12,7 @@ export { checkTicketLimits } from "./access/limits.ts";
 export { type Revocation, signRevocation, ticketId } from "./access/revocations.ts";
 export { endOf } from "./access/rules.ts";
 export { fromBase64Url } from "./base64url.ts";
-export { decidingMsMax } from "./config.ts";
+export { decidingMsMax, transportConnectionsMax } from "./config.ts";
 export {
   decodeCoordinate,
   encodeCoordinate,

@@ -30,6 +30,14 @@ export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
     "restart it, and stop no other data node until it has caught up; if no other node has its data, make a backup first",
 });
 
+/** The node is at `maxConnections` and has no unused connection to close, so it refuses the peers that dial it. */
+export const ConnectionsExhausted = defineProblem("connection.limit", {
+  severity: "warning",
+  title: (_, node) => `${node} has reached its limit of connections`,
+  remedy:
+    "raise `tuning.connections.maxConnections` on that node, or run fewer processes that use it",
+});
+
 /** This node could not open a channel to `peer`, and no channel has been freed since. */
 export const ChannelsExhausted = defineProblem<{ peer: string }>("connection.full", {
   severity: "warning",

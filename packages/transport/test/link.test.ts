@@ -253,6 +253,24 @@ describe("a connection", () => {
     });
   });
 
+  it("at the limit is a problem only while all are in use", async () => {
+    const pair = new Pair();
+    const hub = await pair.node(1, { maxConnections: 2 });
+    const [ben, cyd] = [await pair.node(2), await pair.node(3)];
+    const problems = () => hub.status.value.problems.map(({ name }) => name);
+    await pair.link(ben, hub);
+    await pair.world.settle(cyd.echo.context.connect(hub.addresses[0] ?? ""));
+    await pair.world.run(3_000);
+    expect(problems()).toEqual([]);
+
+    const link = await pair.world.settle(cyd.echo.context.open(EchoProtocol, hub.peer));
+    await pair.world.run(1_500);
+    expect(problems()).toEqual(["connection.limit"]);
+    link.close("done");
+    await pair.world.run(4_000);
+    expect(problems()).toEqual([]);
+  });
+
   it("is not ended for an outsider, who would not be admitted", async () => {
     const pair = new Pair();
     const [ours, others] = ["9c41e7a05d3b86f2c0178e5fb6d2a394", "e3a8f0175cb94d26078f3ad1c5e96b42"];

@@ -20,7 +20,6 @@ import {
   revocationConfirmMs,
   revocationsMax,
   simultaneousDialMs,
-  spareMs,
   upgradeBackoff,
 } from "../config.ts";
 import { raceDials } from "../dial-race.ts";
@@ -37,6 +36,7 @@ import type {
   Transport,
 } from "../transport.ts";
 import { type ConnectionEnvironment, ManagedConnection } from "./connection.ts";
+import { ConnectionLimit } from "./connection-limit.ts";
 import { ControlProtocol } from "./control-protocol.ts";
 import { CoordinateEstimator } from "./coordinates.ts";
 import { HalfOpen } from "./half-open.ts";
@@ -83,6 +83,7 @@ export class ConnectionManager {
   readonly #exiting = new Set<() => void>();
   readonly #open = new WatchSource<ReadonlyMap<PeerId, ConnectionInfo>>(new Map());
   readonly #history: ConnectionHistory;
+  readonly #limit: ConnectionLimit;
   readonly #migrations: LinkMigrations;
   readonly #unreachable: UnreachablePeers;
   /** The part of the services' context that is about connections. */
@@ -189,7 +190,7 @@ export class ConnectionManager {
         ).length,
       tickets: () => this.#tickets,
       revoked: (managed, revocations) => this.#obey(revocations, managed).filter(isInForce).length,
-      makeRoom: () => this.#makeRoom(),
+      makeRoom: (isTool) => this.#limit.makeRoom(isTool),
       pingSchedule: () => {
         // The batches take turns, so that they stay even while connections come and go.
         const batches = Math.floor(this.#admitted.size / pingBatches.maxConnections) + 1;
@@ -214,6 +215,10 @@ export class ConnectionManager {
     this.#history = new ConnectionHistory({
       ...environment,
       admitted: () => this.#all(),
+    });
+    this.#limit = new ConnectionLimit({
+      ...environment,
+      admitted: () => [...this.#admitted.values()].flat(),
     });
     this.#unreachable = new UnreachablePeers(environment);
     this.context = {
@@ -473,6 +478,7 @@ export class ConnectionManager {
   /** Closes all connections, then the transport. */
   async close(withinMs: number): Promise<void> {
     this.#closing = true;
+    this.#limit.close();
     for (const managed of [...this.#retired]) managed.abort();
     const open = [...this.#connections.values()];
     const closed = Promise.allSettled(open.map((managed) => managed.close("going-away")));
@@ -648,20 +654,6 @@ export class ConnectionManager {
   }
 
   /**
-   * True if another peer can be admitted. A full node closes the connection that has been without
-   * links for longest. When a large network starts, all its nodes dial the same few seeds, but need
-   * them only for a moment.
-   */
-  #makeRoom(): boolean {
-    const admitted = [...this.#admitted.values()].flat();
-    if (admitted.length < this.#environment.options.maxConnections) return true;
-    const unused = admitted.filter(({ unusedMs }) => unusedMs >= spareMs);
-    const [longest] = unused.sort((a, b) => b.unusedMs - a.unusedMs);
-    void longest?.close("idle");
-    return longest !== undefined;
-  }
-
-  /**
    * Leaves it to the peer to close a trial connection. If we closed it, the peer would count its
    * dial as failed.
    */
@@ -700,6 +692,7 @@ export class ConnectionManager {
       scheduleUpgrades(managed, this.#environment, () => this.#upgradeConnection(peer));
     }
     this.#history.opened(managed);
+    this.#limit.watch();
     void managed.revoke(this.#revocations.all);
     this.#unreachable.settled(peer);
     this.#publish();

@@ -563,7 +563,8 @@ export class ManagedConnection implements LinkOwner {
   #complete(step: HandshakeStep): void {
     const { clock, options } = this.#environment;
     const isDialler = this.connection.direction === "outbound";
-    if (!this.#environment.makeRoom() && !isDialler) return this.#end("overloaded");
+    const hasRoom = this.#environment.makeRoom(step.isTool === true);
+    if (!hasRoom && !isDialler) return this.#end("overloaded");
     this.#reply(step);
     if (step.isTool) this.#environment.names.learnTool(this.connection.peer);
     this.#state = "admitted";
@@ -730,7 +731,7 @@ export interface ConnectionEnvironment {
   /** Aborts when the node closes. */
   readonly signal: AbortSignal;
   /** True if another peer can be admitted. An unused connection may be closed to make room. */
-  makeRoom(): boolean;
+  makeRoom(isTool: boolean): boolean;
   /** A monotonic time on the schedule of pings that a new connection joins. */
   pingSchedule(): number;
   /** The peer was admitted. */
@@ -813,10 +814,11 @@ function admissionError(reason: CloseReason): MosaikError {
         data,
       });
     case "overloaded":
-      return new MosaikError("OVERLOADED", "the peer has no capacity for another connection", {
-        detail: "no-capacity",
-        data,
-      });
+      return new MosaikError(
+        "OVERLOADED",
+        "the peer has reached its limit of connections: raise its `tuning.connections.maxConnections`, or run fewer processes that use it",
+        { detail: "no-capacity", data },
+      );
     default:
       return new MosaikError("UNAVAILABLE", "the connection closed", {
         detail: "connection-lost",

@@ -5,6 +5,7 @@ import {
   hideOptions,
   type OptionNames,
 } from "@mosaik/primitives/internal";
+import { transportConnectionsMax } from "../config.ts";
 import { parseAddress, parseListenAddress } from "./addressing/addresses.ts";
 
 /** Options of `libp2pTransport()`. */
@@ -73,7 +74,8 @@ export interface Libp2pTuning {
   /**
    * The maximum number of inbound and outbound connections. Further connections are refused. Each
    * takes a file descriptor and about 200 KiB. Default: 1,280, which is a little more than a node
-   * admits, so that the peers it turns away are told why.
+   * admits, so that the peers it turns away are told why. In `createNode()`, the default grows with
+   * `tuning.connections.maxConnections`.
    */
   readonly maxConnections?: number;
   /**
@@ -221,7 +223,7 @@ export function readOptions(
     relaysOnDemand: options.relay === undefined,
     viaRelays: options.viaRelays,
     mdns: options.mdns ?? false,
-    maxConnections: limit("maxConnections", tuning.maxConnections ?? 1280),
+    maxConnections: limit("maxConnections", tuning.maxConnections ?? transportConnectionsMax()),
     maxConnectionsPerSecond: limit(
       "maxConnectionsPerSecond",
       tuning.maxConnectionsPerSecond ?? maxConnectionsPerSecondDefault,
