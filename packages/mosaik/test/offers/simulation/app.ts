@@ -14,6 +14,8 @@ export class App {
   readonly received = new Map<Name, number>();
   /** The names that it looks up in its catalog, and whose functions it wants to call. */
   readonly watched: readonly Name[];
+  /** The functions for whose first handler it is waiting. */
+  readonly awaited = new Set<Name>();
   /** The number of calls of `subscribe` that have not resolved. */
   subscribing = 0;
   isTagged = false;
@@ -48,6 +50,19 @@ export class App {
 
   has(role: Role, name: Name): boolean {
     return this.#closers[role].has(name);
+  }
+
+  /** Waits in the background for a handler of each function that it watches. */
+  awaitFunctions(): void {
+    for (const name of this.watched.filter((one) => !this.awaited.has(one))) {
+      this.awaited.add(name);
+      this.process.node.functions.when.available(name.function).then(
+        () => this.awaited.delete(name),
+        (error: unknown) => {
+          if (this.isActive) throw error;
+        },
+      );
+    }
   }
 
   /** Changes its entry, all in one turn of the event loop. */

@@ -5,13 +5,14 @@ import type { App } from "./app.ts";
 import { flag, offerKinds, predicates } from "./names.ts";
 
 /**
- * Describes each wrong answer. The consumers come first, because looking a name up in a catalog begins a search, which
- * could make up for a search that a consumer has failed to begin.
+ * Describes each wrong answer. Consumers and waits come first, because looking a name up in a catalog begins a search,
+ * which could make up for a search that they have failed to begin.
  */
 export function* wrongAnswers(apps: readonly App[]): Generator<string> {
   for (const app of apps) yield* wrongSubscriptions(app, apps);
-  for (const app of apps) yield* wrongFunctions(app, apps);
-  for (const app of apps) yield* wrongOffers(app, apps);
+  for (const app of apps) yield* overdueWaits(app, apps);
+  // All names are looked up before any is reported, so that all the searches begin at once.
+  yield* apps.flatMap((app) => [...wrongFunctions(app, apps), ...wrongOffers(app, apps)]);
   for (const app of apps) yield* staleEntries(app, apps);
   for (const app of apps) if (app.subscribing > 0) yield `${nameOf(app)} is still subscribing`;
 }
@@ -37,6 +38,13 @@ function* wrongSubscriptions(app: App, apps: readonly App[]): Generator<string> 
   }
 }
 
+function* overdueWaits(app: App, apps: readonly App[]): Generator<string> {
+  for (const name of app.awaited) {
+    if (apps.some((other) => other.has("handler", name)))
+      yield `${nameOf(app)} still waits for ${name.function.name}, which is served`;
+  }
+}
+
 function* wrongFunctions(app: App, apps: readonly App[]): Generator<string> {
   const { when } = app.process.node.functions;
   for (const name of app.watched) {
@@ -49,15 +57,13 @@ function* wrongFunctions(app: App, apps: readonly App[]): Generator<string> {
 
 function* wrongOffers(app: App, apps: readonly App[]): Generator<string> {
   const catalog = app.process.node.discovery.catalog.value;
-  // All names are looked up before any is judged, so that they are asked about together.
-  const lookups = offerKinds.flatMap(({ role, kind, idOf }) =>
-    app.watched.map((name) => ({ role, kind, name, found: catalog.offering(kind, idOf(name)) })),
-  );
-  for (const { role, kind, name, found } of lookups) {
-    const expected = apps.filter((other) => other !== app && other.has(role, name));
-    const what = `the catalog of ${nameOf(app)} says that ${kind} ${name.number} is offered by`;
-    const peers = found.map(({ peer }) => peer);
-    yield* difference(what, peers, expected, apps);
+  for (const { role, kind, idOf } of offerKinds) {
+    for (const name of app.watched) {
+      const found = catalog.offering(kind, idOf(name)).map(({ peer }) => peer);
+      const expected = apps.filter((other) => other !== app && other.has(role, name));
+      const what = `the catalog of ${nameOf(app)} says that ${kind} ${name.number} is offered by`;
+      yield* difference(what, found, expected, apps);
+    }
   }
 }
 

@@ -90,6 +90,7 @@ class Story implements WorkloadRun {
     const { machine } = app.process;
     const what = `the trial "${trial}" on ${machine.name}`;
     sim.trace(`${what} begins`);
+    for (const each of this.#active) each.awaitFunctions();
     switch (trial) {
       case "changes-while-cut-off":
       case "changes-while-paused": {
