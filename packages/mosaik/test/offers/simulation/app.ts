@@ -1,5 +1,5 @@
 import type { Process } from "@mosaik/simulator";
-import type { Consumer } from "mosaik";
+import type { Consumer, Producer } from "mosaik";
 import { flag, type Name, names, type PredicateName, predicates, tag } from "./names.ts";
 import { type Change, type MachinePlan, type Role, roles } from "./plan.ts";
 
@@ -10,6 +10,7 @@ const listedMax = 64;
 export class App {
   readonly process: Process;
   readonly consumers = new Map<Name, { consumer: Consumer<number>; peers: PredicateName }>();
+  readonly producers = new Map<Name, Producer<number>>();
   /** The latest message of each topic that it has subscribed to. */
   readonly received = new Map<Name, number>();
   /** The names that it looks up in its catalog, and whose functions it wants to call. */
@@ -124,7 +125,11 @@ export class App {
         const { allow } = name;
         const options = allow === "all" ? {} : { allow: predicates[allow] };
         const producer = node.streams.produce(name.stream, options);
-        return () => producer.close();
+        this.producers.set(name, producer);
+        return () => {
+          this.producers.delete(name);
+          return producer.close();
+        };
       }
       case "consumer": {
         const peers = dice.chance(0.6)

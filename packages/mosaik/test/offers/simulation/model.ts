@@ -1,6 +1,7 @@
 // What every node must say once the network is calm, given the handles that the running processes hold.
 import type { PeerEntry } from "@mosaik/discovery";
 import type { PeerId } from "@mosaik/primitives";
+import type { Producer } from "mosaik";
 import type { App } from "./app.ts";
 import { flag, offerKinds, predicates } from "./names.ts";
 
@@ -30,12 +31,28 @@ function* wrongSubscriptions(app: App, apps: readonly App[]): Generator<string> 
       return allow !== "flag" || connected.includes(peerOf(other));
     });
     yield* difference(`${what} is connected to`, connected, expected, apps);
-    const flagged = expected.filter((other) => predicates.flag(entryOf(other, app))).length;
-    const counts = (atLeast: number): boolean =>
-      consumer.when.subscribed({ atLeast, peers: predicates.flag }).met;
-    if (!counts(flagged) || counts(flagged + 1))
-      yield `${what} does not count ${flagged} producers with the flag`;
+    if (name.hasCondition) yield* wrongCondition(what, consumer.when, expected, app);
   }
+  for (const [name, producer] of app.producers) {
+    if (!name.hasCondition) continue;
+    const connected = producer.consumers.map(({ peer }) => peer);
+    const consumers = apps.filter((other) => connected.includes(peerOf(other)));
+    const what = `the producer of ${name.stream.name} on ${nameOf(app)}`;
+    yield* wrongCondition(what, producer.when, consumers, app);
+  }
+}
+
+function* wrongCondition(
+  what: string,
+  when: Producer<number>["when"],
+  peers: readonly App[],
+  app: App,
+): Generator<string> {
+  const flagged = peers.filter((other) => predicates.flag(entryOf(other, app))).length;
+  const counts = (atLeast: number): boolean =>
+    when.subscribed({ atLeast, peers: predicates.flag }).met;
+  if (!counts(flagged) || counts(flagged + 1))
+    yield `${what} does not count ${flagged} peers with the flag`;
 }
 
 function* overdueWaits(app: App, apps: readonly App[]): Generator<string> {

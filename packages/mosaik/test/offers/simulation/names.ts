@@ -10,6 +10,8 @@ export const names = Array.from({ length: nameCount }, (_, number) => ({
   stream: defineStream(`offers.stream-${number}`, { schema: z.number() }),
   // All producers of a stream have one rule, because a refused consumer cannot see a producer being replaced.
   allow: (["tag", "flag"] as const)[number % 10] ?? ("all" as const),
+  // A condition with a predicate makes its stream follow every change of the catalog, so most streams must have none.
+  hasCondition: number % 4 === 3,
   function: defineFunction(`offers.function-${number}`, { input: z.null(), output: z.string() }),
   topic: defineTopic(`offers.topic-${number}`, { schema: z.number() }),
   id: digest("offers/custom", `${number}`),
