@@ -14,7 +14,7 @@ export interface StreamsOptions {
 /** Advanced settings of the streams service. All of them have defaults. */
 export interface StreamsTuning {
   /**
-   * How long a closing producer waits while nothing moves towards any of its consumers, in
+   * How long a closing producer waits while none of its consumers makes progress, in
    * milliseconds. If this is too short, a consumer that pauses loses the last items. If it is too
    * long, one stuck consumer delays the exit of the program. Required groups get more time, see
    * {@link Producer.close}. Default: 2,000.
@@ -205,6 +205,11 @@ export const sampleIntervalMaxMs = 3_600_000;
  * is too long, the other consumers are delayed.
  */
 export const stallMs = 1_000;
+/**
+ * The shortest time between two reports of a consumer's progress to the producers that wait, in milliseconds. If this
+ * is too short, a fast consumer of a thousand producers is busy with reports. It must be well below {@link stallMs}.
+ */
+export const progressIntervalMs = 100;
 /**
  * Replaces {@link stallMs} for a producer that is online without a consumer whose link is full. A
  * link that has just turned slow shows its progress only once a ping is overdue.

@@ -153,6 +153,37 @@ describe("a producer", () => {
     }),
   );
 
+  it("closes although a consumer that has all items keeps saying that it reads", () =>
+    inCluster(async (cluster) => {
+      const { node, producer, open } = await rig(cluster);
+      const { link } = await open();
+      link.send(subscribe(node));
+      await cluster.until(() => producer.consumers.length === 1);
+      void producer.close();
+      for (let round = 0; round < 10; round++) {
+        link.send({ kind: "credit", bytes: 0 });
+        await cluster.sleep(500);
+      }
+      expect(link.closed).toBe(true);
+    }));
+
+  it("waits for a consumer that only says that it reads, until the deadline of its node", () =>
+    inCluster(async (cluster) => {
+      const { good, node, producer, open } = await rig(cluster);
+      const { link } = await open();
+      link.send(subscribe(node));
+      await cluster.until(() => producer.consumers.length === 1);
+      for (let item = 0; item < 20; item++) producer.trySend("x".repeat(1_000));
+      void good.close({ timeoutMs: 10_000 });
+      let waitedMs = 0;
+      for (; !link.closed && waitedMs < 20_000; waitedMs += 500) {
+        link.send({ kind: "credit", bytes: 0 });
+        await cluster.sleep(500);
+      }
+      expect(waitedMs).toBeGreaterThan(5_000);
+      expect(waitedMs).toBeLessThanOrEqual(10_500);
+    }));
+
   it("tells a consumer without credit its load only with the next items", () =>
     inCluster(async (cluster) => {
       const { node, producer, open } = await rig(cluster);

@@ -320,19 +320,25 @@ it(
   () =>
     inCluster(async (cluster) => {
       const [a, b] = await pair(cluster);
-      const producer = a.streams.produce(Ticks, { recent: {} });
-      for (const n of range(0, 70)) await producer.send({ n, padding: "x".repeat(100_000) });
+      const producer = a.streams.produce(Ticks, { recent: { items: 70 } });
       const options = { start: "first", tuning: tiny } as const;
-      const idle = range(0, 5).map(() => b.streams.consume(Ticks, options));
+      const idle: Consumer<Tick>[] = [];
+      // Each consumer keeps other items in memory, because the later items replace them as recent items.
+      for (const round of range(0, 5)) {
+        for (const n of range(70 * round, 70 * round + 70))
+          await producer.send({ n, padding: "x".repeat(100_000) });
+        idle.push(b.streams.consume(Ticks, { ...options, lag: "drop-oldest" }));
+        await cluster.sleep(1_000);
+      }
       await cluster.sleep(10_000);
       expect(idle.flatMap(({ refusals }) => [...refusals.values()])).toEqual([
-        "no-capacity",
-        "no-capacity",
+        "overloaded",
+        "overloaded",
       ]);
       const other = (await cluster.node()).streams.consume(Ticks, options);
       const seen = read(other);
       await other.when.caughtUp();
-      expect(seen).toEqual(range(0, 70));
+      expect(seen).toEqual(["gap 280", ...range(280, 350)]);
     }),
 );
 

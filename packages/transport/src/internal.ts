@@ -22,7 +22,14 @@ export {
 export { dialFailure } from "./connections/joining.ts";
 export { replyOf } from "./connections/reply.ts";
 export { withFacts } from "./context-facts.ts";
-export { framesCost, itemCost, payloadBytes, ReceiveCredit, SendCredit } from "./credit.ts";
+export {
+  creditBatch,
+  framesCost,
+  itemCost,
+  payloadBytes,
+  ReceiveCredit,
+  SendCredit,
+} from "./credit.ts";
 export {
   LogNamespacesAction,
   LogsSection,

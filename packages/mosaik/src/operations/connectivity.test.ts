@@ -155,6 +155,13 @@ const cases: readonly (readonly [
     /behind/,
   ],
   [
+    "no-capacity",
+    "a busy producer",
+    consuming({ refusals: { two: "overloaded" } }),
+    producing(),
+    /busy with other subscriptions/,
+  ],
+  [
     "state-failed",
     "a state that throws",
     consuming({ refusals: { two: "state-failed" } }),

@@ -170,6 +170,13 @@ const subscriptionCauses: ReadonlyMap<string, ConnectivityCause> = new Map(
       text: "the producer or the consumer has reached its maximum number of subscriptions",
       remedy: "increase maxConsumers or maxConsumersPerPeer, or consume from other producers",
     },
+    overloaded: {
+      kind: "no-capacity",
+      certainty: "certain",
+      text: "the producer is busy with other subscriptions, and the consumer keeps trying",
+      remedy:
+        "if this lasts, look for a full connection, or for consumers that do not read their recent items",
+    },
     "too-slow": {
       kind: "too-slow",
       certainty: "certain",

@@ -1,0 +1,140 @@
+import { describe, expect, it } from "vitest";
+import { warnings } from "../../discovery/test/cluster.ts";
+import { type ConsumeOptions, defineStream, type ProduceOptions } from "../src/index.ts";
+import { type Cluster, inCluster } from "./cluster.ts";
+
+const range = (length: number) => Array.from({ length }, (_, n) => n);
+
+describe("a consumer of several producers with backlogs", { tags: "slow" }, () => {
+  const Lines = defineStream<string>("lines");
+  const each = 40;
+
+  /** The consumer reads a quarter of a window in 400 ms, and the windows of all other producers in eight seconds. */
+  async function fanIn(
+    cluster: Cluster,
+    produce: ProduceOptions<string>,
+    consume: ConsumeOptions<string> = {},
+  ) {
+    const { log, lines } = warnings();
+    const sink = await cluster.node();
+    const consumer = sink.streams.consume(Lines, { ...consume, tuning: { windowBytes: 4_096 } });
+    const nodes = [];
+    for (const _ of range(6)) nodes.push(await cluster.nodeWith({ log }));
+    const producers = nodes.map(({ streams }) => streams.produce(Lines, produce));
+    await consumer.when.subscribed({ atLeast: producers.length });
+    await cluster.sleep(1_000);
+    const seen = { items: 0, missed: 0, isReading: true };
+    void (async () => {
+      for await (const delivery of consumer.deliveries()) {
+        if (delivery.kind === "gap") seen.missed += delivery.count ?? 1;
+        else seen.items++;
+        do await cluster.sleep(200);
+        while (!seen.isReading);
+      }
+    })();
+    const sent = producers.map(async (producer) => {
+      for (const _ of range(each)) await producer.send("x".repeat(480));
+      return producer;
+    });
+    const isDone = () => seen.items + seen.missed === each * producers.length;
+    return { seen, sent, lines, isDone };
+  }
+
+  it("is not left behind by producers with recent items", () =>
+    inCluster(async (cluster) => {
+      const { seen, isDone } = await fanIn(cluster, { recent: {}, lag: { maxItems: 8 } });
+      while (!isDone()) await cluster.sleep(1_000);
+      expect(seen.missed).toBe(0);
+    }));
+
+  it.each(["wait", "disconnect"] as const)("gets all items of closing producers (%s)", (policy) =>
+    inCluster(async (cluster) => {
+      const { seen, sent, lines, isDone } = await fanIn(cluster, { lag: { policy } });
+      await Promise.all(sent.map(async (producer) => (await producer).close()));
+      while (!isDone()) await cluster.sleep(1_000);
+      expect([seen.missed, lines]).toEqual([0, []]);
+    }),
+  );
+
+  it("holds up no closing producer once it has stopped reading", () =>
+    inCluster(async (cluster) => {
+      const { seen, sent } = await fanIn(cluster, {});
+      const closed = Promise.all(sent.map(async (producer) => (await producer).close()));
+      await cluster.sleep(5_000);
+      seen.isReading = false;
+      await cluster.within(2_300, closed);
+    }));
+
+  it("holds up no closing producer with the items of others if it has chosen to lose items", () =>
+    inCluster(async (cluster) => {
+      const { sent } = await fanIn(cluster, {}, { lag: "drop-oldest" });
+      const closed = Promise.all(sent.map(async (producer) => (await producer).close()));
+      await cluster.within(8_000, closed);
+    }));
+});
+
+describe("consumers that ask for a state together", () => {
+  const Ticks = defineStream<{ n: number }>("ticks");
+
+  /** The consumers are on the producer's node, so their requests arrive in one turn. */
+  async function ask(
+    cluster: Cluster,
+    state: () => { n: number }[],
+    filters: readonly ({ n: number } | undefined)[],
+  ) {
+    const { streams } = await cluster.nodeWith({ log: warnings().log });
+    const calls = { count: 0 };
+    const initialState = () => {
+      calls.count++;
+      return state();
+    };
+    streams.produce(Ticks, { initialState });
+    const consumers = filters.map((filter) =>
+      streams.consume(Ticks, { start: "initial-state", ...(filter && { filter }) }),
+    );
+    await cluster.sleep(100);
+    return { streams, calls, consumers };
+  }
+
+  it("share one encoding for each filter", () =>
+    inCluster(async (cluster) => {
+      const filters = [undefined, { n: 1 }, undefined, { n: 2 }, { n: 1 }, undefined];
+      const { calls, consumers } = await ask(cluster, () => [{ n: 1 }, { n: 2 }], filters);
+      expect(consumers.map(({ totals }) => totals.items)).toEqual([2, 1, 2, 1, 1, 2]);
+      expect(await consumers[3]?.receive()).toEqual({ n: 2 });
+      expect(calls.count).toBe(3);
+    }));
+
+  it("share a failure", () =>
+    inCluster(async (cluster) => {
+      const fail = () => {
+        throw new Error("no state");
+      };
+      const { calls, consumers } = await ask(cluster, fail, [undefined, undefined, undefined]);
+      for (const { refusals } of consumers)
+        expect([...refusals.values()]).toEqual(["state-failed"]);
+      expect(calls.count).toBe(1);
+    }));
+
+  it("share nothing with a later consumer, even if no item was sent in between", () =>
+    inCluster(async (cluster) => {
+      let n = 0;
+      const { streams } = await ask(cluster, () => [{ n: n++ }], [undefined, undefined]);
+      expect(await streams.consume(Ticks, { start: "initial-state" }).receive()).toEqual({ n: 1 });
+    }));
+
+  it("are not told to raise maxConsumers if the producer is busy", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const { log, lines } = warnings();
+      const [feed, board] = [await cluster.node(), await cluster.nodeWith({ log })];
+      const state = range(4).map(() => "x".repeat(2_500_000));
+      for (const name of ["a", "b", "c"]) {
+        const Stream = defineStream<string>(name);
+        feed.streams.produce(Stream, { initialState: () => state });
+        board.streams.consume(Stream, { start: "initial-state" });
+      }
+      await cluster.until(() => lines.length > 0);
+      expect(lines.map(({ message }) => message)).toEqual([expect.stringContaining("is busy")]);
+    }),
+  );
+});
