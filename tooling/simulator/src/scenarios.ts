@@ -36,6 +36,7 @@ import { movePromises } from "../../../packages/store/test/spaces/simulation/pro
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
+import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
 import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
 import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
@@ -111,6 +112,8 @@ const solitary: readonly Workload[] = [
   slowLinks,
   // It aims its own faults, and needs calm between them.
   lifetimes,
+  // It has up to twenty machines, and needs calm to tell that nothing may be lost.
+  fleet,
   // It needs no data nodes, and some of its seeds last for 15 minutes.
   pipelines,
   // It needs no data nodes, and some of its seeds must be free of faults.

@@ -12,6 +12,7 @@ const summaries: Readonly<Record<string, string>> = {
   events: "Event logs, their readers and their consumer groups",
   "false-alarms": "Healthy clusters, in which any reported problem is a false alarm",
   "first-node": "Data nodes in memory whose only seed restarts",
+  fleet: "Streams with twenty producers, crowds of late consumers, and nodes with many streams",
   greedy: "Clients that flood the data nodes, beside a polite client",
   "group-output":
     "A group that publishes its results to an event log, through failovers and outages",
