@@ -73,6 +73,64 @@ describe("a consumer of several producers with backlogs", { tags: "slow" }, () =
     }));
 });
 
+describe("a worker of several producers with backlogs", { tags: "slow" }, () => {
+  const Tasks = defineStream<number | "fails" | "hangs">("tasks");
+
+  /** A task takes 600 ms, so a producer waits for three seconds between its turns. */
+  async function fanIn(
+    cluster: Cluster,
+    options: ProduceOptions<number | "fails" | "hangs">,
+    concurrency = 1,
+  ) {
+    const { streams } = await cluster.nodeWith({ log: warnings().log });
+    const handler = async (task: unknown): Promise<void> => {
+      await cluster.sleep(task === "hangs" ? 100_000 : 600);
+      if (task === "fails") throw new Error("a bad task");
+    };
+    const worker = streams.work(Tasks, "workers", handler, { concurrency });
+    const producers = [];
+    for (const _ of range(6))
+      producers.push(
+        (await cluster.nodeWith({ log: warnings().log })).streams.produce(Tasks, options),
+      );
+    for (const producer of producers) await producer.when.subscribed();
+    await cluster.sleep(1_000);
+    return { worker, producers };
+  }
+
+  it.each([{}, { recent: {}, lag: { maxItems: 2 } }])(
+    "gets all items of producers with %j",
+    (options) =>
+      inCluster(async (cluster) => {
+        const { worker, producers } = await fanIn(cluster, options);
+        await Promise.all(
+          producers.map(async (producer) => {
+            for (const n of range(8)) await producer.send(n);
+            await producer.close();
+          }),
+        );
+        expect(worker.totals.completed).toBe(48);
+      }),
+  );
+
+  it.each(["fails", "hangs"] as const)("holds up no closing producer whose item %s", (task) =>
+    inCluster(async (cluster) => {
+      const { producers } = await fanIn(cluster, {}, 2);
+      const [unlucky, ...others] = producers;
+      for (const producer of others) await producer.sendMany(range(60));
+      await unlucky?.send(task);
+      await cluster.within(20_000, Promise.resolve(unlucky?.close()));
+    }),
+  );
+
+  it("holds up no closing producer that has chosen to lose items", () =>
+    inCluster(async (cluster) => {
+      const { producers } = await fanIn(cluster, { lag: { policy: "drop-oldest" } });
+      for (const producer of producers) await producer.sendMany(range(60));
+      await cluster.within(10_000, Promise.race(producers.map((producer) => producer.close())));
+    }));
+});
+
 describe("consumers that ask for a state together", () => {
   const Ticks = defineStream<{ n: number }>("ticks");
 

@@ -56,6 +56,8 @@ export interface JoiningMember {
   /** The most items that one call of its handler gets. */
   readonly batchSize: number;
   readonly windowBytes: number;
+  /** True unless the producer's lag policy drops items, so that it waits while the member serves other producers. */
+  readonly isAwaited: boolean;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
   /**
@@ -115,6 +117,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #highestTried = -1;
   /** When progress ended, while the member is only sent the same items again, or asked for credit. */
   #repeatsSince: number | undefined;
+  /** True if the member was last sent only items that have failed before, and has finished none since. */
+  #isRetrying = false;
+  /** When the member last said that it finishes items, while this producer was waiting for its turn. */
+  #workedAtMs = Number.NEGATIVE_INFINITY;
   /** When the member last finished or failed an item, and since when it had been working on that item. */
   readonly #lastOutcome = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
   #parcels = 0;
@@ -148,10 +154,15 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return this.#member.link.minRttMs;
   }
 
-  /** The time since its link made progress. Repetitions do not count, or an item that always fails would keep the producer open. */
+  /**
+   * The time since its link made progress, or since it said that it serves other producers. Repetitions do not count,
+   * or an item that always fails would keep the producer open.
+   */
   get stalledMs(): number {
-    if (this.#repeatsSince === undefined) return this.#member.link.stalledMs;
-    return this.#clock.monotonic() - this.#repeatsSince;
+    const now = this.#clock.monotonic();
+    const ownMs =
+      this.#repeatsSince === undefined ? this.#member.link.stalledMs : now - this.#repeatsSince;
+    return Math.min(ownMs, now - this.#workedAtMs);
   }
 
   get uptimeMs(): number {
@@ -277,6 +288,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     // An item that has failed at another member is a repetition too.
     const isNew = highest > this.#highestTried && failures.includes(0);
     this.#repeatsSince = isNew ? undefined : this.#clock.monotonic() - this.stalledMs;
+    this.#isRetrying = !failures.includes(0);
     this.#highestTried = highest;
     this.#hasJustSent = true;
     link.send({
@@ -307,6 +319,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   message(message: StreamMessage): void {
+    if (message.kind === "credit" && message.bytes === 0) return this.#noteProgress();
     const isValid =
       message.kind === "noted"
         ? this.#note(message.count)
@@ -343,6 +356,13 @@ export class MemberStream implements LinkListener<StreamMessage> {
     // These gaps may have been lost with the connection, so the next member is told.
     if (this.#unnoted > 0) this.#owner.onUnnoted(this.#unnoted);
     this.#owner.onEnd(this, returned);
+  }
+
+  /** Counts the member's work for other producers as progress, if items that may succeed wait for their turn. */
+  #noteProgress(): void {
+    const hasItems = this.#isWaiting || this.#assigned.size > 0;
+    if (hasItems && this.#member.isAwaited && !this.#isRetrying)
+      this.#workedAtMs = this.#clock.monotonic();
   }
 
   /** Counts a gap as acknowledged. Returns false if the member acknowledges more than it was sent. */
@@ -387,6 +407,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#recordOutcome(assigned, now);
     this.#forget(id);
     this.#highestTried = -1;
+    this.#isRetrying = false;
     item.send?.confirm(item);
     if (this.#owner.queue.finish(item)) this.#parcels--;
     else this.#restartClock(id + 1, now);

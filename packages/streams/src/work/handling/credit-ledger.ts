@@ -78,6 +78,11 @@ export class CreditLedger<Account extends CreditAccount> {
     return rttMs;
   }
 
+  /** The producers that have items at the member or wait for credit. A producer may be listed twice. */
+  get active(): readonly Account[] {
+    return [...this.#holders, ...this.#line];
+  }
+
   /** Adds a producer with the credit that it assumes at the start. */
   add(account: Account): void {
     this.#accounts.add(account);

@@ -45,6 +45,11 @@ export class FlowControl {
     return this.#producers.values();
   }
 
+  /** The producers that have items at this member or wait for its credit, unless it has only one producer. */
+  get competitors(): Set<ProducerAccount> {
+    return new Set(this.#producers.size > 1 ? this.#ledger.active : []);
+  }
+
   add(source: GroupSource): void {
     const { concurrency, batchSize } = this.#settings;
     const producer = new ProducerAccount(source, concurrency * batchSize, this.#onNews);

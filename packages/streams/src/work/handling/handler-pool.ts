@@ -14,7 +14,12 @@ import {
   waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { abortedHandlerMs, handlerTurnMs, postponedMsMin } from "../../config.ts";
+import {
+  abortedHandlerMs,
+  handlerTurnMs,
+  postponedMsMin,
+  progressIntervalMs,
+} from "../../config.ts";
 import type { MemberListener } from "../../consumer/incoming-stream.ts";
 import type { RawSource } from "../../consumer/raw-source.ts";
 import type { StreamDefinition } from "../../define-stream.ts";
@@ -80,6 +85,8 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #nextTurn: OncePerTurn;
   /** When the first batch of this turn of the event loop began, in milliseconds of the monotonic clock. */
   #turnSinceMs: number | undefined;
+  /** When the producers that wait for their turn may next be told of progress, in milliseconds of the monotonic clock. */
+  #nextReportMs = Number.NEGATIVE_INFINITY;
   /** Set while the member is leaving: called when no handler runs any more. */
   #onIdle: (() => void) | undefined;
 
@@ -384,6 +391,20 @@ export class HandlerPool<Item> implements MemberListener {
       if (wouldMix || this.#flow.holdsUpOthers(parcel, now)) parcel.giveBack("not-begun");
       else this.#queue.putBack(parcel);
     }
+    if (now >= this.#nextReportMs) this.#reportProgress(now);
+  }
+
+  /**
+   * Tells the producers that wait for their turn that this member finishes items, so that they do not take it for
+   * stalled. A producer whose item is running is left out, because that handler may hang.
+   */
+  #reportProgress(now: number): void {
+    this.#nextReportMs = now + progressIntervalMs;
+    const waiting = this.#flow.competitors;
+    if (waiting.size === 0) return;
+    for (const { parts } of this.#running.values())
+      for (const { parcel } of parts) waiting.delete(parcel.account);
+    for (const { source } of waiting) source.reportProgress();
   }
 
   /** Gives an item that has failed alone back to its producer, and queues the items of a larger batch again. */

@@ -9,6 +9,8 @@ export interface GroupSource extends RawSource {
   readonly minRttMs: number;
   /** Sends a report, and frees the part of the window that the settled items used. */
   settle(message: Settle, cost: number): void;
+  /** Tells the producer that the member finishes items, although they may be those of other producers. */
+  reportProgress(): void;
 }
 
 /** What a member knows of one producer: its credit, and what the next report has to tell it. */

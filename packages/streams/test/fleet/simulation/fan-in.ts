@@ -21,34 +21,36 @@ export async function playFanIn(stage: Stage, round: FanIn): Promise<void> {
 }
 
 async function readBacklogs({ sim, dice, name, hub, fleet }: Stage, round: FanIn): Promise<void> {
-  const { policy, ending, windowBytes, quarterMs, mishap } = round;
+  const { policy, ending, windowBytes, quarterMs, reader, mishap } = round;
   const Lines = defineStream<Line>(name);
   // With its other fields and its overhead, an item takes a little more than an eighth of a window.
   const text = "x".repeat(windowBytes / 8 - 50);
-  const consumer = hub.node.streams.consume(Lines, { tuning: { windowBytes } });
   const sources = dice.sample(fleet, round.producers).map((process) => {
     const options =
       ending === "recent" ? { recent: {}, lag: { policy, maxItems: 8 } } : { lag: { policy } };
     const producer = process.node.streams.produce(Lines, options);
-    return { process, producer, read: 0, isClosed: false };
+    return { process, producer, read: new Set<number>(), isClosed: false };
   });
-  await sim.expect(`${name} is subscribed`, () => consumer.producers.length === sources.length);
-
   let isReading = true;
-  const read = async (): Promise<void> => {
-    for await (const lines of round.readsBatches
-      ? consumer.batches({ maxItems: 2 })
-      : singly(consumer)) {
-      for (const { from, n } of lines) {
-        const source = sources[from];
-        if (source?.read === n) source.read++;
-        else sim.violation(`${name}: a consumer that keeps reading has lost items before ${n}`);
-      }
-      await sim.sleep((lines.length * quarterMs) / 2);
-      if (!isReading) await new Promise(() => {});
+  const handle = async (lines: readonly Line[]): Promise<void> => {
+    for (const { from, n } of lines) {
+      const source = sources[from];
+      // Items without a key may reach a worker in any order.
+      if (source?.read.size === n || reader === "worker") source?.read.add(n);
+      else sim.violation(`${name}: a consumer that keeps reading has lost items before ${n}`);
     }
+    await sim.sleep((lines.length * quarterMs) / 2);
+    if (!isReading) await new Promise(() => {});
   };
-  void read();
+  const { streams } = hub.node;
+  const tuning = { windowBytes };
+  const consumer =
+    reader === "worker"
+      ? streams.work(Lines, "workers", (line) => handle([line]), { concurrency: 1, tuning })
+      : read(streams.consume(Lines, { tuning }), reader, handle);
+  const isSubscribed = () => sources.every(({ producer }) => producer.consumers.length === 1);
+  await sim.expect(`${name} is subscribed`, isSubscribed);
+
   for (const [from, source] of sources.entries()) {
     const send = async (): Promise<void> => {
       await sim.sleep(dice.between(0, 300));
@@ -62,7 +64,7 @@ async function readBacklogs({ sim, dice, name, hub, fleet }: Stage, round: FanIn
 
   const readingMs = (sources.length * itemsEach * quarterMs) / 2;
   if (mishap !== undefined) await sim.sleep(dice.between(300, 300 + readingMs / 4));
-  if (mishap === "stop") {
+  if (mishap === "stop" && reader !== "worker") {
     isReading = false;
     const haveClosed = () => sources.every(({ isClosed }) => isClosed);
     await sim.expect(`${name} has given up a consumer that has stopped`, haveClosed, giveUpMsMax);
@@ -70,7 +72,12 @@ async function readBacklogs({ sim, dice, name, hub, fleet }: Stage, round: FanIn
     const victim = mishap === "crash" ? dice.pick(sources).process.machine : undefined;
     if (victim !== undefined) void sim.inflict("kill-client", { victim });
     const living = () => sources.filter(({ process }) => process.isAlive);
-    if (await sim.until(() => living().every(({ read }) => read === itemsEach), readingMs + 5_000))
+    if (
+      await sim.until(
+        () => living().every(({ read }) => read.size === itemsEach),
+        readingMs + 5_000,
+      )
+    )
       sim.count("backlogs", living().length);
     else sim.violation(`${name}: a consumer that keeps reading has lost the last items`);
   }
@@ -78,6 +85,16 @@ async function readBacklogs({ sim, dice, name, hub, fleet }: Stage, round: FanIn
   for (const { process, producer } of sources) if (process.isAlive) void producer.close();
 }
 
-async function* singly(consumer: Consumer<Line>): AsyncIterable<Line[]> {
-  for await (const line of consumer) yield [line];
+/** Starts a loop over a consumer, and returns that consumer. */
+function read(
+  consumer: Consumer<Line>,
+  reader: "items" | "batches",
+  handle: (lines: readonly Line[]) => Promise<void>,
+): Consumer<Line> {
+  const loop = async (): Promise<void> => {
+    if (reader === "items") for await (const line of consumer) await handle([line]);
+    else for await (const lines of consumer.batches({ maxItems: 2 })) await handle(lines);
+  };
+  void loop();
+  return consumer;
 }

@@ -10,8 +10,8 @@ export interface FanIn {
   readonly windowBytes: number;
   /** The time in which the consumer reads a quarter of a window. A lone producer waits for a second. */
   readonly quarterMs: number;
-  readonly readsBatches: boolean;
-  /** One of the producers crashes, or the consumer stops reading for good. */
+  readonly reader: "items" | "batches" | "worker";
+  /** One of the producers crashes, or a consumer that is no worker stops reading for good. */
   readonly mishap: "crash" | "stop" | undefined;
 }
 
@@ -48,7 +48,7 @@ export function planOf(dice: Dice, seed: number): Plan {
     ending,
     windowBytes: dice.pick([2_048, 4_096, 65_536]),
     quarterMs: dice.pick([40, 200, 400, 700]),
-    readsBatches: dice.chance(0.3),
+    reader: dice.pick(["items", "items", "batches", "worker"]),
     mishap: dice.pick([undefined, undefined, "crash", ending === "close" ? "stop" : undefined]),
   });
   const crowd = (isInStep: boolean): Crowd => ({

@@ -11,12 +11,20 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 1,
   },
   {
+    name: "worker-progress-unreported",
+    bug: "a worker does not tell its producers that it finishes the items of others",
+    patches: [{ from: "if (now >= this.#nextReportMs) this.#reportProgress(now);", to: "" }],
+    violation: /keeps reading has lost/,
+    needs: ({ rounds }) => rounds.some((round) => "reader" in round && round.reader === "worker"),
+    seed: 1,
+  },
+  {
     name: "progress-for-ever",
     bug: "a consumer keeps reporting progress after it has stopped reading",
     patches: [{ from: "if (this.#isDue) this.#report();", to: "this.#report();" }],
     violation: /has given up a consumer that has stopped/,
     needs: ({ rounds }) => rounds.some((round) => "mishap" in round && round.mishap === "stop"),
-    seed: 1,
+    seed: 3,
   },
   {
     name: "shared-state-is-stale",
