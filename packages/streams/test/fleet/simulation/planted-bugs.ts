@@ -16,7 +16,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [{ from: "if (now >= this.#nextReportMs) this.#reportProgress(now);", to: "" }],
     violation: /keeps reading has lost/,
     needs: ({ rounds }) => rounds.some((round) => "reader" in round && round.reader === "worker"),
-    seed: 1,
+    seed: 6,
   },
   {
     name: "progress-for-ever",
