@@ -42,7 +42,7 @@ describe("a consumer of several producers with backlogs", { tags: "slow" }, () =
 
   it("is not left behind by producers with recent items", () =>
     inCluster(async (cluster) => {
-      const { seen, isDone } = await fanIn(cluster, { recent: {}, lag: { maxItems: 8 } });
+      const { seen, isDone } = await fanIn(cluster, { recent: { items: 1 }, lag: { maxItems: 8 } });
       while (!isDone()) await cluster.sleep(1_000);
       expect(seen.missed).toBe(0);
     }));

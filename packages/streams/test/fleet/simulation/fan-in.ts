@@ -27,7 +27,9 @@ async function readBacklogs({ sim, dice, name, hub, fleet }: Stage, round: FanIn
   const text = "x".repeat(windowBytes / 8 - 50);
   const sources = dice.sample(fleet, round.producers).map((process) => {
     const options =
-      ending === "recent" ? { recent: {}, lag: { policy, maxItems: 8 } } : { lag: { policy } };
+      ending === "recent"
+        ? { recent: { items: 1 }, lag: { policy, maxItems: 8 } }
+        : { lag: { policy } };
     const producer = process.node.streams.produce(Lines, options);
     return { process, producer, read: new Set<number>(), isClosed: false };
   });
