@@ -14,7 +14,11 @@ async function busyNode(
   init: NodeInit = {},
 ): Promise<Node> {
   const node = await cluster.nodeWith(init);
-  for (let at = 0; at < 70; at++) node.streams[role](defineStream<number>(`${role}-${at}`));
+  for (let at = 0; at < 70; at++) {
+    const Other = defineStream<number>(`${role}-${at}`);
+    if (role === "produce") node.streams.produce(Other);
+    else node.streams.consume(Other);
+  }
   return node;
 }
 
@@ -69,7 +73,7 @@ describe("a new consumer", () => {
       seed.streams.produce(Numbers, { recent: { items: 1 } });
       await cluster.sleep(1_000);
       const consumer = sink.streams.consume(Numbers, { start: "first" });
-      void Array.fromAsync(consumer);
+      void consumer.readable().pipeTo(new WritableStream());
       await cluster.within(6_000, consumer.when.caughtUp());
       expect(sink.discovery.catalog.value.peers.has(hidden.peer)).toBe(true);
     }));
