@@ -73,8 +73,8 @@ export class Searches {
     if (event.kind !== "updated" || !differsOnlyInOffers(event.previous, event.entry))
       return this.notifyAll();
     const { previous, entry } = event;
-    this.#notifyUnlisted(previous, entry);
-    this.#notifyUnlisted(entry, previous);
+    this.#notifyDifference(previous, entry);
+    this.#notifyDifference(entry, previous);
     // An entry that has just outgrown its limit may hide any id, and the peer is asked about the ids that are looked up.
     for (const kind of entry.more?.keys() ?? []) {
       if (!previous.more?.has(kind)) this.notifyAll(kind);
@@ -99,10 +99,10 @@ export class Searches {
   }
 
   /** Notifies the holders of the ids that `entry` lists, and `other` does not. */
-  #notifyUnlisted(entry: PeerEntry, other: PeerEntry): void {
+  #notifyDifference(entry: PeerEntry, other: PeerEntry): void {
     for (const [kind, ids] of entry.offers) {
-      const unlisted = [...ids].filter((id) => !other.offers.get(kind)?.has(id));
-      this.notify(kind, unlisted);
+      const difference = [...ids].filter((id) => !other.offers.get(kind)?.has(id));
+      this.notify(kind, difference);
     }
   }
 

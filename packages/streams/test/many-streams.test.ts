@@ -1,5 +1,6 @@
 import type { PeerInfo } from "@mosaik/discovery";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { offerQueryLimits } from "../../discovery/src/config.ts";
 import type { NodeInit } from "../../discovery/test/simulated-network.ts";
 import { defineStream } from "../src/index.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
@@ -20,6 +21,12 @@ async function busyNode(
     else node.streams.consume(Other);
   }
   return node;
+}
+
+function lowerLimits(limits: { readonly timeoutMs?: number; readonly wantedMax?: number }): void {
+  const before = { ...offerQueryLimits };
+  Object.assign(offerQueryLimits, limits);
+  onTestFinished(() => void Object.assign(offerQueryLimits, before));
 }
 
 const producesFlag = ({ offers }: PeerInfo): boolean =>
@@ -47,15 +54,57 @@ describe("a new producer", () => {
       await cluster.within(1_010, source.streams.produce(Numbers).send(1));
       cluster.resume(busy);
     }));
+
+  it("still waits for a known consumer when it closes, after a node that cannot be asked has delayed a flush", () =>
+    inCluster(async (cluster) => {
+      const seed = await cluster.node();
+      const source = await cluster.nodeWith({ isListening: false });
+      await busyNode(cluster, "consume", { isListening: false });
+      await cluster.sleep(1_000);
+      const producer = source.streams.produce(Numbers, { recent: { items: 10 } });
+      await producer.send(1);
+      await cluster.within(1_010, producer.flush());
+      await cluster.within(1, producer.flush());
+      const decision = Promise.withResolvers<boolean>();
+      const consumer = seed.streams.consume(Numbers, {
+        start: "first",
+        peers: () => decision.promise,
+      });
+      await cluster.sleep(200);
+      const closing = producer.close();
+      await cluster.sleep(200);
+      decision.resolve(true);
+      await closing;
+      expect(consumer.totals.items).toBe(1);
+    }));
 });
 
 describe("a new consumer", () => {
-  it("has not caught up before it has read the recent items of a node that it has to ask", () =>
+  it("finds its producer once the node looks for few enough streams again", () =>
     inCluster(async (cluster) => {
+      lowerLimits({ wantedMax: 1 });
+      const [sink, busy] = [await cluster.node(), await busyNode(cluster, "produce")];
+      busy.streams.produce(Numbers);
+      await cluster.sleep(1_000);
+      const [first, second] = [sink.streams.consume(Flag), sink.streams.consume(Numbers)];
+      await cluster.sleep(1_000);
+      expect(second.producers).toEqual([]);
+      await first.close();
+      await cluster.within(100, second.when.subscribed());
+    }));
+
+  it("has not caught up before it has read the recent items of a node that it has to ask, even if an earlier question failed", () =>
+    inCluster(async (cluster) => {
+      lowerLimits({ timeoutMs: 500 });
       const [sink, busy] = [await cluster.node(), await busyNode(cluster, "produce")];
       await sink.streams.produce(Numbers, { recent: { items: 1 } }).send(1);
       await busy.streams.produce(Numbers, { recent: { items: 1 } }).send(2);
       await cluster.sleep(1_000);
+      const earlier = sink.streams.consume(Flag);
+      const blocked = cluster.block(busy, 600);
+      await cluster.sleep(100);
+      await Promise.all([earlier.close(), blocked]);
+      await cluster.sleep(5_000);
       const consumer = sink.streams.consume(Numbers, { start: "first" });
       const read: number[] = [];
       void (async () => {
