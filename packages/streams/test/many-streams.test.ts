@@ -55,12 +55,22 @@ describe("a new producer", () => {
       cluster.resume(busy);
     }));
 
-  it("still waits for a known consumer when it closes, after a node that cannot be asked has delayed a flush", () =>
+  it("does not wait for a node with which it can have no connection", () =>
     inCluster(async (cluster) => {
       const seed = await cluster.node();
       const source = await cluster.nodeWith({ isListening: false });
       await busyNode(cluster, "consume", { isListening: false });
+      seed.streams.consume(Numbers);
       await cluster.sleep(1_000);
+      await cluster.within(100, source.streams.produce(Numbers).send(1));
+    }));
+
+  it("still waits for a known consumer when it closes, after a node that does not answer has delayed a flush", () =>
+    inCluster(async (cluster) => {
+      const seed = await cluster.node();
+      const [source, busy] = [await cluster.node(), await busyNode(cluster, "consume")];
+      await cluster.sleep(1_000);
+      cluster.pause(busy);
       const producer = source.streams.produce(Numbers, { recent: { items: 10 } });
       await producer.send(1);
       await cluster.within(1_010, producer.flush());
@@ -76,6 +86,7 @@ describe("a new producer", () => {
       decision.resolve(true);
       await closing;
       expect(consumer.totals.items).toBe(1);
+      cluster.resume(busy);
     }));
 });
 
