@@ -51,6 +51,48 @@ describe("an election with spread", () => {
       await cluster.until(() => first.leads.size === names.length, 1_000);
     }));
 
+  test.each([
+    ["waits", 1_000],
+    ["leads", 26_000],
+  ])(
+    "lets a candidate that loses its lease while it %s stand for 20 seconds again",
+    (_, pauseAtMs) =>
+      inCluster(async (cluster) => {
+        const options = { spread: true, leaseMs: 3_000 };
+        await withLeader(cluster, options);
+        const paused = await candidate(cluster, options);
+        await cluster.sleep(pauseAtMs);
+        await cluster.block(paused.node, 5_000);
+        const { starts } = paused;
+        await cluster.sleep(19_900);
+        expect(paused.starts).toBe(starts);
+        await cluster.until(() => paused.starts > starts, 7_000);
+      }),
+  );
+
+  test("keeps a leader whose better rival has left again", () =>
+    inCluster(async (cluster) => {
+      const first = await withLeader(cluster);
+      const rival = await candidate(cluster);
+      await cluster.until(() => rival.starts > 0, 25_000); // its other leaders are about to step down
+      await rival.node.close();
+      await cluster.until(() => first.leads.size === names.length, 1_000);
+      const { starts } = first;
+      await cluster.sleep(6_000);
+      expect(first.starts).toBe(starts);
+    }));
+
+  test("does not let a candidate whose function has just thrown displace a leader again", () =>
+    inCluster(async (cluster) => {
+      await withLeader(cluster);
+      const broken = await candidate(cluster);
+      broken.isBroken = true;
+      await cluster.sleep(26_000);
+      const share = broken.starts;
+      await cluster.sleep(10_000);
+      expect([share > 0, broken.starts]).toEqual([true, share]);
+    }));
+
   test("passes over a candidate that has crashed before it was ready", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const first = await withLeader(cluster);
