@@ -95,6 +95,8 @@ export interface FunctionDefinition<
   readonly errors: { readonly [Code in keyof Errors]: Schema<Errors[Code]> };
   /** True if running a call twice does no harm. */
   readonly idempotent: boolean;
+  /** True if a call follows something for as long as it can, and ends at once with its handler. */
+  readonly subscription: boolean;
   /**
    * Returns the key that decides which handler gets a call. A key can run on two handlers at once
    * while handlers join or leave.
@@ -190,6 +192,23 @@ export interface FunctionOptions<
    */
   readonly idempotent?: boolean;
   /**
+   * Set this if the output has no natural end, like the edits of a room. It needs an `output` from
+   * {@link itemsOf}. A call then ends at once when the function closes, when its handler's node
+   * begins to close, or when either node takes the other for lost, which is after 5 to 8 seconds of
+   * silence. The caller gets `UNKNOWN_OUTCOME`, and should call again. Default: false, so a running
+   * call gets time to finish, as a download needs.
+   *
+   * @example
+   * ```ts
+   * const Follow = defineFunction("room.follow", {
+   *   input: z.string(),
+   *   output: itemsOf(z.string()),
+   *   subscription: true,
+   * });
+   * ```
+   */
+  readonly subscription?: boolean;
+  /**
    * Returns the routing key of a call. Calls with the same key go to the same handler, which keeps
    * caches warm. When a handler joins or leaves, only its keys move. Default: calls are balanced by
    * load.
@@ -210,6 +229,7 @@ const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
   codec: true,
   version: true,
   idempotent: "boolean",
+  subscription: "boolean",
   shardBy: true,
 };
 
@@ -219,8 +239,8 @@ const functionOptions: OptionNames<FunctionOptions<never, never, never>> = {
  *
  * @param name - 1 to 128 characters.
  * It must not contain `::`, which marks the names in a zone.
- * @throws `TypeError` for an unknown option or a value that is not a schema. `RangeError` for a bad
- * name or version.
+ * @throws `TypeError` for an unknown option, a value that is not a schema, or a `subscription`
+ * without a streamed output. `RangeError` for a bad name or version.
  * @example
  * ```ts
  * const Quote = defineFunction("pricing.quote", {
@@ -245,8 +265,13 @@ export function defineFunction<
   checkPolicy("allow", options.allow, { serve: true, call: true });
   checkSchemas(`the function "${name}"`, options, ["input", "output"]);
   checkPlainName("function", name);
-  const { version = 1, codec = superjsonCodec, shardBy } = options;
+  const { version = 1, codec = superjsonCodec, subscription = false, shardBy } = options;
   checkInteger("version", version, 0, 0xffff);
+  if (subscription && itemSchemaOf(options.output) === undefined) {
+    throw new TypeError(
+      `the function "${name}" is a subscription, but its output is not streamed: use output: itemsOf(schema)`,
+    );
+  }
   const errors = options.errors ?? ({} as NonNullable<typeof options.errors>); // the type's default
   return {
     name,
@@ -257,6 +282,7 @@ export function defineFunction<
     output: options.output,
     errors,
     idempotent: options.idempotent ?? false,
+    subscription,
     ...(options.allow && { allow: options.allow }),
     ...(shardBy && { shardBy }),
     error: (code, data) => new DeclaredError(name, code, data as typeof data & ErrorData),

@@ -14,6 +14,8 @@ const served = v.object({
   maxConcurrent: count,
   /** Which of the input and the output are streamed. */
   streamed: v.array(v.picklist(["input", "output"])),
+  /** True if the function is defined as a subscription. */
+  subscription: v.boolean(),
   /** Calls that have run, and how many of them failed with an error that the function does not declare. */
   calls: count,
   failed: count,

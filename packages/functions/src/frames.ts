@@ -36,8 +36,10 @@ const callFailures = [
   "not-allowed",
   /** An item of its input arrived while the handler had no room for more unread input. */
   "overloaded",
-  /** The function or its node closed, and the call did not finish in time. */
+  /** The function or its node closed, and the call did not finish in time or is a subscription. */
   "closed",
+  /** The call is a subscription, and one of the two nodes has taken the other for lost. */
+  "lost",
 ] as const;
 
 /** Reason why a call that has started ends without an answer. */

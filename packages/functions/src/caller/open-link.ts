@@ -25,6 +25,8 @@ export interface CallContent {
 export interface OutgoingCall {
   /** A monotonic time in milliseconds, or `Infinity` if the call has no deadline. */
   readonly deadline: number;
+  /** True if the call ends as soon as either node takes the other for lost. */
+  readonly isSubscription: boolean;
   /**
    * Called with each frame that the handler sends about the call. Returns false if the frame
    * violates the protocol.
@@ -221,7 +223,10 @@ export class OpenLink implements LinkListener<FunctionMessage> {
       const isUnsent = !this.#writer.isWritten(frame);
       // Without a deadline, nothing else would end a call to a machine that has vanished.
       const isOverdue = call.deadline === Number.POSITIVE_INFINITY && silentMs >= silenceMaxMs;
-      if (isUnsent || isOverdue) call.onLost(this.cancel(number) ? "unsent" : "broken");
+      // A handler that still answers has taken this node for lost, which is no fault of the handler.
+      const loss = silentMs > 0 ? "broken" : "closed";
+      if (isUnsent || isOverdue || call.isSubscription)
+        call.onLost(this.cancel(number) ? "unsent" : loss);
       else if (silentMs > 0) call.onSilent?.();
     }
     return this.#calls.size > 0;

@@ -142,6 +142,10 @@ export class PendingCall implements OutgoingCall {
     if (signal !== undefined) this.#aborting = onAbort(signal, (reason) => this.#abort(reason));
   }
 
+  get isSubscription(): boolean {
+    return this.request.definition.subscription;
+  }
+
   /** Sends the call to a handler, if there is one. */
   attempt(): void {
     if (this.#isSettled || this.#current !== undefined || this.#pause !== undefined) return;
@@ -270,8 +274,9 @@ export class PendingCall implements OutgoingCall {
   }
 
   #onFailed(handler: KnownHandler, reason: CallFailure): void {
-    if (reason === "closed" && this.#canRepeat) return this.onLost("closed");
-    this.#countFailure(handler);
+    if (reason === "lost" || (reason === "closed" && this.#canRepeat)) return this.onLost("closed");
+    if (reason === "closed") this.#countClose(handler);
+    else this.#countFailure(handler);
     this.#fail(this.#failed(handler.peer, reason));
   }
 
@@ -307,6 +312,7 @@ export class PendingCall implements OutgoingCall {
     this.#silent.add(attempt);
     attempt.link.redirect(attempt.number, {
       deadline: this.deadline,
+      isSubscription: this.isSubscription,
       onFrame: (frame) => this.#resume(attempt, frame),
       onLost: () => this.#forgetSilent(attempt),
     });
@@ -346,7 +352,8 @@ export class PendingCall implements OutgoingCall {
       handler.release();
       return this.attempt();
     }
-    this.#countFailure(handler);
+    if (loss === "closed") this.#countClose(handler);
+    else this.#countFailure(handler);
     this.#lost = handler.peer;
     if (!this.#canRepeat) return this.#fail(this.#lostError());
     if (loss === "broken" && ++this.#casualties < casualtiesMax) this.#attemptLater();
@@ -414,6 +421,12 @@ export class PendingCall implements OutgoingCall {
     // Subscriptions that have lasted often end together, and would look like a run of failures.
     if (this.#hasSucceeded) return;
     if (this.handlers.fail(handler, this.request)) this.#context.circuitOpened(this, handler.peer);
+  }
+
+  /** A close is the ordinary end of a subscription, but any other call should have been finished. */
+  #countClose(handler: KnownHandler): void {
+    if (!this.isSubscription) this.#countFailure(handler);
+    else if (!this.#hasSucceeded) handler.release();
   }
 
   /** Ends the call because its deadline has passed. */
@@ -497,22 +510,23 @@ export class PendingCall implements OutgoingCall {
     }
   }
 
-  #failed(peer: PeerId, reason: CallFailure): MosaikError {
-    if (reason === "closed") {
-      return this.#unknownOutcome("closed", "its handler closed before it had finished");
-    }
+  #failed(peer: PeerId, reason: Exclude<CallFailure, "lost">): MosaikError {
+    if (reason === "closed") return this.#closedError();
     const { name } = this.request.definition;
     const message = `the handler of "${name}" ${failureTexts[reason]}; see the log of node ${this.#context.nameOf(peer)}`;
     return new MosaikError("HANDLER_FAILED", message, { data: { peer, reason } });
   }
 
-  #unknownOutcome(reason: "timeout" | "lost" | "closed" | "not-wanted", why: string): MosaikError {
-    const { name } = this.request.definition;
+  #unknownOutcome(
+    reason: "timeout" | "lost" | "closed" | "not-wanted",
+    why: string,
+    outcome = `the call of "${this.request.definition.name}" may or may not have run`,
+  ): MosaikError {
     const suspicion =
       this.#casualties < casualtiesMax
         ? ""
         : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them";
-    const message = `${why}; the call of "${name}" may or may not have run${suspicion}`;
+    const message = `${why}; ${outcome}${suspicion}`;
     const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });
   }
@@ -522,7 +536,20 @@ export class PendingCall implements OutgoingCall {
   }
 
   #lostError(): MosaikError {
-    return this.#unknownOutcome("lost", "the connection to its handler was lost");
+    const why = "the connection to its handler was lost";
+    if (this.isSubscription) return this.#subscriptionEnded("lost", why);
+    return this.#unknownOutcome("lost", why);
+  }
+
+  #closedError(): MosaikError {
+    if (this.isSubscription) return this.#subscriptionEnded("closed", "its handler has closed");
+    return this.#unknownOutcome("closed", "its handler closed before it had finished");
+  }
+
+  #subscriptionEnded(reason: "lost" | "closed", why: string): MosaikError {
+    const { name } = this.request.definition;
+    const outcome = `the subscription to "${name}" has ended, so call again`;
+    return this.#unknownOutcome(reason, why, outcome);
   }
 
   /** The error for a node that every seed refuses. A node that has joined before keeps waiting for its peers. */
@@ -565,7 +592,7 @@ export class PendingCall implements OutgoingCall {
   }
 }
 
-const failureTexts: Readonly<Record<Exclude<CallFailure, "closed">, string>> = {
+const failureTexts: Readonly<Record<Exclude<CallFailure, "closed" | "lost">, string>> = {
   threw: "threw an error",
   "too-large": `returned a value above the limit of ${valueBytesMax} bytes (stream it in parts with itemsOf())`,
   overloaded:

@@ -99,8 +99,10 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   /**
    * Keeps the link for a caller that may only be blocked, even if no call runs: closing it would discard answers that
    * the caller has not read, and calls that it made just before it blocked. The caller closes it when it wakes.
+   * Only subscriptions end now.
    */
   retired(silentMs: number): boolean {
+    for (const call of this.#running.values()) call.onLost?.();
     return silentMs < silenceMaxMs || this.#node.context.clock.monotonic() < this.#latestDeadline;
   }
 

@@ -72,6 +72,8 @@ export class RunningCall implements CallContext {
   output: ItemSender | undefined;
   /** Called when the call is aborted, if its output is streamed. */
   onAbort: (() => void) | undefined;
+  /** Called when either node takes the other for lost, if the call is a subscription. */
+  onLost: (() => void) | undefined;
   /** Set by the first item of its output. It counts the call as a success if that lasts. */
   lasting: Timer | undefined;
   /** Its input, if its function has `shardBy`. The key is worked out only if the call fails. */

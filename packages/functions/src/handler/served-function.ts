@@ -107,8 +107,8 @@ export interface ServedFunction extends AsyncDisposable {
   readonly abandoned: number;
   /**
    * Stops serving the function, so that new calls go to other handlers. Running calls get five
-   * seconds (`closeTimeoutMs`) to finish, and then their `signal` aborts. Calling it again has no
-   * effect.
+   * seconds (`closeTimeoutMs`) to finish, and then their `signal` aborts. The calls of a
+   * `subscription` end at once. Calling it again has no effect.
    *
    * @example
    * ```ts
@@ -228,17 +228,17 @@ export class FunctionServer implements ServedFunction {
 
   /**
    * Accepts only this node's own calls from now on, and waits up to `withinMs` for the running
-   * calls.
+   * calls. A subscription has nothing to finish, so it closes instead.
    */
   async drain(withinMs: number): Promise<void> {
+    if (this.definition.subscription) return this.close();
     const { closeTimeoutMs, withdrawn, context } = this.#environment;
     this.#isDraining = true;
     withdrawn.add(this.definition.id);
     this.#offer[Symbol.dispose]();
     const endsAtMs = context.clock.monotonic() + withinMs;
     const leftMs = (): number => Math.max(0, endsAtMs - context.clock.monotonic());
-    // A streaming call without a deadline may be a subscription that never ends, and would make every shutdown
-    // take its whole time.
+    // A streaming call without a deadline may never end, and would make every shutdown take its whole time.
     if (this.#isStreaming && closeTimeoutMs < withinMs) {
       await this.#idleWithin(closeTimeoutMs);
       const calls = [...this.#running.keys()];
@@ -292,6 +292,7 @@ export class FunctionServer implements ServedFunction {
       return this.#refuse("incompatible");
     }
     if (this.definition.shardBy !== undefined) call.shardedInput = input;
+    if (this.definition.subscription) call.onLost = () => this.#endSubscription(call, send, "lost");
     call.health = this.#health;
     this.#running.set(call, send);
     this.#occupancy.take(call.peer, "running", call.inputBytes);
@@ -330,6 +331,7 @@ export class FunctionServer implements ServedFunction {
       running: this.running,
       maxConcurrent: this.#maxConcurrent,
       streamed: values.filter((value) => itemSchemaOf(this.definition[value]) !== undefined),
+      subscription: this.definition.subscription,
       ...this.#figures,
     };
   }
@@ -338,11 +340,22 @@ export class FunctionServer implements ServedFunction {
     const { closeTimeoutMs, context } = this.#environment;
     this.#offer[Symbol.dispose]();
     this.#health[Symbol.dispose]();
+    if (this.definition.subscription) {
+      for (const [call, send] of this.#running) this.#endSubscription(call, send, "closed");
+    }
     // The calls that a closing node has aborted have already had their grace period.
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
     if (!isOver) await this.#finish(context.lifecycle.limitMs(closeTimeoutMs));
     this.#reviews[Symbol.dispose]();
     this.#meter[Symbol.dispose]();
+  }
+
+  /** Tells the caller first, because a handler that has not returned its items yet may ignore its signal. */
+  #endSubscription(call: RunningCall, send: Send, reason: "closed" | "lost"): void {
+    this.#end(call, send, { kind: "failed", reason });
+    call.abort(
+      reason === "closed" ? "its handler closes" : "the connection to its caller was lost",
+    );
   }
 
   /** Waits for the running calls, and aborts them if they take too long. */

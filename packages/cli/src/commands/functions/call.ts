@@ -111,12 +111,12 @@ async function findDefinition(
     const hint = silent === 0 ? "mosaik functions ls" : "add the read key: --read-key-file";
     throw new CliError("NOT_FOUND", message, { hint });
   }
-  const { version, codec, streamed } = newest;
+  const { version, codec, streamed, subscription } = newest;
   const plain = defineFunction<unknown, unknown>(nameWithoutZone(name), {
     version,
     codec: codecOf(codec),
     ...(streamed.includes("input") && { input: itemsOf() }),
-    ...(streamed.includes("output") && { output: itemsOf() }),
+    ...(streamed.includes("output") && { output: itemsOf(), subscription }),
   });
   return { ...plain, name, id: functionId(name, version) };
 }
