@@ -52,8 +52,10 @@ interface CallbackRunInit {
   /**
    * An `extension` may wait for the simulated clock, network or disk without a call that the driver sees. So it holds
    * time only once it is known to do real work. A `thread` shows no signs of work, and always counts as busy.
+   * A `subscription` usually waits for an event before its next item, so it holds time only once it starts real work
+   * for that item.
    */
-  readonly source?: "extension" | "thread";
+  readonly source?: "extension" | "thread" | "subscription";
 }
 
 /** Options of a {@link Driver}. */
@@ -77,6 +79,8 @@ export class Driver {
   readonly #waits = new Set<AwaitedTask>();
   /** The runs that time waits for, unless they await a call themselves. */
   readonly #working = new Set<CallbackRun>();
+  /** The runs of subscriptions that wait for their next item, and have started no real work. */
+  readonly #listening = new Set<CallbackRun>();
   /**
    * Callbacks that have exceeded `patienceMs` before. Time waits only two ticks for their later
    * runs.
@@ -190,7 +194,10 @@ export class Driver {
   run<Value>(init: CallbackRunInit, call: () => Value): Value {
     const { lasts, isPoll } = init;
     if (this.#isClosed) return call();
-    const work = lasts ? undefined : new RealWork();
+    const onLeave = (): void => {
+      if (this.#listening.delete(run)) this.#working.add(run);
+    };
+    const work = lasts ? undefined : new RealWork(onLeave);
     const run: CallbackRun = {
       ...init,
       work,
@@ -204,6 +211,7 @@ export class Driver {
       run.hasEnded = true;
       run.work = undefined;
       this.#working.delete(run);
+      this.#listening.delete(run);
       if (!isPoll) this.acted();
       this.#wake();
     };
@@ -277,7 +285,8 @@ export class Driver {
   }
 
   #hold(run: CallbackRun): void {
-    this.#working.add(run);
+    if (run.source === "subscription" && !run.work?.hasLeftSimulation) this.#listening.add(run);
+    else this.#working.add(run);
     this.#keepTicking();
   }
 
@@ -325,6 +334,7 @@ export class Driver {
     const { world, elapsedMs } = this.timeline;
     if (world.nextEventMs <= world.elapsedMs) return world.elapsedMs;
     const isHeld = this.#holders().length > 0;
+    if (isHeld) this.#keepTicking(); // a subscription may have started real work since the last tick
     let leftMs = Number.POSITIVE_INFINITY;
     let isCallPending = false;
     for (const wait of this.#waits) {
@@ -423,7 +433,7 @@ export class Driver {
     // A handler that really works for long may reach its timeout, but no sooner than it would in production.
     if (holders.length > 0 && holders.every(({ ticks }) => ticks > ticksPerPatience))
       this.#pacedUntilMs = this.timeline.world.elapsedMs + this.#tickMs;
-    if (this.#working.size === 0) this.#watch.rest();
+    if (this.#working.size === 0 && this.#listening.size === 0) this.#watch.rest();
     if (++this.#ticksSinceProgress === 2 * ticksPerPatience) this.#explainHang(holders);
     const isBusy = holders.length > 0 || this.#freshLocks.size > 0;
     if (this.#ticksSinceProgress >= 2 * ticksPerPatience && !isBusy) {

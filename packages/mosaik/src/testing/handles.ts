@@ -110,7 +110,8 @@ export class Handles {
         );
       }
     }
-    const given = args.map((arg) => this.#argument(arg, key, what));
+    const isSubscription = key === "serve" && Reflect.get(Object(args[0]), "subscription") === true;
+    const given = args.map((arg) => this.#argument(arg, key, what, isSubscription));
     const result = method.apply(owner, given);
     const returned = (value: unknown): unknown => {
       if (kind === "lock") this.#driver.locked(this.#life, Reflect.get(Object(value), "signal"));
@@ -144,8 +145,8 @@ export class Handles {
     return result;
   }
 
-  #argument(arg: unknown, key: PropertyKey, what: string): unknown {
-    if (typeof arg === "function") return this.#callback(arg as Method, key, what);
+  #argument(arg: unknown, key: PropertyKey, what: string, isSubscription: boolean): unknown {
+    if (typeof arg === "function") return this.#callback(arg as Method, key, what, isSubscription);
     if (typeof arg !== "object" || arg === null) return arg;
     const original = originals.get(arg);
     if (original !== undefined || !isPlain(arg)) return original ?? arg;
@@ -164,9 +165,10 @@ export class Handles {
     return watched.length === 0 ? arg : { ...arg, ...Object.fromEntries(watched) };
   }
 
-  #callback(callback: Method, key: PropertyKey, call: string): Method {
+  #callback(callback: Method, key: PropertyKey, call: string, isSubscription = false): Method {
     const what = `the callback of ${call}`;
     const run = { what, life: this.#life, callback, lasts: elections.includes(key) };
+    const itemRun = isSubscription ? { ...run, source: "subscription" as const } : run;
     return new Proxy(callback, {
       apply: (_, self, args: unknown[]) => {
         const given = args.map((arg, at) => {
@@ -182,7 +184,7 @@ export class Handles {
         // The handler of a streaming function does its work whenever it is asked for the next item.
         const items = result as AsyncGenerator;
         const next = items.next.bind(items);
-        items.next = (...sent) => this.#driver.run(run, () => next(...sent));
+        items.next = (...sent) => this.#driver.run(itemRun, () => next(...sent));
         return items;
       },
     });

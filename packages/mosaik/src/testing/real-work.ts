@@ -29,6 +29,12 @@ export class RealWork {
   /** Whether it has started anything but promises, such as a read of a file. */
   hasLeftSimulation = false;
   #timers: (NodeJS.Timeout & { readonly _destroyed?: boolean })[] = [];
+  readonly #onLeave: (() => void) | undefined;
+
+  /** `onLeave` is called when the work first leaves the simulation. It must start nothing asynchronous. */
+  constructor(onLeave?: () => void) {
+    this.#onLeave = onLeave;
+  }
 
   /** Whether it waits for a real timer. A timer that is not referenced is a timeout rather than work. */
   get hasTimer(): boolean {
@@ -38,8 +44,10 @@ export class RealWork {
 
   started(type: string, resource: object): void {
     this.hasProgressed = true;
-    this.hasLeftSimulation ||= !inertResources.includes(type);
     if (type === "Timeout") this.#timers.push(resource as NodeJS.Timeout);
+    if (this.hasLeftSimulation || inertResources.includes(type)) return;
+    this.hasLeftSimulation = true;
+    this.#onLeave?.();
   }
 }
 

@@ -1,3 +1,4 @@
+import { EventEmitter, on } from "node:events";
 import { readFile } from "node:fs/promises";
 import { setTimeout as realSleep } from "node:timers/promises";
 import { createLogger } from "@mosaik/primitives";
@@ -266,6 +267,26 @@ describe("handlers that do real work", () => {
     const items: number[] = [];
     for await (const n of await node.functions.call(Count, 2, { timeoutMs: 100 })) items.push(n);
     expect(items).toEqual([1, 2]);
+  });
+
+  test("keep time waiting for the real work of a subscription, but not for its next event", {
+    tags: "slow",
+  }, async () => {
+    await using node = await createTestNode({ patienceMs: hour });
+    const Follow = defineFunction("follow", { output: itemsOf(z.number()), subscription: true });
+    const match = new EventEmitter();
+    node.functions.serve(Follow, async function* (_, { signal }) {
+      for await (const [move] of on(match, "move", { signal }))
+        yield await realWork().then(() => move);
+    });
+    const moves = (await node.functions.call(Follow))[Symbol.asyncIterator]();
+    for (const move of [1, 2, 3]) {
+      await node.advance(100);
+      const sentAt = node.now();
+      match.emit("move", move);
+      expect((await moves.next()).value).toBe(move);
+      expect(node.now() - sentAt).toBeLessThan(100);
+    }
   });
 
   test("keep time waiting beyond patienceMs while a real timer runs", {
