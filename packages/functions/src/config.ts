@@ -202,6 +202,9 @@ export const casualtiesMax = 2;
  */
 export const repeatPauseMs = 250;
 
+/** The largest share of a call's remaining time that such a pause may take. */
+export const repeatPauseShareMax = 1 / 4;
+
 /**
  * How long a streaming call must have lasted to count as a success before its end, in milliseconds. A subscription
  * may never end, but a broken handler may send a header before it throws.

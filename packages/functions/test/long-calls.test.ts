@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { sleep } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
@@ -28,6 +29,21 @@ async function fleetOf(cluster: Cluster, onBook: (node: Node) => unknown) {
   return { nodes, begun, call };
 }
 
+/** Starts four nodes whose functions close without a grace period. */
+async function nodesOf(cluster: Cluster): Promise<[Node, Node, Node, Node]> {
+  const start = () => cluster.node({ options: { tuning: { closeTimeoutMs: 0 } } });
+  return [await start(), await start(), await start(), await start()];
+}
+
+/** Returns a handler that crashes its node, after which a healthy node serves the function. */
+function crashAndHandOver(cluster: Cluster, crashing: Node, healthy: Node) {
+  return (): Promise<never> => {
+    cluster.kill(crashing);
+    healthy.functions.serve(Embed, (text) => text);
+    return never();
+  };
+}
+
 async function readAll(items: AsyncIterable<string>): Promise<string[]> {
   const all: string[] = [];
   for await (const item of items) all.push(item);
@@ -37,12 +53,12 @@ async function readAll(items: AsyncIterable<string>): Promise<string[]> {
 const never = () => new Promise<never>(() => {});
 
 describe("an idempotent call", () => {
-  it("that crashes its handlers goes to no third, and its error suspects its input", () =>
+  it("that crashes its handlers goes to no third, and its error suspects its input or a deploy", () =>
     inCluster(async (cluster) => {
       const { begun, call } = await fleetOf(cluster, (node) => cluster.kill(node));
       await expect(cluster.within(1_000, call())).rejects.toMatchObject({
         code: "UNKNOWN_OUTCOME",
-        message: expect.stringContaining("its input may crash or block them"),
+        message: expect.stringMatching(/its input may crash or block them.*deploy.*closeOnSignals/),
       });
       expect(begun).toHaveLength(2);
     }));
@@ -67,6 +83,58 @@ describe("an idempotent call", () => {
       expect(await call()).toBe("book");
       expect(begun).toHaveLength(4);
     }),
+  );
+
+  it("does not count a handler that closes gracefully as one of the two", () =>
+    inCluster(async (cluster) => {
+      const [caller, closing, crashing, last] = await nodesOf(cluster);
+      const served = closing.functions.serve(Embed, async (text, { signal }) => {
+        void served.close();
+        await once(signal, "abort");
+        crashing.functions.serve(Embed, crashAndHandOver(cluster, crashing, last));
+        return text;
+      });
+      expect(await caller.functions.call(Embed, "book")).toBe("book");
+    }));
+
+  it("does not count a silent handler as one of the two if it then refuses the call", () =>
+    inCluster(async (cluster) => {
+      const [caller, silent, crashing, last] = await nodesOf(cluster);
+      const served = silent.functions.serve(Embed, (text) => text);
+      await caller.functions.call(Embed, "word");
+      // The caller has not heard of the close when it sends the call.
+      void served.close();
+      cluster.pause(silent);
+      const answer = caller.functions.call(Embed, "book", { timeoutMs: 20_000 });
+      await cluster.sleep(8_000);
+      cluster.resume(silent);
+      await cluster.sleep(100);
+      crashing.functions.serve(Embed, crashAndHandOver(cluster, crashing, last));
+      expect(await answer).toBe("book");
+    }));
+
+  it.each([
+    { timeoutMs: 10_000, pauseMs: 250 },
+    { timeoutMs: 200, pauseMs: 50 },
+  ])("with $timeoutMs ms left is repeated $pauseMs ms after a crash", ({ timeoutMs, pauseMs }) =>
+    inCluster(
+      async (cluster) => {
+        const [caller, ...handlers] = await nodesOf(cluster);
+        const begunAt: number[] = [];
+        for (const node of handlers) {
+          node.functions.serve(Embed, (text) => {
+            if (text === "book" && begunAt.push(cluster.world.elapsedMs) === 1) cluster.kill(node);
+            return text;
+          });
+        }
+        await caller.functions.when.available(Embed, { atLeast: handlers.length });
+        await caller.functions.callAll(Embed, "word");
+        expect(await caller.functions.call(Embed, "book", { timeoutMs })).toBe("book");
+        const [first = 0, second = 0] = begunAt;
+        expect(second - first).toBeCloseTo(pauseMs, -1);
+      },
+      { latencyMs: [1, 1] },
+    ),
   );
 
   it.each(["kill", "pause"] as const)("outlives three handlers that fail at once: %s", (fault) =>

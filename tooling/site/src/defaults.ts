@@ -128,7 +128,7 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       "tuning.functions.closeTimeoutMs",
     ],
     ["Handlers that may die or fall silent with one call", count(functions.casualtiesMax)],
-    ["Wait of an idempotent call after a lost connection", time(functions.repeatPauseMs)],
+    ["Longest wait of an idempotent call after a lost connection", time(functions.repeatPauseMs)],
     ["Time after which a running stream is a success", time(functions.streamSuccessMs)],
   ],
   Streams: [

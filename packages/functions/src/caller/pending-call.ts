@@ -8,7 +8,7 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
-import { casualtiesMax, repeatPauseMs, valueBytesMax } from "../config.ts";
+import { casualtiesMax, repeatPauseMs, repeatPauseShareMax, valueBytesMax } from "../config.ts";
 import {
   type AnyFunction,
   decodeCallValue,
@@ -180,7 +180,10 @@ export class PendingCall implements OutgoingCall {
   }
 
   #attemptLater(): void {
-    this.#pause ??= this.#context.clock.after(repeatPauseMs, () => {
+    // A short deadline must leave time for the second handler.
+    const leftMs = this.deadline - this.#context.monotonic();
+    const pauseMs = Math.min(repeatPauseMs, Math.max(1, Math.floor(leftMs * repeatPauseShareMax)));
+    this.#pause ??= this.#context.clock.after(pauseMs, () => {
       this.#pause = undefined;
       this.attempt();
     });
@@ -525,7 +528,7 @@ export class PendingCall implements OutgoingCall {
     const suspicion =
       this.#casualties < casualtiesMax
         ? ""
-        : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them";
+        : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them, or a deploy has killed them. In a deploy, let nodes finish their calls with `closeOnSignals`";
     const message = `${why}; ${outcome}${suspicion}`;
     const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });
