@@ -19,6 +19,7 @@ function report(
         running: 0,
         maxConcurrent: 8,
         streamed: [],
+        subscription: false,
         calls: 0,
         failed: 0,
         refused: 0,

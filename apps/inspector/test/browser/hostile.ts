@@ -126,6 +126,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           running: 1,
           maxConcurrent: 1,
           streamed: [],
+          subscription: false,
           calls: 1,
           failed: 1,
           refused: 1,

@@ -1,6 +1,6 @@
 import { sleep } from "@mosaik/primitives/internal";
 import type { Machine, Process, Program, Simulation } from "@mosaik/simulator";
-import { type CallContext, defineFunction, itemsOf } from "../../src/index.ts";
+import { type CallContext, defineFunction, itemsOf, type ServedFunction } from "../../src/index.ts";
 
 // The input of a call is the number of its script.
 export const Embed = defineFunction<number, number>("embed", { idempotent: true });
@@ -8,6 +8,10 @@ export const Embed = defineFunction<number, number>("embed", { idempotent: true 
 export const Train = defineFunction<number, number>("train", { idempotent: true });
 export const Chat = defineFunction<number, AsyncIterable<number>>("chat", {
   output: itemsOf<number>(),
+});
+export const Follow = defineFunction<number, AsyncIterable<number>>("follow", {
+  output: itemsOf<number>(),
+  subscription: true,
 });
 
 /** One run of a call, as its script sees it. */
@@ -26,6 +30,7 @@ export class Fleet {
   readonly #callers: readonly [Machine, Machine];
   readonly #scripts: ((run: Run) => Promise<void>)[] = [];
   readonly #streamScripts: ((run: Run) => AsyncIterable<number>)[] = [];
+  readonly #follows = new WeakMap<Process, ServedFunction>();
 
   constructor(sim: Simulation, handlers: number) {
     this.#sim = sim;
@@ -48,9 +53,16 @@ export class Fleet {
     return this.#scripts.push(script) - 1;
   }
 
-  /** Returns an input for `Chat`. */
+  /** Returns an input for `Chat` or `Follow`. */
   streamInputFor(script: (run: Run) => AsyncIterable<number>): number {
     return this.#streamScripts.push(script) - 1;
+  }
+
+  /** Closes `Follow` on a handler, and serves it again at once. Resolves when it has closed. */
+  async replaceFollow(process: Process): Promise<void> {
+    const closing = this.#follows.get(process)?.close();
+    this.#serveFollow(process);
+    await closing;
   }
 
   /** Starts the machines that are down, and waits until every handler has answered every caller. */
@@ -69,22 +81,30 @@ export class Fleet {
   }
 
   #serve(process: Process): Program {
-    const { node, clock } = process;
-    const runOf = ({ signal }: CallContext): Run => ({
-      process,
-      work: (ms) => sleep(clock, ms, signal),
-    });
+    const { node } = process;
     const answer = async (input: number, context: CallContext): Promise<number> => {
-      await scriptOf(this.#scripts, input)(runOf(context));
+      await scriptOf(this.#scripts, input)(runOf(process, context));
       return input;
     };
     node.functions.serve(Embed, answer);
     node.functions.serve(Train, answer, { maxConcurrent: 1 });
     node.functions.serve(Chat, (input, context) =>
-      scriptOf(this.#streamScripts, input)(runOf(context)),
+      scriptOf(this.#streamScripts, input)(runOf(process, context)),
     );
+    this.#serveFollow(process);
     return { close: () => node.close({ timeoutMs: this.shutdownMs }) };
   }
+
+  #serveFollow(process: Process): void {
+    const served = process.node.functions.serve(Follow, (input, context) =>
+      scriptOf(this.#streamScripts, input)(runOf(process, context)),
+    );
+    this.#follows.set(process, served);
+  }
+}
+
+function runOf(process: Process, { signal }: CallContext): Run {
+  return { process, work: (ms) => sleep(process.clock, ms, signal) };
 }
 
 /** A rule for `peers` that allows one process. */

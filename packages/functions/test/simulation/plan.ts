@@ -12,6 +12,8 @@ const episodes = [
   "deploy",
   "late-failures",
   "source-resets",
+  "subscription-closes",
+  "subscription-losses",
 ] as const;
 
 export type Episode = (typeof episodes)[number];

@@ -50,7 +50,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   },
   {
     name: "deploy-cuts-answers",
-    bug: "a closing node takes every streaming call for a subscription",
+    bug: "a closing node gives every streaming call only five seconds",
     patches: [
       {
         from: "calls.filter(({ timeoutMs }) => timeoutMs === Number.POSITIVE_INFINITY)",
@@ -61,7 +61,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 1,
   },
   {
-    name: "shutdown-awaits-subscriptions",
+    name: "shutdown-awaits-endless-calls",
     bug: "a closing node waits for streaming calls that have no deadline",
     patches: [{ from: "this.#isStreaming && closeTimeoutMs < withinMs", to: "false" }],
     violation: /a shutdown has outlasted/,
@@ -101,6 +101,48 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       },
     ],
     violation: /the handler of healthy subscriptions/,
+    seed: 1,
+  },
+  {
+    name: "close-awaits-subscriptions",
+    bug: "a function that closes waits for its subscriptions",
+    patches: [{ from: 'this.#endSubscription(call, send, "closed");', to: "void [call, send];" }],
+    violation: /still runs .* after its function closed/,
+    seed: 1,
+  },
+  {
+    name: "closing-node-keeps-subscriptions",
+    bug: "a closing node treats a subscription like any other streaming call",
+    patches: [{ from: "if (this.definition.subscription) return this.close();", to: "" }],
+    violation: /still runs .* after its node began to close/,
+    seed: 1,
+  },
+  {
+    name: "close-opens-circuit",
+    bug: "the close of a subscription counts against its handler",
+    patches: [
+      {
+        from: "if (!this.isSubscription) this.#countFailure(handler);",
+        to: "if (true) this.#countFailure(handler);",
+      },
+    ],
+    violation: /a close has counted against a circuit/,
+    seed: 1,
+  },
+  {
+    name: "subscriber-awaits-silent-handler",
+    bug: "a subscriber stays with a handler that it has taken for lost",
+    patches: [
+      { from: "isUnsent || isOverdue || call.isSubscription", to: "isUnsent || isOverdue" },
+    ],
+    violation: /still runs .* after its peer fell silent/,
+    seed: 1,
+  },
+  {
+    name: "handler-awaits-silent-subscriber",
+    bug: "a handler keeps the subscriptions of a caller that it has taken for lost",
+    patches: [{ from: "call.onLost?.();", to: "void call;" }],
+    violation: /still runs .* after its peer fell silent/,
     seed: 1,
   },
 ];

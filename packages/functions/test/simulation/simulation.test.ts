@@ -9,7 +9,13 @@ test.each([1, 2])(
   async (seed) => {
     const { violations, errors, counts } = await simulate([calls], seed);
     expect([...errors, ...violations]).toEqual([]);
-    for (const what of ["answers", "longAnswers", "lateFailures", "sourceResets"])
+    for (const what of [
+      "answers",
+      "longAnswers",
+      "lateFailures",
+      "sourceResets",
+      "subscriptionsEnded",
+    ])
       expect(counts[what], what).toBeGreaterThan(0);
   },
 );

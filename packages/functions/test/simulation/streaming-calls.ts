@@ -3,7 +3,7 @@ import type { Dice, Process, Simulation } from "@mosaik/simulator";
 import { Chat, type Fleet, only } from "./fleet.ts";
 
 const itemEveryMs = 1_000;
-/** The longest answer during a deploy. It is far above the five seconds that a subscription gets. */
+/** The longest answer during a deploy. It is far above the five seconds that a call without a deadline gets. */
 const answerMsMax = 15_000;
 /** Five failures open a circuit. As many calls may be under way by then, and there is time for seven trials. */
 const brokenRunsMax = 20;
@@ -21,7 +21,7 @@ export class StreamingCalls {
     this.#dice = dice;
   }
 
-  /** Two handlers are replaced in turn, while they stream long answers and perhaps a subscription. */
+  /** Two handlers are replaced in turn, while they stream long answers and perhaps an endless answer. */
   async deploy(): Promise<void> {
     const [sim, dice, fleet] = [this.#sim, this.#dice, this.#fleet];
     fleet.shutdownMs = 30_000;
@@ -33,7 +33,7 @@ export class StreamingCalls {
     const asking = keepAsking();
     for (const handler of dice.sample(fleet.handlers, 2)) {
       answers.push(this.#readLongAnswer(handler));
-      if (dice.chance(0.7)) answers.push(this.#subscribeUntilClosed(handler));
+      if (dice.chance(0.7)) answers.push(this.#readUntilClosed(handler));
       await sim.sleep(dice.between(500, 3_000));
       const startMs = sim.now;
       await handler.machine.stop();
@@ -133,13 +133,13 @@ export class StreamingCalls {
     }
   }
 
-  async #subscribeUntilClosed(handler: Process): Promise<void> {
+  async #readUntilClosed(handler: Process): Promise<void> {
     const [{ node }] = this.#fleet.callers;
     const input = this.#inputOf(Number.POSITIVE_INFINITY);
     const options = { timeoutMs: noDeadline, peers: only(handler) };
     try {
       await countItems(await node.functions.call(Chat, input, options));
-      this.#sim.violation("a subscription was cut without an error");
+      this.#sim.violation("an endless answer was cut without an error");
     } catch (error) {
       if (!isMosaikError(error, "UNKNOWN_OUTCOME")) throw error;
     }

@@ -4,8 +4,9 @@ import { type Episode, type Plan, planOf } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { RepeatedCalls } from "./repeated-calls.ts";
 import { StreamingCalls } from "./streaming-calls.ts";
+import { Subscriptions } from "./subscriptions.ts";
 
-/** Long and heavy calls: inputs that crash or block their handlers, faults that hit many handlers, deploys, and streams that fail late. */
+/** Long and heavy calls: inputs that crash or block their handlers, faults that hit many handlers, deploys, streams that fail late, and subscriptions. */
 export const calls: Workload<Plan> = {
   name: "calls",
   plan: planOf,
@@ -15,6 +16,7 @@ export const calls: Workload<Plan> = {
     const fleet = new Fleet(sim, plan.handlers);
     const repeated = new RepeatedCalls(sim, fleet, dice);
     const streaming = new StreamingCalls(sim, fleet, dice);
+    const subscriptions = new Subscriptions(sim, fleet, dice);
     const episodes: Record<Episode, () => Promise<void>> = {
       "crashing-input": () => repeated.fatalInput(["crash", "crash", "vanish"]),
       "blocking-input": () => repeated.fatalInput(["block", "block", "block", "crash"]),
@@ -26,6 +28,8 @@ export const calls: Workload<Plan> = {
       deploy: () => streaming.deploy(),
       "late-failures": () => streaming.lateFailures(),
       "source-resets": () => streaming.sourceResets(),
+      "subscription-closes": () => subscriptions.closes(),
+      "subscription-losses": () => subscriptions.losses(),
     };
     return {
       start: () => fleet.restore(),
