@@ -1,5 +1,5 @@
 // The ledger's tables in PostgreSQL: see docs/guides/pipelines.md.
-import { PermanentError, RetryLaterError } from "mosaik";
+import { PermanentError } from "mosaik";
 import { DatabaseError, type Pool } from "pg";
 import type { Entry } from "./stages.ts";
 
@@ -35,8 +35,6 @@ export async function book(pool: Pool, entries: readonly Entry[]): Promise<void>
     const { code = "", message } = cause;
     // The codes of invalid data begin with 22, and those of violated constraints with 23.
     if (/^2[23]/.test(code)) throw new PermanentError(message, { cause });
-    // 53300 means that the server has too many connections.
-    if (code === "53300") throw new RetryLaterError(message, { delayMs: 1_000, cause });
     throw cause;
   }
 }

@@ -3,8 +3,8 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createProcessReaper } from "@mosaik/testing/internal/processes";
-import { createNode, RetryLaterError } from "mosaik";
-import { Client, Pool } from "pg";
+import { createNode } from "mosaik";
+import { Client, DatabaseError, Pool } from "pg";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { postgresVersion, startPostgres } from "../../packages/adapters/test/postgres/server.ts";
 import { killExamples, startExample } from "../start-example.ts";
@@ -128,7 +128,7 @@ test.skipIf(postgresVersion() === undefined)(
 );
 
 test.skipIf(postgresVersion() === undefined)(
-  "the sink asks to run again later if PostgreSQL has too many connections",
+  "the sink throws an ordinary error if PostgreSQL has too many connections",
   { timeout: 120_000 },
   async () => {
     const { url, sql } = await startDatabase();
@@ -136,6 +136,6 @@ test.skipIf(postgresVersion() === undefined)(
     const limited = Object.assign(new URL(url), { username: "latecomer", password: "secret" });
     const pool = new Pool({ connectionString: limited.href });
     onTestFinished(() => pool.end());
-    await expect(book(pool, [])).rejects.toThrow(RetryLaterError);
+    await expect(book(pool, [])).rejects.toThrow(DatabaseError);
   },
 );

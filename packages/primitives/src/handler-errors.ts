@@ -62,7 +62,9 @@ const retryLaterOptions: OptionNames<RetryLaterOptions> = {
  *
  * A job keeps its place in the queue. After 1,000 postponements, each further one counts as a failed
  * attempt, so a job that is postponed again and again still ends. In a stream, the handler waits for at
- * least 100 ms with its items, and takes no others meanwhile.
+ * least 100 ms with its items, and takes no others meanwhile. No other worker can take over, so throw it
+ * there only for a limit that all workers share. For one worker's trouble, such as a refused
+ * connection, throw an ordinary error.
  *
  * @throws `TypeError` or `RangeError` from the constructor, unless it gets either a valid `delayMs`
  * or a valid `at`.
