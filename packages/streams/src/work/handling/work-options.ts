@@ -14,7 +14,12 @@ import {
 import type { ConsumeOptions } from "../../consumer/raw-consumer.ts";
 import type { StreamGap } from "../../gap.ts";
 
-/** Where an item of a consumer group comes from. The three fields together identify the item across redeliveries. */
+/**
+ * Where an item of a consumer group comes from. The three fields together identify the item across redeliveries.
+ *
+ * Items can overtake each other, so skipping those below the highest `sequence` loses items. An item that an earlier
+ * stage sends again, as after a crash, has a new origin. To deduplicate, give the items ids of your own.
+ */
 export interface ItemOrigin {
   /** The node that has sent the item. */
   readonly producer: PeerId;
