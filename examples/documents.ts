@@ -13,7 +13,8 @@ const edits = node.streams.produce(Edits, { initialState: () => [encodeStateAsUp
 notes.on("update", (edit: Uint8Array, origin: unknown) => {
   if (origin === node)
     console.log(`${lines.length} lines, the last one: ${lines.get(lines.length - 1)}`);
-  else void edits.send(edit);
+  // The edits of others are passed on too, because their writer may leave before everyone has them.
+  if (!node.closing.aborted) void edits.send(edit);
 });
 
 console.log(`others join with: node notes.mts ${node.invite()}`);

@@ -120,6 +120,27 @@ test("documents: notes that several people write are the same everywhere, also f
   await ann.said(/2 lines, the last one: bread/);
 });
 
+test("documents: a node that was away gets the line of a writer that has gone meanwhile", async (context) => {
+  const start = starterOf(context, "documents");
+  const bob = start();
+  const [, invite = ""] = await bob.said(/node notes\.mts (.+)\n/);
+  const eve = start(invite);
+  bob.type("milk");
+  await eve.said(/1 lines, the last one: milk/);
+
+  eve.pause();
+  const ann = start(invite);
+  await ann.said(/1 lines, the last one: milk/);
+  ann.type("bread");
+  await bob.said(/2 lines, the last one: bread/);
+  ann.kill();
+  await ann.ended;
+  eve.resume();
+
+  bob.type("tea");
+  await eve.said(/3 lines, the last one: tea/);
+});
+
 test("price-service: one process asks another for prices, and learns what it does not have", async (context) => {
   const start = starterOf(context, "price-service");
   const service = start();
