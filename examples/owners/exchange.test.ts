@@ -86,3 +86,20 @@ test("an owner that wakes up from a pause cannot number an order twice", async (
   expect(answers.length).toBeGreaterThan(before + 40);
   await expectStored(gateway, answers);
 });
+
+test("an order that cannot be stored is refused, and the other orders of its shard go on", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, seed: 1, latencyMs: [1, 3] });
+  await addWorkers(cluster, 1);
+  const gateway = await cluster.addNode();
+  const order = { market: "tea", trader: "ann", cents: 100 };
+  await place(gateway, order);
+
+  for (const bad of [{ trader: "x".repeat(600_000) }, { market: "x".repeat(2_000) }]) {
+    const refused = place(gateway, { ...order, ...bad }).catch((error) => error.code);
+    const answer = place(gateway, order).catch((error) => error.code);
+    expect(await Promise.all([refused, answer])).toEqual(["INVALID_VALUE", expect.any(Number)]);
+  }
+  // The largest order that the schema allows has three bytes for each character.
+  const name = "€".repeat(100);
+  expect(await place(gateway, { ...order, market: name, trader: name })).toBe(1);
+});

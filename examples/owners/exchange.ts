@@ -4,7 +4,8 @@ import { crc32 } from "node:zlib";
 import { defineFunction, defineMap, type Leadership, type Node } from "mosaik";
 import { z } from "zod";
 
-const Order = z.object({ market: z.string(), trader: z.string(), cents: z.int() });
+const Name = z.string().max(100);
+const Order = z.object({ market: Name, trader: Name, cents: z.int() });
 export type Order = z.infer<typeof Order>;
 
 const shardCount = 64;
