@@ -333,6 +333,18 @@ export const handlerTurnMs = 10;
 export const prefetchWaitMs = 1_000;
 
 /**
+ * How many times as long a producer's items may wait at a member, each time that they have gone back without a turn.
+ * With a smaller factor, large items cross their link more often before they outlast a slow call.
+ */
+export const passedOverWaitFactor = 4;
+
+/**
+ * How long a handler must be idle before its member forgets whose items have gone back, in milliseconds. A handler
+ * is also idle for a moment between two items of a backlog, and that must not cost a distant producer its turn.
+ */
+export const passedOverIdleMs = 1_000;
+
+/**
  * By how many milliseconds a member's round trip may exceed the shortest one, and still count as equally
  * near. It is more than the jitter within a region, and less than the distance between most regions.
  */

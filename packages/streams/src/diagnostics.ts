@@ -265,6 +265,12 @@ export const streamsMetrics = {
     unit: "items",
     label: "group",
   }),
+  groupNotBegun: defineMetric("mosaik_stream_group_items_not_begun_total", {
+    kind: "counter",
+    help: "Items of this producer that workers of the consumer group STREAM#GROUP have given back unbegun, because they had waited too long or the worker was closing. Each is sent again.",
+    unit: "items",
+    label: "group",
+  }),
   sendsRefused: defineMetric("mosaik_stream_sends_refused_total", {
     kind: "counter",
     help: "Calls of trySend() that did not send their item.",

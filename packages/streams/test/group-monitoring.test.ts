@@ -93,6 +93,24 @@ it(
     }),
 );
 
+it("the items that go back unbegun are counted", () =>
+  inCluster(async (cluster) => {
+    const { stage, producer, stopWorker, send, metric } = await startStage(cluster);
+    await stopWorker();
+    const worker = stage.streams.work(Orders, "ledger", (order) =>
+      order === 1 ? cluster.sleep(5_000) : undefined,
+    );
+    await send(1);
+    await producer.flush();
+    expect(await metric("group_items_not_begun_total")).toEqual({ "orders#ledger": 0 });
+
+    // The two items behind the slow item go back once.
+    for (const order of [1, 2, 3]) producer.trySend(order);
+    await producer.flush();
+    expect(worker.totals).toMatchObject({ items: 6, completed: 4 });
+    expect(await metric("group_items_not_begun_total")).toEqual({ "orders#ledger": 2 });
+  }));
+
 it("the dead letters of a group are counted apart from its losses", () =>
   inCluster(async (cluster) => {
     const { stage, producer, stopWorker, send, report, metric } = await startStage(cluster);

@@ -5,6 +5,8 @@ export interface Load {
   readonly burstMax: number;
   readonly pauseMsMax: number;
   readonly unfinishedMax: number;
+  /** About how large each item is, in bytes. Without it, items are tiny. */
+  readonly itemBytes?: number;
 }
 
 /** What all workers on one machine are like. */
@@ -24,6 +26,8 @@ export interface GroupPlan {
   readonly regions: number;
   /** Without jitter, the same producer wins every race. */
   readonly latencyMsMax: number;
+  /** The bandwidth of each connection. Without it, there is no limit. */
+  readonly bytesPerSecond?: number;
   /** How many keys each producer uses. All use the same ones. */
   readonly keys: number;
   /** Whether the stream has `partitionBy`. Without it, no order is promised. */
@@ -51,6 +55,21 @@ const faults = [...producerFaults, "partition", "one-way", "lossy", "throwing-ha
 
 /** Draws a plan. Every third seed has no failures, so each item must be handled exactly once. */
 export function groupPlanOf(dice: Dice, seed: number): GroupPlan {
+  const plan = smallItemsPlanOf(dice, seed);
+  return seed % 5 < 2 ? withLargeItems(plan, dice) : plan;
+}
+
+/** Limits the links to 100 Mbit/s, and lets up to two producers send large items. They send few, so that no queue overflows. */
+function withLargeItems(plan: GroupPlan, dice: Dice): GroupPlan {
+  const sizes = [2 ** 20, dice.pick([0, 2 ** 14, 2 ** 18])];
+  const producers = plan.producers.map((load, number) => {
+    const itemBytes = sizes[number];
+    return itemBytes ? { burstMax: 2, pauseMsMax: 1_000, unfinishedMax: 4, itemBytes } : load;
+  });
+  return { ...plan, producers, bytesPerSecond: 12_500_000 };
+}
+
+function smallItemsPlanOf(dice: Dice, seed: number): GroupPlan {
   const hasFailures = seed % 3 !== 0;
   const loads = dice.pick([[trickle, bursts], [trickle, bursts, backlog], [backlog]]);
   const callMs = dice.pick([[1, 20], [100], [600], [1, 20, 100, 600, 2_000]]);

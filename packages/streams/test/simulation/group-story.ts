@@ -24,13 +24,14 @@ const group = "workers";
 export const consumerGroups: Workload<GroupPlan> = {
   name: "consumer-groups",
   plan: groupPlanOf,
-  conditions: ({ faults, regions, latencyMsMax }) => ({
+  conditions: ({ faults, regions, latencyMsMax, bytesPerSecond }) => ({
     dataNodes: 0,
     faults,
     faultEveryMs: 4_000,
     stormMs,
     regions,
     latencyMsMax,
+    bytesPerSecond,
   }),
   plantedBugs: groupBugs,
   create: (sim, plan, dice) => new GroupStory(sim, plan, dice),
@@ -40,6 +41,8 @@ export const consumerGroups: Workload<GroupPlan> = {
 interface Feed {
   readonly producer: Producer<KeyedItem>;
   readonly account: Account;
+  /** What brings each item to its size. */
+  readonly padding: Uint8Array;
 }
 
 class GroupStory implements WorkloadRun {
@@ -109,9 +112,11 @@ class GroupStory implements WorkloadRun {
     const options = this.#plan.isRequired ? { requiredGroups: [group] } : {};
     const producer = process.node.streams.produce(this.#stream, options);
     const account = this.#ledger.open(process);
-    this.#feeds.set(process.machine, { producer, account });
+    // The rest of an item needs a few bytes too.
+    const padding = new Uint8Array(Math.max(0, (load.itemBytes ?? 0) - 64));
+    this.#feeds.set(process.machine, { producer, account, padding });
     this.#progress.addProducer(process, producer);
-    void this.#feed({ producer, account }, load);
+    void this.#feed({ producer, account, padding }, load);
     return {
       logged: (message) => {
         account.mayLose ||= process.isClosing && message.startsWith("data loss");
@@ -131,9 +136,9 @@ class GroupStory implements WorkloadRun {
     }
   }
 
-  #send({ producer, account }: Feed): void {
+  #send({ producer, account, padding }: Feed): void {
     const key = account.process.dice.between(1, this.#plan.keys);
-    const item = { id: this.#ledger.nextId, key };
+    const item = { id: this.#ledger.nextId, key, ...(padding.length > 0 && { padding }) };
     if (producer.trySend(item) !== "sent") return;
     this.#ledger.sent(account, item);
     this.#progress.queued(producer.position.incarnation, item);

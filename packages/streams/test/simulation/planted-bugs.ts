@@ -45,10 +45,8 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
   },
   {
     name: "nearest-refills-first",
-    bug: "after items have gone back, all producers get room at once",
-    patches: [
-      { from: "const isAwaiting = this.#awaited.size > 0;", to: "const isAwaiting = false;" },
-    ],
+    bug: "items that have gone back may wait no longer the next time",
+    patches: [{ from: "return count > 0 && now < arrivedAtMs + waitMs;", to: "return false;" }],
     violation: /has had no turn/,
     needs: ({ producers, workers, regions }) =>
       producers.length > 2 && workers.length === 1 && regions > 1,
@@ -58,7 +56,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     name: "frozen-producer-keeps-room",
     bug: "a worker grants no more credit until a frozen producer has used its own",
     patches: [
-      { from: "account.credit === 0 || now < account.dueAtMs", to: "true" },
+      { from: "return credit > 0 && now >= dueAtMs;", to: "return false;" },
       { from: "left -= Math.min(credit, share);", to: "if (credit > 0) return;" },
     ],
     violation: /has been idle/,

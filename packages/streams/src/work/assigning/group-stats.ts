@@ -8,6 +8,7 @@ export class GroupStats implements Disposable {
   readonly #meter: MeterScope;
   readonly #lostCounter: Counter;
   readonly #deadLetterCounter: Counter;
+  readonly #notBegunCounter: Counter;
   #lost = 0;
   #deadLetters = 0;
 
@@ -17,6 +18,7 @@ export class GroupStats implements Disposable {
     this.waiting = this.#meter.gauge(streamsMetrics.groupWaiting, label);
     this.#lostCounter = this.#meter.counter(streamsMetrics.groupLost, label);
     this.#deadLetterCounter = this.#meter.counter(streamsMetrics.groupDeadLetters, label);
+    this.#notBegunCounter = this.#meter.counter(streamsMetrics.groupNotBegun, label);
   }
 
   /** The number of items that the group has lost. */
@@ -33,6 +35,10 @@ export class GroupStats implements Disposable {
     // A member may claim any number, and the diagnostics only carry safe integers.
     this.#deadLetters = Math.min(this.#deadLetters + items, Number.MAX_SAFE_INTEGER);
     this.#deadLetterCounter.add(items);
+  }
+
+  countNotBegun(items: number): void {
+    this.#notBegunCounter.add(items);
   }
 
   countLost(items: number): void {

@@ -26,7 +26,7 @@ export interface MemberOwner {
   readonly name: string;
   readonly queue: WorkQueue;
   readonly circuits: MemberCircuits<MemberStream>;
-  readonly stats: Pick<GroupStats, "countDeadLetters">;
+  readonly stats: Pick<GroupStats, "countDeadLetters" | "countNotBegun">;
   /** True if the member may only get the parcels that its circuit admits. */
   avoids(member: MemberStream): boolean;
   /** True if the member would get a parcel now, if it had room. */
@@ -74,6 +74,8 @@ interface Assigned {
   readonly cost: number;
   /** Since when the member can be working on it, in milliseconds of the monotonic clock. */
   sinceMs: number;
+  /** True while the member says that the item waits for a handler. */
+  isQueued: boolean;
 }
 
 /**
@@ -227,9 +229,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const now = this.#clock.monotonic();
     const isMoving = now - this.#lastOutcome.atMs < stuckMemberMs;
     const ms = (isMoving ? this.#lastOutcome.sinceMs : now) - stuckMemberMs;
-    for (const [id, { item, sinceMs }] of this.#assigned) {
+    for (const [id, { item, sinceMs, isQueued }] of this.#assigned) {
       if (id >= this.#unsentFrom) break;
-      if (sinceMs <= ms && item === item.lane.first) return item;
+      if (sinceMs <= ms && !isQueued && item === item.lane.first) return item;
     }
     return undefined;
   }
@@ -265,7 +267,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       for (; length < this.#parcelMax && fits(item, length); item = item.next) {
         const cost = itemCost(parcels.add(item, convert(item)) - frameHeaderBytes);
         queue.assign(item, this);
-        this.#assigned.set(this.#sent++, { item, cost, sinceMs });
+        this.#assigned.set(this.#sent++, { item, cost, sinceMs, isQueued: false });
         this.#cost += cost;
         length++;
       }
@@ -374,7 +376,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
 
   /** Applies what the member reports. Returns false if it names an item that it cannot be working on. */
   #settle(report: Settle): boolean {
-    const { done = [], returned = [], begun = [], hasStopped = false } = report;
+    const { done = [], returned = [], waiting = [], begun = [], hasStopped = false } = report;
     const now = this.#clock.monotonic();
     for (let at = 0; at < done.length; at += 2) {
       const first = done[at] ?? 0;
@@ -393,7 +395,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (done.length > 0) this.#owner.circuits.succeed(this);
     else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
     // The time that an item has waited for the batch before it is not its handler's.
-    for (const id of begun) this.#restartClock(id, now);
+    for (const id of waiting) this.#setQueued(id, true);
+    for (const id of begun) {
+      this.#setQueued(id, false);
+      this.#restartClock(id, now);
+    }
     this.#limit = report.limit;
     this.#parcelMax = report.parcelMax;
     this.#hasStopped ||= hasStopped;
@@ -412,6 +418,11 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (this.#owner.queue.finish(item)) this.#parcels--;
     else this.#restartClock(id + 1, now);
     return true;
+  }
+
+  #setQueued(id: number, isQueued: boolean): void {
+    const assigned = this.#assigned.get(id);
+    if (assigned !== undefined) assigned.isQueued = isQueued;
   }
 
   /** Records that the member cannot have worked on an item until now. */
@@ -433,6 +444,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const count = this.#owner.queue.takeBack(item.lane);
     for (let each = id; each < id + count; each++) this.#forget(each);
     this.#parcels--;
+    if (reason === "not-begun") this.#owner.stats.countNotBegun(count);
     this.#owner.onReturned(item, this, reason);
     return true;
   }

@@ -4,48 +4,39 @@ import { noRoom } from "./room.ts";
 
 const room = { ...noRoom(1), items: 4, unaskedItems: 4 };
 const idle = { unfilled: 0, idle: 1 };
+const busy = { unfilled: 0, idle: 0 };
 
-/** Returns a ledger with two producers that wait. Only the near one has had a turn between two stalls. */
+/** Returns a ledger with a producer whose items have gone back twice. */
 function afterTwoStalls() {
   const ledger = new CreditLedger<CreditAccount>();
-  const join = (rttMs: number): CreditAccount => {
-    const account = {
-      rttMs,
-      held: 0,
-      credit: 0,
-      servedAt: 0,
-      usedAt: 0,
-      passedOver: 0,
-      dueAtMs: 0,
-    };
-    ledger.add(account);
-    ledger.setWaiting(account, true);
-    return account;
-  };
-  const [near, far] = [join(0), join(100)];
-  ledger.passOver(new Set([near, far]), 0);
-  ledger.useTurn(near);
-  ledger.passOver(new Set([near, far]), 2_000);
-  ledger.share(room, idle, 2_000);
-  return { ledger, near, far };
+  const account = { rttMs: 0, held: 0, credit: 1, servedAt: 0, usedAt: 0, dueAtMs: 0 };
+  ledger.add(account);
+  ledger.passOver(account);
+  ledger.passOver(account);
+  return { ledger, account };
 }
 
-it("a producer that was passed over twice gets the room alone, for two round trips and 50 ms", () => {
-  const { ledger, near, far } = afterTwoStalls();
-  expect([near.credit, far.credit]).toEqual([0, 4]);
-  expect(ledger.nextDueAtMs(2_000)).toBe(2_250);
-  ledger.share(room, idle, 2_249);
-  expect(near.credit).toBe(0);
-  ledger.share(room, idle, 2_250);
-  expect(near.credit).toBe(4);
+it("a producer no longer counts as passed over when one of its items begins", () => {
+  const { ledger, account } = afterTwoStalls();
+  expect(ledger.timesPassedOver(account)).toBe(2);
+  ledger.useTurn(account);
+  expect(ledger.timesPassedOver(account)).toBe(0);
 });
 
-it("a producer that has missed that turn is not awaited again, even if the next stall came first", () => {
-  const { ledger, near, far } = afterTwoStalls();
-  ledger.useTurn(near);
-  ledger.passOver(new Set([near]), 4_000);
-  ledger.useTurn(near);
-  ledger.passOver(new Set([near, far]), 6_000);
-  ledger.share(room, idle, 6_000);
-  expect([near.credit, far.credit]).toEqual([2, 2]);
+it("a producer counts as passed over until a handler has been idle for a second without a break", () => {
+  const { ledger, account } = afterTwoStalls();
+  ledger.share(room, idle, 0);
+  ledger.share(room, busy, 999);
+  ledger.share(room, idle, 5_000);
+  ledger.share(room, idle, 5_999);
+  expect(ledger.timesPassedOver(account)).toBe(2);
+  ledger.share(room, busy, 6_000);
+  expect(ledger.timesPassedOver(account)).toBe(0);
+});
+
+it("settling an item twice breaks an invariant", () => {
+  const { ledger, account } = afterTwoStalls();
+  ledger.receive(account, 1, 0);
+  ledger.settle(account, 1);
+  expect(() => ledger.settle(account, 1)).toThrow("an item is settled once");
 });

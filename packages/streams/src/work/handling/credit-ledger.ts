@@ -12,6 +12,8 @@
 //
 // Invitations overbook the room, and items may cross a message that takes credit back. So the member
 // accepts whatever arrives, and gives back what it cannot begin in time.
+import { invariant } from "@mosaik/primitives/internal";
+import { passedOverIdleMs } from "../../config.ts";
 import { type Room, refillMs } from "./room.ts";
 
 /** What a member knows of one producer. Only the {@link CreditLedger} changes it. */
@@ -26,9 +28,7 @@ export interface CreditAccount {
   servedAt: number;
   /** What `servedAt` was when a handler last began one of its items. */
   usedAt: number;
-  /** How often items have gone back while it was waiting, since it last used a turn or was awaited in vain. */
-  passedOver: number;
-  /** When it should have used its credit if it waits, or asked for some if its items went back, in milliseconds of the monotonic clock. */
+  /** When it should have used its credit if it waits, in milliseconds of the monotonic clock. */
   dueAtMs: number;
 }
 
@@ -50,8 +50,8 @@ export interface HandlerLoad {
  * 3. If a handler is idle and no producer waits, every producer has credit.
  * 4. A member that says when it is busy takes back the credit of those that do not wait. If items gather for its
  *    next batch, it takes back only the invitations while that batch has room, and leaves what was asked for.
- * 5. After items have gone back, no other producer gets credit while one that was passed over most often may still
- *    send items. This comes before 1 and 3.
+ *
+ * They are asserted with counts, so that a member with many idle producers need not visit them in each turn.
  */
 export class CreditLedger<Account extends CreditAccount> {
   readonly #accounts = new Set<Account>();
@@ -61,12 +61,16 @@ export class CreditLedger<Account extends CreditAccount> {
   readonly #holders = new Set<Account>();
   /** The producers whose credit is to be renewed as soon as there is room for everybody. */
   readonly #uninvited = new Set<Account>();
-  /** The producers that get room before all others because they were passed over, until they send or are overdue. */
-  #awaited = new Set<Account>();
+  /** How often the items of a producer have gone back since its last turn, if they have. */
+  readonly #passedOver = new Map<Account, number>();
   /** The producers that have to be told their limit. */
   #changed = new Set<Account>();
   #held = 0;
+  /** The number of producers that have credit. */
+  #withCredit = 0;
   #turns = 0;
+  /** Since when a handler has been idle, in milliseconds of the monotonic clock. */
+  #idleSinceMs: number | undefined;
   /** True if a producer has been invited since the member last said that it is busy. */
   #hasInvited = true;
 
@@ -86,18 +90,20 @@ export class CreditLedger<Account extends CreditAccount> {
   /** Adds a producer with the credit that it assumes at the start. */
   add(account: Account): void {
     this.#accounts.add(account);
+    this.#withCredit += Math.sign(account.credit);
     this.#uninvited.add(account);
     this.#hasInvited = true;
   }
 
   remove(account: Account): void {
     this.#held -= account.held;
+    this.#withCredit -= Math.sign(account.credit);
     for (const accounts of [
       this.#accounts,
       this.#line,
       this.#holders,
       this.#uninvited,
-      this.#awaited,
+      this.#passedOver,
       this.#changed,
     ])
       accounts.delete(account);
@@ -118,7 +124,7 @@ export class CreditLedger<Account extends CreditAccount> {
     account.held += count;
     this.#held += count;
     this.#holders.add(account);
-    this.#awaited.delete(account);
+    if (account.credit > 0 && account.credit <= count) this.#withCredit--;
     account.credit = Math.max(0, account.credit - count);
     account.servedAt = ++this.#turns;
     account.dueAtMs = now + refillMs(account.rttMs);
@@ -129,6 +135,7 @@ export class CreditLedger<Account extends CreditAccount> {
   settle(account: Account, count: number): void {
     account.held -= count;
     this.#held -= count;
+    invariant(account.held >= 0 && account.held <= this.#held, "an item is settled once");
     if (account.held === 0) this.#holders.delete(account);
     this.#changed.add(account);
     if (!this.#line.has(account)) this.#uninvited.add(account);
@@ -137,28 +144,18 @@ export class CreditLedger<Account extends CreditAccount> {
   /** Records that a handler has begun an item of a producer. */
   useTurn(account: Account): void {
     account.usedAt = account.servedAt;
-    account.passedOver = 0;
+    this.#passedOver.delete(account);
   }
 
-  /**
-   * Records that the waiting items of these producers have gone back, so their unused turns do not count. They and
-   * the others that wait lose their credit. Those that were passed over most often, and more than once, get the next
-   * room alone. Otherwise the nearest producer would refill it first after each stall, and the items of the others
-   * would go back for ever.
-   */
-  passOver(accounts: ReadonlySet<Account>, now: number): void {
-    this.#giveUpOnOverdue(now);
-    for (const account of accounts) {
-      account.servedAt = account.usedAt;
-      account.dueAtMs = now + refillMs(account.rttMs);
-    }
-    const passed = [...new Set([...accounts, ...this.#waiting(now)])];
-    for (const account of passed) {
-      account.passedOver++;
-      this.#setCredit(account, 0);
-    }
-    const most = Math.max(2, ...passed.map(({ passedOver }) => passedOver));
-    this.#awaited = new Set(passed.filter(({ passedOver }) => passedOver === most));
+  /** Records that waiting items of a producer have gone back, so its unused turns do not count. */
+  passOver(account: Account): void {
+    account.servedAt = account.usedAt;
+    this.#passedOver.set(account, this.timesPassedOver(account) + 1);
+  }
+
+  /** How often a producer's items have gone back since one of them began, or a handler was idle for a while. */
+  timesPassedOver(account: Account): number {
+    return this.#passedOver.get(account) ?? 0;
   }
 
   /** How many items the member has, if its running batches count as full ones. */
@@ -172,13 +169,17 @@ export class CreditLedger<Account extends CreditAccount> {
     // Long parcels must not use up the room while handlers are idle: each parcel keeps only one of them busy.
     const free = Math.max(room.items - occupied, load.idle);
     const isBusy = load.idle === 0 && occupied >= room.unaskedItems;
-    this.#giveUpOnOverdue(now);
-    const isAwaiting = this.#awaited.size > 0;
-    const waiting = this.#waiting(now).filter((one) => !isAwaiting || this.#awaited.has(one));
+    this.#trackIdleTime(load, now);
+    const waiting = [...this.#line].filter((account) => !seemsFrozen(account, now));
 
     if (waiting.length > 0) this.#serve(waiting, Math.max(room.items, load.idle), free, now);
-    else if (!isBusy && !isAwaiting) this.#invite(room, load);
+    else if (!isBusy) this.#invite(room, load);
     if (isBusy && room.saysWhenBusy) this.#takeCreditBack(room, free);
+
+    if (load.idle > 0 && waiting.length === 0)
+      invariant(this.#withCredit === this.#accounts.size, "an idle member invites every producer");
+    if (isBusy && room.saysWhenBusy && !room.gathers)
+      invariant(this.#withCredit <= this.#line.size, "a busy member takes its invitations back");
 
     const changed = this.#changed;
     this.#changed = new Set();
@@ -190,26 +191,14 @@ export class CreditLedger<Account extends CreditAccount> {
     let atMs = Number.POSITIVE_INFINITY;
     for (const { credit, dueAtMs } of this.#line)
       if (credit > 0 && dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
-    for (const { dueAtMs } of this.#awaited) if (dueAtMs > now) atMs = Math.min(atMs, dueAtMs);
     return atMs;
   }
 
-  /** An awaited producer misses its turn if it sends nothing in time. It may be frozen, or have used another member. */
-  #giveUpOnOverdue(now: number): void {
-    for (const account of this.#awaited) {
-      if (now < account.dueAtMs || this.#waits(account, now)) continue;
-      this.#awaited.delete(account);
-      account.passedOver = 0;
-    }
-  }
-
-  #waiting(now: number): Account[] {
-    return [...this.#line].filter((account) => this.#waits(account, now));
-  }
-
-  /** True if the producer is in the line, and is not taken for frozen. */
-  #waits(account: Account, now: number): boolean {
-    return this.#line.has(account) && (account.credit === 0 || now < account.dueAtMs);
+  /** An idle handler shows that nobody is kept out. Items would otherwise wait for a long call beside an idle member. */
+  #trackIdleTime({ idle }: HandlerLoad, now: number): void {
+    const idleMs = now - (this.#idleSinceMs ?? now);
+    if (idleMs >= passedOverIdleMs && this.#passedOver.size > 0) this.#passedOver.clear();
+    this.#idleSinceMs = idle > 0 ? (this.#idleSinceMs ?? now) : undefined;
   }
 
   /** Gives the free room to those that wait, in turn, and to each at most an equal share of the whole room. */
@@ -226,11 +215,16 @@ export class CreditLedger<Account extends CreditAccount> {
       this.#setCredit(account, account.credit + more);
       left -= more;
     }
+    invariant(
+      left === 0 || waiting.every(({ credit }) => credit >= share),
+      "room is only left over if every producer that waits has its share",
+    );
   }
 
   /** Lets each producer fill the room, because it is not known which of them will have items next. */
   #invite(room: Room, load: HandlerLoad): void {
     for (const account of this.#uninvited) {
+      invariant(!this.#line.has(account), "a producer that waits gets credit only in its turn");
       const credit = Math.max(room.unaskedItems - account.held, load.idle);
       this.#setCredit(account, credit);
       this.#uninvited.delete(account);
@@ -253,6 +247,12 @@ export class CreditLedger<Account extends CreditAccount> {
 
   #setCredit(account: Account, credit: number): void {
     if (credit !== account.credit) this.#changed.add(account);
+    this.#withCredit += Math.sign(credit) - Math.sign(account.credit);
     account.credit = credit;
   }
+}
+
+/** True if a producer that waits has not used its credit in time. */
+function seemsFrozen({ credit, dueAtMs }: CreditAccount, now: number): boolean {
+  return credit > 0 && now >= dueAtMs;
 }

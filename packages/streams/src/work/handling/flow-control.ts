@@ -1,6 +1,6 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
-import { prefetchWaitMs } from "../../config.ts";
+import { passedOverWaitFactor, prefetchWaitMs } from "../../config.ts";
 import type { RawSource } from "../../consumer/raw-source.ts";
 import { CreditLedger, type HandlerLoad } from "./credit-ledger.ts";
 import { HandlerTimes } from "./handler-times.ts";
@@ -26,6 +26,8 @@ export class FlowControl {
   readonly #endOfTurn: OncePerTurn;
   /** Starts a review that no message and no handler may start. */
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
+  /** When waiting items were last due to go back, in milliseconds of the monotonic clock. */
+  #gaveBackAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   constructor(init: {
@@ -143,21 +145,36 @@ export class FlowControl {
 
   /**
    * When the waiting items go back, because another member may be idle. If they fit into the room, it is
-   * ordinary that they wait for those in front of them.
+   * ordinary that they wait for those in front of them. Items that have stayed count as if they had just arrived.
    */
   #giveBackAtMs(room: Room): number {
     const sinceMs = this.#queue.waitingSinceMs;
     if (sinceMs === undefined) return Number.POSITIVE_INFINITY;
     const fits = this.#ledger.occupied(this.#load()) <= room.items;
-    return sinceMs + prefetchWaitMs + (fits ? room.waitMs : 0);
+    return Math.max(sinceMs, this.#gaveBackAtMs) + prefetchWaitMs + (fits ? room.waitMs : 0);
   }
 
   #giveBackWaiting(room: Room, now: number): void {
     const waitedMs = now - (this.#queue.waitingSinceMs ?? now);
     if (waitedMs >= prefetchWaitMs + room.waitMs) this.times.markOverdue();
-    const parcels = this.#queue.removeWaiting();
+    const parcels = this.#queue.removeWaiting((parcel) => !this.#mayStay(parcel, now));
     for (const parcel of parcels) parcel.giveBack("not-begun");
-    this.#ledger.passOver(new Set(parcels.map(({ account }) => account)), now);
+    for (const account of new Set(parcels.map(({ account }) => account)))
+      this.#ledger.passOver(account);
+    for (const parcel of this.#queue.waiting()) parcel.stay();
+    this.#gaveBackAtMs = now;
+    // The test kit would take the repeated alarm for a heartbeat, and a skip brings no item nearer to its limit.
+    if (this.#queue.waitingSinceMs !== undefined) this.#clock.preventSkips?.(2 * prefetchWaitMs);
+  }
+
+  /**
+   * Each time that a producer's items go back without a turn, its next items may wait longer. Otherwise a producer
+   * whose items always arrive just after a slow call has begun would never have a turn.
+   */
+  #mayStay({ account, arrivedAtMs }: Parcel, now: number): boolean {
+    const count = this.#ledger.timesPassedOver(account);
+    const waitMs = (this.times.usualMs ?? 0) + prefetchWaitMs * passedOverWaitFactor ** count;
+    return count > 0 && now < arrivedAtMs + waitMs;
   }
 
   /** An alarm that is too early does no harm, so a busy member need not move it in each turn. */

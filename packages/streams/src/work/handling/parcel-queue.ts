@@ -62,9 +62,15 @@ export class ParcelQueue {
     return parcel;
   }
 
-  /** Removes and returns the parcels that have not been begun. */
-  removeWaiting(): Parcel[] {
-    return this.#waiting.flatMap((parcels) => parcels.removeWhere(() => true));
+  /** Yields the parcels that have not been begun. */
+  *waiting(): Iterable<Parcel> {
+    for (const { first } of this.#waiting)
+      for (let parcel = first; parcel !== undefined; parcel = parcel.after) yield parcel;
+  }
+
+  /** Removes and returns the parcels that have not been begun, and match. */
+  removeWaiting(matches: (parcel: Parcel) => boolean): Parcel[] {
+    return this.#waiting.flatMap((parcels) => parcels.removeWhere(matches));
   }
 
   /** Removes and returns the parcels that match. */

@@ -35,6 +35,7 @@ export class Parcel implements Linked<Parcel> {
   #failures: number;
   readonly #losses: number;
   #isBegun = false;
+  #hasStayed = false;
 
   constructor(init: {
     readonly account: ProducerAccount;
@@ -100,9 +101,15 @@ export class Parcel implements Linked<Parcel> {
     return bytes;
   }
 
+  /** Called when it may go on waiting. Its producer is told once, or it would take the handler for stuck. */
+  stay(): void {
+    if (!this.#hasStayed) this.account.keepWaiting(this.#assignment.firstId + this.#at);
+    this.#hasStayed = true;
+  }
+
   /** Called when it joins a batch. If it has waited long, its producer is told, or it would take the handler for stuck. */
   begin(now: number): void {
-    if (!this.#isBegun && now - this.arrivedAtMs > prefetchWaitMs)
+    if (!this.#isBegun && (this.#hasStayed || now - this.arrivedAtMs > prefetchWaitMs))
       this.account.begin(this.#assignment.firstId + this.#at);
     this.#isBegun = true;
   }

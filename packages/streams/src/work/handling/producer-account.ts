@@ -22,11 +22,11 @@ export class ProducerAccount implements CreditAccount {
   credit: number;
   servedAt = 0;
   usedAt = 0;
-  passedOver = 0;
   dueAtMs = 0;
   readonly #onNews: (account: ProducerAccount, settledItems: number) => void;
   readonly #done: number[] = [];
   readonly #returned: ReturnedParcel[] = [];
+  readonly #waiting: number[] = [];
   readonly #begun: number[] = [];
   #deadLetters = 0;
   #cost = 0;
@@ -67,6 +67,12 @@ export class ProducerAccount implements CreditAccount {
     this.#added(count, cost);
   }
 
+  /** Says that the item with this id still waits for a handler. */
+  keepWaiting(id: number): void {
+    this.#waiting.push(id);
+    this.#added(0, 0);
+  }
+
   /** Says that a handler has only now begun the item with this id. */
   begin(id: number): void {
     this.#begun.push(id);
@@ -87,11 +93,15 @@ export class ProducerAccount implements CreditAccount {
       // An item that is given back must not overtake the acknowledgement of the item before it.
       const done = this.#done.splice(0, 2 * settledMax);
       const returned = this.#returned.splice(0, settledMax - done.length / 2);
-      const begun = this.#begun.splice(0, settledMax - done.length / 2 - returned.length);
-      isLast = this.#done.length + this.#returned.length + this.#begun.length === 0;
+      const left = settledMax - done.length / 2 - returned.length;
+      const begun = this.#begun.splice(0, left);
+      const waiting = this.#waiting.splice(0, left - begun.length);
+      isLast =
+        this.#done.length + this.#returned.length + this.#begun.length + this.#waiting.length === 0;
       const message: Settle = { kind: "settle", limit, parcelMax };
       if (done.length > 0) message.done = done;
       if (returned.length > 0) message.returned = returned;
+      if (waiting.length > 0) message.waiting = waiting;
       if (begun.length > 0) message.begun = begun;
       if (this.#hasStopped && isLast) message.hasStopped = true;
       if (this.#deadLetters > 0) message.deadLetters = this.#deadLetters;
