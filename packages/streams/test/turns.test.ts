@@ -121,24 +121,19 @@ it("an item that has stayed is reported if its own handler hangs", { tags: "slow
 
 it("items go back as early as before once a handler has been idle", { tags: "slow" }, () =>
   inCluster(async (cluster) => {
-    const numbers = [0, 1, 2, 3];
-    const waitsMs: number[] = [];
-    const clock = cluster.world.clock();
-    for (const _ of numbers)
-      (await cluster.node()).streams.work(Rows, "renderers", (sentAtMs) => {
-        waitsMs.push(clock.now() - sentAtMs);
-        return cluster.sleep(20_000);
-      });
-    const nodes = await Promise.all(numbers.map(() => cluster.node()));
-    const producers = nodes.map(({ streams }) => streams.produce(Rows));
-    await cluster.until(() => producers.every(({ consumers }) => consumers.length === 4));
+    const { worker, begun, send } = await startScaler(cluster, 2, () => 3_000);
+    const arrivals = () => Math.floor(worker.totals.bytes / photo.length);
+    send({ icons: 1, photos: 1 });
+    await cluster.until(() => arrivals() === 1);
+    // The photo goes back, and another worker handles it.
+    const other = (await cluster.node()).streams.work(Pictures, "scalers", () => {});
+    await cluster.until(() => other.totals.completed === 1);
+    await other.close();
+    await cluster.until(() => worker.totals.completed === 1);
+    await cluster.sleep(1_000);
 
-    // There is a worker for each item, but producers that send at the same moment may choose the same worker.
-    for (let round = 0; round < 8; round++) {
-      for (const producer of producers) producer.trySend(clock.now());
-      await cluster.sleep(30_000);
-    }
-    expect(waitsMs).toHaveLength(32);
-    expect(Math.max(...waitsMs)).toBeLessThan(4_000);
-  }),
+    send({ icons: 1, photos: 1 });
+    await cluster.until(() => begun.includes("photo"), 10_000);
+    expect(arrivals()).toBe(3);
+  }, slowLinks),
 );

@@ -4,8 +4,9 @@ import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { consumerGroups } from "./group-story.ts";
 
-// Seed 14 has a dozen backlogs and a handler that keeps stalling. More seeds: pnpm sim consumer-groups --seeds 200
-it.each([8, 12, 14, 19])(
+// Seed 14 has a dozen backlogs and a handler that keeps stalling, and seed 30 has large items.
+// More seeds: pnpm sim consumer-groups --seeds 200
+it.each([8, 12, 14, 19, 30])(
   "a group handles every item in order, gives each producer its turn and leaves no worker idle (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([consumerGroups], seed);

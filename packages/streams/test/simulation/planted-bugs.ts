@@ -41,16 +41,15 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "one.servedAt - other.servedAt", to: "other.servedAt - one.servedAt" }],
     violation: /has had no turn/,
     needs: ({ producers, workers }) => producers.length > 2 && workers.length === 1,
-    seed: 14,
+    seed: 17,
   },
   {
     name: "nearest-refills-first",
     bug: "items that have gone back may wait no longer the next time",
     patches: [{ from: "return count > 0 && now < arrivedAtMs + waitMs;", to: "return false;" }],
     violation: /has had no turn/,
-    needs: ({ producers, workers, regions }) =>
-      producers.length > 2 && workers.length === 1 && regions > 1,
-    seed: 193,
+    needs: ({ workers, bytesPerSecond }) => workers.length === 1 && bytesPerSecond !== undefined,
+    seed: 30,
   },
   {
     name: "frozen-producer-keeps-room",
@@ -75,7 +74,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     ],
     violation: /has been idle/,
     needs: ({ hostility }) => hostility > 0,
-    seed: 1,
+    seed: 15,
   },
   {
     name: "aborted-batch-is-given-back",
@@ -89,7 +88,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     violation: /an aborted batch has left/,
     needs: (plan) =>
       hasBatches(plan) && plan.producers.length > 2 && plan.producerFaults.length > 0,
-    seed: 13,
+    seed: 23,
   },
   {
     name: "retries-have-no-ceiling",
@@ -97,7 +96,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     patches: [{ from: "Math.min(2 * size, this.#sizeMax)", to: "2 * size" }],
     violation: /more than half/,
     needs: refusesBatches,
-    seed: 5,
+    seed: 8,
   },
   {
     name: "retries-stay-single",
@@ -118,7 +117,7 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     ],
     violation: /although a batch of 1 is next/,
     needs: refusesBatches,
-    seed: 5,
+    seed: 8,
   },
 ];
 
