@@ -67,7 +67,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/work/assigning/work-queue.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/lag-policies.ts": [],
   "packages/streams/src/work/assigning/member-circuits.ts": ["@mosaik/primitives"],
-  "packages/streams/src/work/handling/credit-ledger.ts": [],
+  "packages/streams/src/work/handling/credit-ledger.ts": ["@mosaik/primitives"],
   "packages/streams/src/work/handling/failed-batch.ts": [],
   "packages/streams/src/work/handling/handler-times.ts": [],
   "packages/streams/src/work/handling/parcel-queue.ts": [],
