@@ -32,7 +32,7 @@ async function startCrashing(
     });
   };
   for (let count = 0; count < workers; count++) await startWorker();
-  if (options.requiredGroups === undefined) await producer.when.subscribed();
+  if (!options.requiredGroups?.length) await producer.when.subscribed();
   await producer.sendMany(numbers(40), { until: "queued" });
   return state;
 }
@@ -76,6 +76,28 @@ async function afterTwoWorkers(
   return { hub, producer, ...(await slowWorker(cluster)) };
 }
 
+/** Starts a producer with four items, and crashes workers until all four are paused. Starts a healthy worker. */
+async function afterCrashLoop(cluster: Cluster, requiredGroups = [group]) {
+  const producer = (await cluster.node()).streams.produce(Count, { requiredGroups });
+  for (let crashes = 0; crashes < 12; crashes++) {
+    const node = await cluster.node();
+    const worker = node.streams.workBatches(Count, group, () => new Promise(() => {}));
+    if (crashes === 0) {
+      await cluster.within(5_000, producer.when.subscribed());
+      await producer.sendMany(numbers(4), { until: "queued" });
+    }
+    await cluster.until(() => worker.totals.items > 0, 5_000);
+    cluster.kill(node);
+  }
+  await cluster.sleep(lostKeysHoldMs + 100);
+  const done: number[] = [];
+  const { streams } = await cluster.node();
+  const worker = streams.work(Count, group, (item) => done.push(item));
+  await cluster.within(5_000, worker.when.subscribed());
+  expect(done).toEqual([]);
+  return { producer, done };
+}
+
 const failing = ({ status }: Node) =>
   status.value.problems.filter(({ name }) => name === "stream.item-failing");
 
@@ -107,6 +129,45 @@ it.each([[[group]], [[]]])(
       const closing = producer.close();
       await cluster.until(() => begun.length === 8, 100);
       await cluster.within(10_100, closing);
+    }),
+);
+
+it("after a crash loop, the first paused item that is finished ends the pauses of all others", () =>
+  inCluster(async (cluster) => {
+    const { done } = await afterCrashLoop(cluster);
+    await cluster.until(() => done.length > 0, fatalItemPauseMs);
+    await cluster.until(() => done.length === 4, 100);
+  }));
+
+it.each([[[group]], [[]]])(
+  "a producer that closes after a crash loop loses no paused item, with the required groups %j",
+  (required) =>
+    inCluster(async (cluster) => {
+      const { producer, done } = await afterCrashLoop(cluster, required);
+      await cluster.within(100, producer.close());
+      expect(done).toHaveLength(4);
+    }),
+);
+
+it.each([
+  { requiredGroups: [group], sinceCrashMs: lostKeysHoldMs + 100 },
+  { requiredGroups: [], sinceCrashMs: lostKeysHoldMs + 100 },
+  { requiredGroups: [], sinceCrashMs: 2_000 },
+])(
+  "a closing producer finishes its backlog before it tries a fatal item again: %j",
+  ({ requiredGroups, sinceCrashMs }) =>
+    inCluster(async (cluster) => {
+      const state = await startCrashing(cluster, Count, 1, { requiredGroups });
+      await cluster.until(() => state.done.length === 39, 60_000);
+      await cluster.sleep(lostKeysHoldMs);
+      const before = state.crashes;
+      await cluster.until(() => state.crashes > before, fatalItemPauseMs);
+      await cluster.sleep(sinceCrashMs);
+      await state.producer.sendMany(numbers(500).fill(fatal + 1), { until: "queued" });
+      const closing = Promise.allSettled([state.producer.close()]);
+      await cluster.until(() => state.crashes > before + 1, 1_000);
+      expect(state.done).toHaveLength(539);
+      await cluster.within(30_000, closing);
     }),
 );
 

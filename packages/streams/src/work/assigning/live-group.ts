@@ -50,6 +50,14 @@ export interface LiveGroupInit {
 }
 
 /**
+ * How far a group's producer has got with closing. A required group is `draining` meanwhile, and the producer waits
+ * long for it. Any other group is `hurrying`: it ignores circuits and the holds on the keys of lost members, because
+ * the producer would have closed before they end. Losing the items would be worse than an overlap with a handler
+ * that ignores its abort.
+ */
+type GroupState = "open" | "draining" | "hurrying" | "closed";
+
+/**
  * A consumer group at a producer. It keeps assigning each item until a member has finished it.
  *
  * Invariants:
@@ -70,11 +78,12 @@ export class LiveGroup implements MemberOwner {
   isStopped = false;
   readonly #init: LiveGroupInit;
   /** The timers that end the pause of failed items. */
-  readonly #pauses = new Map<Lane, Timer>();
+  readonly #retryPauses = new Map<Lane, Timer>();
+  /** The timers that end the pause of items that seem fatal. Such a pause follows a hold. */
+  readonly #fatalPauses = new Map<Lane, Timer>();
   /** The timers that end the holds on the keys of lost members. */
   readonly #holds = new Map<Lane, Timer>();
-  /** True once the producer is closing, and will not wait for circuits or held keys. */
-  #isFinishing = false;
+  #state: GroupState = "open";
   /** The number of lost items that have not been reported to a member. */
   #missed = 0;
   readonly #problems: ProblemReporter;
@@ -84,7 +93,6 @@ export class LiveGroup implements MemberOwner {
   readonly #noWorker: NoWorkerWatch;
   #serves = 0;
   #isSharing = false;
-  #isClosed = false;
 
   constructor(init: LiveGroupInit) {
     this.name = init.name;
@@ -92,7 +100,7 @@ export class LiveGroup implements MemberOwner {
     this.#init = init;
     this.stats = new GroupStats(init.context, init.stream, init.name);
     this.#afterWithdrawals = new OncePerTurn(init.context.clock, () => {
-      if (!this.#isClosed) this.onProgress();
+      if (this.#state !== "closed") this.onProgress();
     });
     this.#noWorker = new NoWorkerWatch(init.context.clock, () => {
       // If the items were withdrawn, the next review sees whether more have come.
@@ -119,7 +127,7 @@ export class LiveGroup implements MemberOwner {
   }
 
   avoids(member: MemberStream): boolean {
-    return !this.#isFinishing && this.circuits.isAvoided(member);
+    return this.#state !== "hurrying" && this.circuits.isAvoided(member);
   }
 
   hasItemFor(member: MemberStream): boolean {
@@ -150,16 +158,19 @@ export class LiveGroup implements MemberOwner {
 
   #withdraw(item: GroupItem): void {
     const { lane } = item;
-    const isPaused = item === lane.first && this.#pauses.has(lane);
+    const isFirst = item === lane.first;
     this.queue.withdraw(item);
-    if (isPaused) this.#endPause(lane);
+    if (isFirst) this.#endPause(lane);
     this.#afterWithdrawals.schedule();
   }
 
-  /** A pause is for an item, and not for its key, so it also ends when that item leaves the queue. */
+  /** Ends a lane's pause, if it has one. A pause is for an item, so it also ends when that item leaves the queue. */
   #endPause(lane: Lane): void {
-    this.#pauses.get(lane)?.cancel();
-    this.#pauses.delete(lane);
+    const pauses = this.#fatalPauses.has(lane) ? this.#fatalPauses : this.#retryPauses;
+    const timer = pauses.get(lane);
+    if (timer === undefined) return;
+    timer.cancel();
+    pauses.delete(lane);
     this.queue.release(lane, "last");
   }
 
@@ -175,9 +186,7 @@ export class LiveGroup implements MemberOwner {
       const { items, bytes } = this.queue.waiting;
       return items > maxItems || (items > 1 && bytes > maxBytes);
     };
-    this.queue.drop(isTooMuch, ({ lane }) => {
-      if (this.#pauses.has(lane)) this.#endPause(lane);
-    });
+    this.queue.drop(isTooMuch, ({ lane }) => this.#endPause(lane));
     const dropped = before - this.queue.waiting.items;
     this.lose(dropped);
     return dropped;
@@ -198,7 +207,7 @@ export class LiveGroup implements MemberOwner {
 
   /** Reports gaps, sends waiting items to the members with room, and asks the others for credit. */
   share(): void {
-    if (this.members.size === 0 && this.queue.oldest !== undefined && !this.#isClosed) {
+    if (this.members.size === 0 && this.queue.oldest !== undefined && this.#state !== "closed") {
       this.#noWorker.record();
       this.#reviewLater();
     }
@@ -221,50 +230,35 @@ export class LiveGroup implements MemberOwner {
     if (this.queue.oldest !== undefined) this.#reviewLater();
   }
 
-  /** Lets the members take any number of suspects, because the producer is closing and has little time for them. */
-  hurry(): void {
-    this.queue.ignoresSuspects = true;
-    this.share();
-  }
-
-  /**
-   * Ignores circuits, the holds on the keys of lost members and the long pauses of fatal items, because the
-   * producer will have closed before they end. Losing the items would be worse than an overlap with a handler
-   * that ignores its abort. A fatal item gets only one more attempt, or it would crash all members in a row.
-   */
+  /** Must be called when the producer begins to close. It has little time left, so the limits on suspects end. */
   finish(): void {
-    this.#isFinishing = true;
-    for (const [lane, timer] of this.#holds) {
-      timer.cancel();
-      this.queue.release(lane, "first");
-    }
-    this.#holds.clear();
-    for (const lane of this.#pauses.keys())
-      if (lane.first !== undefined && seemsFatal(lane.first)) this.#endPause(lane);
-    this.hurry();
+    this.#state = this.isRequired ? "draining" : "hurrying";
+    if (this.#state === "hurrying") for (const lane of this.#holds.keys()) this.#endHold(lane);
+    this.queue.liftLimits();
+    this.#reviewFatalPauses();
+    this.share();
   }
 
   /** Stops all timers. The members must be closed separately. */
   close(): void {
-    this.#isClosed = true;
+    this.#state = "closed";
     this.isStopped = true;
     this.#review?.cancel();
     this.#noWorker.stop();
-    for (const timer of [...this.#pauses.values(), ...this.#holds.values()]) timer.cancel();
+    for (const timers of [this.#retryPauses, this.#fatalPauses, this.#holds])
+      for (const timer of timers.values()) timer.cancel();
     this.#problems[Symbol.dispose]();
     this.stats[Symbol.dispose]();
   }
 
   onProgress(): void {
+    this.#reviewFatalPauses();
     this.share();
     this.#init.onProgress();
   }
 
   onLost(items: readonly GroupItem[]): void {
     this.queue.countLoss(items);
-    // A closing producer waits for a required group while that finishes items. If one of them keeps
-    // crashing the members, only setting it apart saves the others.
-    if (this.isRequired && items.length > 0) this.queue.ignoresSuspects = false;
   }
 
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void {
@@ -276,45 +270,74 @@ export class LiveGroup implements MemberOwner {
     if (reason === "failed" && !item.isWithdrawn) {
       item.failures++;
       // At the front, a few items that fail slowly could keep all handlers busy forever.
-      this.#releaseAfter(redeliveryPauseMs, this.#pauses, lane, "last");
-    } else if (reason === "lost" && seemsFatal(item)) {
-      this.#pauseFatal(item);
-    } else if (reason === "lost" && lane.key !== undefined && !this.#isFinishing) {
-      // A crash looks the same as a lost connection, behind which the handler goes on. The member
-      // may even begin any of its parcels until it notices.
-      this.#releaseAfter(lostKeysHoldMs, this.#holds, lane, "first");
+      this.#pause(lane, redeliveryPauseMs, this.#retryPauses);
+    } else if (reason === "lost" && this.#needsHold(item)) {
+      this.#after(lostKeysHoldMs, this.#holds, lane, () => this.#endHold(lane));
     } else this.queue.release(lane, "first");
   }
 
-  /** Holds the key of an item that seems fatal, and then pauses the item. Only the pause ends if it leaves. */
-  #pauseFatal(item: GroupItem): void {
-    const { lane } = item;
-    // The innocent items of other producers are paused by the same crash, and must not meet it again.
-    const pauseMs = this.#init.context.random.next() * (fatalItemPauseMs - lostKeysHoldMs);
-    this.#after(lostKeysHoldMs, this.#holds, lane, () =>
-      this.#releaseAfter(lane.first === item ? Math.ceil(pauseMs) : 0, this.#pauses, lane, "last"),
-    );
+  /** True if the lane of an item that was lost with its member must wait for `lostKeysHoldMs`. */
+  #needsHold(item: GroupItem): boolean {
+    // Even a closing producer must not let one item crash all members in a row.
+    if (seemsFatal(item)) return true;
+    // A crash looks the same as a lost connection, behind which the handler goes on. The member
+    // may even begin any of its parcels until it notices.
+    return item.lane.key !== undefined && this.#state !== "hurrying";
   }
 
-  #releaseAfter(ms: number, timers: Map<Lane, Timer>, lane: Lane, place: "first" | "last"): void {
-    this.#after(ms, timers, lane, () => {
-      this.queue.release(lane, place);
-      this.onProgress();
-    });
+  #endHold(lane: Lane): void {
+    this.#holds.get(lane)?.cancel();
+    this.#holds.delete(lane);
+    if (!beginsWithFatalItem(lane)) return this.queue.release(lane, "first");
+    // The innocent items of other producers are paused by the same crash, and must not meet it again.
+    const pauseMs = this.#init.context.random.next() * (fatalItemPauseMs - lostKeysHoldMs);
+    this.#pause(lane, Math.ceil(pauseMs), this.#fatalPauses);
+  }
+
+  #pause(lane: Lane, ms: number, pauses: Map<Lane, Timer>): void {
+    this.#after(ms, pauses, lane, () => this.queue.release(lane, "last"));
+  }
+
+  #reviewFatalPauses(): void {
+    if (this.#fatalPauses.size === 0 || !this.#mayEndFatalPauses()) return;
+    for (const lane of this.#fatalPauses.keys()) this.#endPause(lane);
+  }
+
+  #mayEndFatalPauses(): boolean {
+    switch (this.#state) {
+      case "open":
+        // An item that was lost alone has been finished, so the members have crashed for another reason.
+        return this.queue.areLimitsLifted;
+      case "draining":
+      case "hurrying":
+        // Any earlier, a fatal item would take the healthy backlog with it.
+        return this.#hasOnlyPausedItems();
+      case "closed":
+        return false;
+    }
+  }
+
+  /** True if all items seem fatal and wait for that reason, or are behind such an item of their key. */
+  #hasOnlyPausedItems(): boolean {
+    if (this.unacknowledged > 0) return false; // saves the search while the backlog moves
+    for (let item = this.queue.oldest; item !== undefined; item = item.after)
+      if (item.lane.state !== "held" || !beginsWithFatalItem(item.lane)) return false;
+    return true;
   }
 
   #after(ms: number, timers: Map<Lane, Timer>, lane: Lane, then: () => void): void {
-    if (this.#isClosed) return;
+    if (this.#state === "closed") return;
     const timer = this.#init.context.clock.after(ms, () => {
       timers.delete(lane);
       then();
+      this.onProgress();
     });
     timers.set(lane, timer);
   }
 
   onUnnoted(count: number): void {
     // A group that is closed disconnects its members one by one, and would tell each of them of the same gap.
-    if (!this.#isClosed) this.lose(count);
+    if (this.#state !== "closed") this.lose(count);
   }
 
   onEnd(member: MemberStream, returned: number): void {
@@ -334,7 +357,7 @@ export class LiveGroup implements MemberOwner {
   }
 
   #reviewLater(): void {
-    if (this.#isClosed) return;
+    if (this.#state === "closed") return;
     this.#review ??= this.#init.context.clock.after(groupReviewMs, () => {
       this.#review = undefined;
       this.stats.waiting.set(this.queue.waiting.items);
@@ -381,8 +404,12 @@ export class LiveGroup implements MemberOwner {
 }
 
 /** True if members keep getting lost with the item, even though it has been set apart from the other suspects. */
-function seemsFatal({ losses, wasLostApart, isWithdrawn }: GroupItem): boolean {
-  return losses >= failuresBeforeProblem && wasLostApart && !isWithdrawn;
+function seemsFatal({ losses, wasLostAlone, isWithdrawn }: GroupItem): boolean {
+  return losses >= failuresBeforeProblem && wasLostAlone && !isWithdrawn;
+}
+
+function beginsWithFatalItem({ first }: Lane): boolean {
+  return first !== undefined && seemsFatal(first);
 }
 
 /**

@@ -204,8 +204,7 @@ export class LiveGroups {
   finish(): void {
     this.#isFinishing = true;
     for (const group of this.all) {
-      if (group.isRequired) group.hurry();
-      else group.finish();
+      group.finish();
       this.#progress(group);
     }
   }

@@ -88,6 +88,40 @@ it("each member has its own room for suspects, which it gets back when it finish
   expect(group.take(first)).toEqual([returned]);
 });
 
+it("each suspect that is finished lets a member take one more, until the next loss", () => {
+  const group = new Group();
+  group.push(40);
+  for (let count = 0; count < 2; count++) group.crash();
+  const member = group.join();
+  const taken = group.take(member);
+  expect(taken).toHaveLength(20);
+  for (const item of taken.slice(0, 3)) group.queue.finish(item);
+  expect(group.take(member)).toHaveLength(3 + 3);
+  group.crash(1);
+  for (const item of taken.slice(3, 5)) group.queue.finish(item);
+  expect(group.take(member)).toHaveLength(1); // it had 21, and may have 22
+});
+
+it("an item that is finished although it was lost alone lifts the limits, until the next loss", () => {
+  const group = new Group();
+  group.push(8, 7);
+  expect(Array.from({ length: 5 }, () => group.crash())).toEqual([8, 8, 4, 2, 1]);
+  const member = group.join();
+  const [alone] = group.take(member) as [GroupItem];
+  group.queue.finish(alone);
+  group.queue.countLoss([]); // an idle member says nothing about the items
+  expect([group.crash(), group.crash()]).toEqual([7, 1]);
+});
+
+it("items that are lost together while the limits are lifted do not count as lost alone", () => {
+  const group = new Group();
+  const items = group.push(2);
+  for (let count = 0; count < 2; count++) group.crash();
+  group.queue.liftLimits();
+  expect(group.crash()).toBe(2);
+  expect(items.map(({ wasLostAlone }) => wasLostAlone)).toEqual([false, false]);
+});
+
 it("a suspect that one member could not read keeps its limit at the others", () => {
   const group = new Group();
   group.push(2);

@@ -31,8 +31,8 @@ export interface GroupItem extends FramedItem, Linked<GroupItem> {
   losses: number;
   /** A member takes the item only while it holds fewer suspects than this. Only a suspect has this limit. */
   suspectsMax: number | undefined;
-  /** True if a member was lost with it when that limit was already 1. */
-  wasLostApart: boolean;
+  /** True once a member was lost with it, and with no other item whose limit was already 1. */
+  wasLostAlone: boolean;
   /** The members that could not read it. */
   unreadableFor: WeakSet<object> | undefined;
 }
@@ -71,6 +71,13 @@ interface MemberState {
   readonly untriedByLane: Map<Lane, UntriedLane>;
 }
 
+/** How far the limits of the suspects apply. Each loss brings them back in full. */
+type SuspectLimits =
+  /** A member may exceed each limit by the number of suspects that were finished since the last loss. */
+  | { readonly state: "in-force"; readonly finishedSuspects: number }
+  /** A member may take any number of suspects. */
+  | { readonly state: "lifted" };
+
 /**
  * The unfinished items of a consumer group, and which of them may be worked on.
  *
@@ -80,17 +87,17 @@ interface MemberState {
  *
  * An item that was lost with two members is a suspect, because it may crash or block whoever gets it. Suspects wait
  * behind the other keys, and each loss halves how many of them a member takes at once. So the guilty item is soon
- * apart from the others, and innocent items are hardly slowed down.
+ * alone. Members also crash for other reasons, so the suspicion ends with its evidence: each suspect that is finished
+ * raises the limits by one, and an item that is finished although it was lost alone lifts them.
  */
 export class WorkQueue {
-  /** While this is true, a member may take any number of suspects. */
-  ignoresSuspects = false;
   /** All items, in the order in which they were added. */
   readonly #items = new LinkedList<GroupItem>();
   readonly #ready = new LaneQueue<Lane>();
   readonly #lanes = new Map<number, Lane>();
   readonly #unreadable = new Set<Lane>();
   readonly #members = new Map<object, MemberState>();
+  #limits: SuspectLimits = { state: "in-force", finishedSuspects: 0 };
   /** How often a lane has been offered. */
   #turns = 0;
   #waitingItems = 0;
@@ -130,6 +137,16 @@ export class WorkQueue {
     return this.#unreadable.size;
   }
 
+  /** True if a member may take any number of suspects. */
+  get areLimitsLifted(): boolean {
+    return this.#limits.state === "lifted";
+  }
+
+  /** Lets the members take any number of suspects, until the next loss. */
+  liftLimits(): void {
+    this.#limits = { state: "lifted" };
+  }
+
   addMember(member: object): void {
     const state: MemberState = {
       suspects: new Set(),
@@ -162,7 +179,7 @@ export class WorkQueue {
       failures: 0,
       losses: 0,
       suspectsMax: undefined,
-      wasLostApart: false,
+      wasLostAlone: false,
       unreadableFor: undefined,
       before: undefined,
       after: undefined,
@@ -201,8 +218,10 @@ export class WorkQueue {
     );
   }
 
+  /** Returns how many of a member's suspects count against the limits. */
   #countSuspects(state: MemberState | undefined): number {
-    return this.ignoresSuspects ? 0 : (state?.suspects.size ?? 0);
+    if (this.#limits.state === "lifted") return 0;
+    return Math.max(0, (state?.suspects.size ?? 0) - this.#limits.finishedSuspects);
   }
 
   /**
@@ -227,6 +246,7 @@ export class WorkQueue {
     invariant(item.isAssigned && item === lane.first, "a key is finished in order");
     this.#unlink(item);
     this.#forgetSuspect(item);
+    if (isSuspect(item)) this.#relaxLimits(item);
     this.#finished++;
     if (item !== lane.lastAssigned) return false;
     lane.lastAssigned = undefined;
@@ -235,11 +255,21 @@ export class WorkQueue {
     return true;
   }
 
+  #relaxLimits(finished: GroupItem): void {
+    if (this.#limits.state === "lifted") return;
+    if (finished.wasLostAlone) this.liftLimits();
+    else this.#limits = { state: "in-force", finishedSuspects: this.#limits.finishedSuspects + 1 };
+  }
+
   /** Counts a loss for all items that a lost member holds. It must be called before they are taken back. */
   countLoss(items: readonly GroupItem[]): void {
+    if (items.length === 0) return;
+    this.#limits = { state: "in-force", finishedSuspects: 0 };
+    // While the limits were raised or lifted, the member may have taken several items that were to be alone.
+    const isAlone = items.filter(({ suspectsMax }) => suspectsMax === 1).length === 1;
     for (const item of items) {
       if (++item.losses < suspectLosses) continue;
-      item.wasLostApart = item.suspectsMax === 1;
+      item.wasLostAlone ||= isAlone && item.suspectsMax === 1;
       item.suspectsMax = Math.ceil(Math.min(items.length, item.suspectsMax ?? items.length) / 2);
     }
   }
