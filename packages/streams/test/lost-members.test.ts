@@ -38,11 +38,15 @@ async function startCrashing(
 }
 
 /** Waits until the fatal item of {@link ByDigit} is set apart, has crashed one more worker, and is paused. */
-async function awaitPause(cluster: Cluster, state: Awaited<ReturnType<typeof startCrashing>>) {
+async function awaitPause(
+  cluster: Cluster,
+  state: Awaited<ReturnType<typeof startCrashing>>,
+  sinceCrashMs = lostKeysHoldMs + 100,
+) {
   await cluster.until(() => state.done.length === 37 && failing(state.hub).length > 0, 200_000);
   const { crashes } = state;
   await cluster.until(() => state.crashes > crashes, 2 * fatalItemPauseMs);
-  await cluster.sleep(lostKeysHoldMs + 100);
+  await cluster.sleep(sinceCrashMs);
   expect(state.crashes).toBe(crashes + 1);
 }
 
@@ -155,18 +159,16 @@ it.each([
   { requiredGroups: [], sinceCrashMs: 2_000 },
 ])(
   "a closing producer finishes its backlog before it tries a fatal item again: %j",
+  { tags: "slow" },
   ({ requiredGroups, sinceCrashMs }) =>
     inCluster(async (cluster) => {
-      const state = await startCrashing(cluster, Count, 1, { requiredGroups });
-      await cluster.until(() => state.done.length === 39, 60_000);
-      await cluster.sleep(lostKeysHoldMs);
-      const before = state.crashes;
-      await cluster.until(() => state.crashes > before, fatalItemPauseMs);
-      await cluster.sleep(sinceCrashMs);
-      await state.producer.sendMany(numbers(500).fill(fatal + 1), { until: "queued" });
+      const state = await startCrashing(cluster, ByDigit, 2, { requiredGroups });
+      await awaitPause(cluster, state, sinceCrashMs);
+      const { crashes } = state;
+      await state.producer.sendMany(numbers(2_000).fill(fatal + 1), { until: "queued" });
       const closing = Promise.allSettled([state.producer.close()]);
-      await cluster.until(() => state.crashes > before + 1, 1_000);
-      expect(state.done).toHaveLength(539);
+      await cluster.until(() => state.crashes > crashes, 1_000);
+      expect(state.done).toHaveLength(2_037);
       await cluster.within(30_000, closing);
     }),
 );

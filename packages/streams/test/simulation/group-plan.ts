@@ -44,6 +44,8 @@ export interface GroupPlan {
   /** The faults that are aimed at producers. They excuse nothing that happens to the other producers. */
   readonly producerFaults: readonly FaultName[];
   readonly faults: readonly FaultName[];
+  /** How many workers a bad release crashes after the storm. A producer closes when it has been rolled back. */
+  readonly releaseCrashes: number;
 }
 
 const trickle: Load = { burstMax: 1, pauseMsMax: 4_000, unfinishedMax: 10 };
@@ -92,5 +94,6 @@ function smallItemsPlanOf(dice: Dice, seed: number): GroupPlan {
     fatalItems: hasFailures ? dice.pick([0, 0, 0, 2]) : 0,
     producerFaults: hasFailures ? dice.sample(producerFaults, dice.between(1, 3)) : [],
     faults: hasFailures ? dice.sample(faults, dice.pick([0, 2, 4])) : [],
+    releaseCrashes: hasFailures ? dice.pick([0, 4, 10, 20]) : 0,
   };
 }

@@ -10,6 +10,7 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import { type BatchRun, defineStream, type Producer, type StreamDefinition } from "@mosaik/streams";
+import { BadRelease } from "./bad-release.ts";
 import { type Account, GroupLedger } from "./group-ledger.ts";
 import { type GroupPlan, groupPlanOf, type Load, type WorkerPlan } from "./group-plan.ts";
 import { JudgedWorker } from "./judged-worker.ts";
@@ -56,6 +57,7 @@ class GroupStory implements WorkloadRun {
   readonly #feeds = new Map<Machine, Feed>();
   /** How many more workers each fatal item crashes, by its id. */
   readonly #crashesLeft = new Map<number, number>();
+  #release: BadRelease | undefined;
   #isOver = false;
 
   constructor(sim: Simulation, plan: GroupPlan, dice: Dice) {
@@ -102,6 +104,10 @@ class GroupStory implements WorkloadRun {
     // Credit that the storm has lost would show now, when nothing else wakes anybody up.
     for (const feed of feeds) this.#send(feed);
     await sim.expect("the group has handled the last items", () => ledger.isSettled);
+    if (this.#plan.releaseCrashes === 0) return;
+    const feed = this.#dice.pick(feeds);
+    this.#release = new BadRelease(sim, this.#plan, this.#dice);
+    await this.#release.run(feed.producer, feed.account, () => this.#send(feed));
   }
 
   check(): string[] {
@@ -174,6 +180,7 @@ class GroupStory implements WorkloadRun {
     using _call = this.#ledger.began(items);
     this.#sim.trace(`${machine.name} begins ${this.#ledger.describe(items)}`);
     await sleep(clock, this.#isOver ? Math.min(callMs, 10) : callMs);
+    if (this.#release !== undefined) await this.#release.handle(machine, clock);
     if (items.some((item) => this.#crashes(item))) {
       void this.#sim.inflict("kill", { victim: machine, ms: dice.between(1, 2_000) });
       await new Promise(() => {});

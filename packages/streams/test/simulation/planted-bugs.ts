@@ -64,6 +64,22 @@ export const groupBugs: readonly PlantedBug<GroupPlan>[] = [
     seed: 23,
   },
   {
+    name: "closing-ends-no-pause",
+    bug: "a closing producer leaves the items paused that seem fatal after a crash loop",
+    patches: [{ from: "return this.#hasOnlyPausedItems();", to: "return false;" }],
+    violation: /by closing after a crash loop/,
+    needs: ({ releaseCrashes }) => releaseCrashes >= 10,
+    seed: 22,
+  },
+  {
+    name: "suspicion-never-ends",
+    bug: "the limits on suspects stay, however many of them are finished",
+    patches: [{ from: "if (isSuspect(item)) this.#relaxLimits(item);", to: "" }],
+    violation: /has been idle/,
+    needs: ({ releaseCrashes, isPartitioned }) => releaseCrashes >= 10 && !isPartitioned,
+    seed: 61,
+  },
+  {
     name: "permanent-error-drops-item",
     bug: "a worker without onDeadLetter acknowledges an item on which a PermanentError was thrown",
     patches: [

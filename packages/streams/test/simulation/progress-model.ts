@@ -21,6 +21,8 @@ const pauseMs = 1_000 + 500;
 const lostKeysHoldMs = 11_000;
 /** An item that has been lost with this many workers may pause for up to this long after each further loss. */
 const fatal = { losses: 5, pauseMs: 60_000 };
+/** An item that has been lost with this many workers is a suspect, of which a worker may get only one at a time. */
+const suspectLosses = 2;
 /** No circuit opens before this many failures. */
 const circuitFailures = 16;
 
@@ -47,6 +49,12 @@ interface Sender {
   readonly relations: Map<Member, Relation>;
   /** When it lost a worker that had items. */
   readonly lossesAt: number[];
+  /** How many suspects each worker has handled since the last loss. It may take that many more. */
+  readonly finishedSuspects: Map<Member, number>;
+  /** The ids of the suspects that a worker was handling when it crashed, by its peer id, until the loss is noticed. */
+  readonly crashedWith: Map<string, readonly number[]>;
+  /** True if an item that was lost alone has been handled since the last loss, which ends all limits and pauses. */
+  isCleared: boolean;
 }
 
 interface Call {
@@ -93,6 +101,10 @@ export class ProgressModel {
   readonly #members = new Set<Member>();
   /** The ids of the items with which a handler has been called. */
   readonly #tried = new Set<number>();
+  /** How many workers have crashed while they were handling each item, by its id. It may have had more losses. */
+  readonly #crashes = new Map<number, number>();
+  /** How often each suspect was all that its producer lost. The first time ensures that it is alone from then on. */
+  readonly #lossesAlone = new Map<number, number>();
 
   constructor(sim: Simulation, group: string, isPartitioned: boolean) {
     this.#sim = sim;
@@ -109,12 +121,15 @@ export class ProgressModel {
       pausedUntil: new Map(),
       relations: new Map(),
       lossesAt: [],
+      finishedSuspects: new Map(),
+      crashedWith: new Map(),
+      isCleared: false,
     };
     this.#senders.set(producer.position.incarnation, sender);
     process.run(() => ({
       noted: (message: string, facts: LogFacts | undefined) => {
         if (message.includes("stream.returned") && facts?.["group"] === this.#group)
-          sender.lossesAt.push(this.#sim.now);
+          this.#countLoss(sender, String(facts["consumer"]), Number(facts["items"]));
       },
     }));
     void this.#watch(sender);
@@ -123,8 +138,34 @@ export class ProgressModel {
   addWorker(process: Process, worker: StreamWorker, concurrency: number): Member {
     const member = { process, worker, concurrency, calls: new Map(), isLeaving: false };
     this.#members.add(member);
-    void process.ended.then(() => this.#members.delete(member));
+    void process.ended.then(() => this.#remove(member));
     return member;
+  }
+
+  #remove(member: Member): void {
+    this.#members.delete(member);
+    if (member.isLeaving || member.process.isClosing) return;
+    for (const sender of this.#senders.values()) {
+      const running = this.#runningAt(member, sender).filter(({ run }) => !run.signal.aborted);
+      const ids = running.map(({ item }) => item.id);
+      for (const id of ids) increment(this.#crashes, id);
+      const suspects = ids.filter((id) => this.#isSuspect(id));
+      sender.crashedWith.set(member.process.node.peer, suspects);
+    }
+  }
+
+  #countLoss(sender: Sender, worker: string, items: number): void {
+    sender.lossesAt.push(this.#sim.now);
+    sender.finishedSuspects.clear();
+    sender.isCleared = false;
+    const [suspect] = sender.crashedWith.get(worker) ?? [];
+    sender.crashedWith.delete(worker);
+    if (items === 1 && suspect !== undefined) increment(this.#lossesAlone, suspect);
+  }
+
+  /** True if the item is certainly a suspect. */
+  #isSuspect(id: number): boolean {
+    return (this.#crashes.get(id) ?? 0) >= suspectLosses;
   }
 
   queued(incarnation: string, item: KeyedItem): void {
@@ -170,7 +211,11 @@ export class ProgressModel {
       const relation = relationOf(sender, member);
       if (outcome === "handled") {
         sender.unfinished.delete(item.id);
-        if (!run.signal.aborted) relation.failures = 0;
+        if (run.signal.aborted) continue;
+        relation.failures = 0;
+        if (this.#isSuspect(item.id)) increment(sender.finishedSuspects, member);
+        const wasLostAlone = (this.#lossesAlone.get(item.id) ?? 0) >= 2;
+        sender.isCleared ||= wasLostAlone && this.#isJudged(sender, member);
       } else if (outcome === "set-aside") sender.unfinished.delete(item.id);
       else if (outcome === "failed" && items.length === 1) {
         sender.pausedUntil.set(this.#laneOf(item), this.#sim.now + pauseMs);
@@ -238,15 +283,24 @@ export class ProgressModel {
       this.#readyLanes(sender) > this.#waitingElsewhere(sender, member, held);
     if (hasItem) this.#sim.count("judgedWaits");
     relation.neglect = hasItem ? (relation.neglect ?? { since: now, turns: new Map() }) : undefined;
-    // A worker takes only a few of the items that were lost twice.
-    const isRationed = sender.lossesAt.length >= 2 && this.#runningAt(member, sender).length > 0;
-    const isIdle = hasItem && !isRationed && member.calls.size < member.concurrency;
+    const isIdle =
+      hasItem && member.calls.size < member.concurrency && !this.#isRationed(sender, member, held);
     relation.idleSince = isIdle ? (relation.idleSince ?? now) : undefined;
     const idleMs = Math.round(now - (relation.idleSince ?? now));
     if (idleMs > idleMsMax + 4 * this.#roundTripMs(member))
       this.#sim.violation(
         `${nameOf(member)} has been idle in ${this.#group} for ${idleMs} ms, while ${nameOf(sender)} has items for it`,
       );
+  }
+
+  /** True if all that is ready for a worker may be suspects, and the worker may have as many as it is allowed. */
+  #isRationed(sender: Sender, member: Member, held: Readonly<Record<string, number>>): boolean {
+    return (
+      !sender.isCleared &&
+      this.#runningAt(member, sender).length > 0 &&
+      (held[member.process.node.peer] ?? 0) > (sender.finishedSuspects.get(member) ?? 0) &&
+      this.#readyLanes(sender, suspectLosses) <= this.#waitingElsewhere(sender, member, held)
+    );
   }
 
   #isJudged(sender: Sender, member: Member): boolean {
@@ -265,15 +319,17 @@ export class ProgressModel {
     );
   }
 
-  /** The number of a producer's items that could be begun at the same time. */
-  #readyLanes(sender: Sender): number {
+  /** The number of a producer's items that could be begun at the same time, and have had fewer losses than this. */
+  #readyLanes(sender: Sender, lossesLimit = Number.POSITIVE_INFINITY): number {
     const { now } = this.#sim;
     const lostAt = sender.lossesAt.at(-1) ?? Number.NEGATIVE_INFINITY;
     if (this.#isPartitioned && now < lostAt + lostKeysHoldMs) return 0;
     const lanes = new Set(sender.unfinished.values());
+    const pausedMs = sender.isCleared ? lostKeysHoldMs : fatal.pauseMs;
     for (const [id, lane] of sender.unfinished) {
       const losses = sender.lossesAt.length - (sender.lossesBefore.get(id) ?? 0);
-      if (losses >= fatal.losses && now < lostAt + fatal.pauseMs) lanes.delete(lane);
+      const mayPause = losses >= fatal.losses && now < lostAt + pausedMs;
+      if (mayPause || losses >= lossesLimit) lanes.delete(lane);
     }
     for (const [lane, until] of sender.pausedUntil) if (now < until) lanes.delete(lane);
     for (const member of this.#members)
@@ -325,6 +381,10 @@ function relationOf({ relations }: Sender, member: Member): Relation {
   const relation = relations.get(member) ?? { failures: 0 };
   relations.set(member, relation);
   return relation;
+}
+
+function increment<Key>(counts: Map<Key, number>, key: Key): void {
+  counts.set(key, (counts.get(key) ?? 0) + 1);
 }
 
 function nameOf({ process }: Sender | Member): string {
