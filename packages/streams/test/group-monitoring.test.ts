@@ -125,6 +125,21 @@ it("the dead letters of a group are counted apart from its losses", () =>
     expect(await metric("group_dead_letters_total")).toEqual({ "orders#ledger": 2 });
   }));
 
+it("a dead letter is counted once, however many reports follow it", () =>
+  inCluster(async (cluster) => {
+    const { stage, producer, stopWorker, report } = await startStage(cluster);
+    await stopWorker();
+    const handler = (order: number) => {
+      if (order === 0) throw new PermanentError("an unknown account");
+    };
+    stage.streams.work(Orders, "ledger", handler, { onDeadLetter: () => {} });
+    for (const order of [0, 1, 2]) {
+      await producer.send(order);
+      await producer.flush();
+    }
+    expect((await report())?.groups).toMatchObject([{ deadLetters: 1 }]);
+  }));
+
 it.each(["disconnect", "drop-oldest"] as const)(
   "slow workers that lose items under the policy %s are reported until the producer closes",
   (policy) =>

@@ -149,6 +149,22 @@ describe("producers with a backlog", () => {
     }));
 });
 
+it("the items of producers that have crashed no longer occupy a worker's room", () =>
+  inCluster(async (cluster) => {
+    const sources = await sourcesOf(cluster, 3);
+    const { calls } = await sinkOf(cluster, 3, 10);
+    const [crashing, surviving] = [sources.slice(0, 2), sources.slice(2)];
+    for (const { send } of crashing) await send(100);
+    await cluster.until(() => calls.length >= 20);
+    for (const { node } of crashing) cluster.kill(node);
+    cluster.memory.change({ latencyMs: () => 10 });
+    await cluster.sleep(1_000);
+    calls.length = 0;
+    for (const { send } of surviving) await send(100);
+    // The handler needs a second for these, unless it has to wait for a round trip after every few.
+    await cluster.until(() => calls.length === 100, 1_200);
+  }));
+
 it("an item goes to an idle worker, although another producer has made the first one busy", () =>
   inCluster(async (cluster) => {
     const sources = await sourcesOf(cluster, 2);
