@@ -115,7 +115,7 @@ describe("a new consumer", () => {
       const blocked = cluster.block(busy, 600);
       await cluster.sleep(100);
       await Promise.all([earlier.close(), blocked]);
-      await cluster.sleep(5_000);
+      await cluster.sleep(100);
       const consumer = sink.streams.consume(Numbers, { start: "first" });
       const read: number[] = [];
       void (async () => {

@@ -12,12 +12,12 @@ test("a peer learns exactly which ids have changed since the revision that it kn
   expect(changedSince(72, after(72), ids)).toEqual([]);
 });
 
-test("all ids count as changed for a peer that has missed more changes than an entry names", () => {
+test("the changes are unknown to a peer that has missed more changes than an entry names", () => {
   const { changesMax } = offerQueryLimits;
   expect(changedSince(1, after(changesMax + 1), ids)).toEqual(ids.slice(1, changesMax + 1));
-  expect(changedSince(0, after(changesMax + 1), ids)).toEqual(ids);
+  expect(changedSince(0, after(changesMax + 1), ids)).toBeUndefined();
 });
 
-test("all ids count as changed if the revision has fallen", () => {
-  expect(changedSince(5, after(4), ids)).toEqual(ids);
+test("the changes are unknown if the revision has fallen", () => {
+  expect(changedSince(5, after(4), ids)).toBeUndefined();
 });

@@ -24,14 +24,18 @@ export function withChange({ revision, changes }: OfferChanges, id: Digest): Off
 }
 
 /**
- * Returns those of `ids` that a peer may have offered or withdrawn since an earlier revision of the same run. That is
- * all of them if its entry does not reach back so far.
+ * Returns those of `ids` that a peer may have offered or withdrawn since an earlier revision of the same run, or
+ * `undefined` if its entry does not reach back so far.
  */
-export function changedSince(revision: number, now: OfferChanges, ids: Iterable<Digest>): Digest[] {
+export function changedSince(
+  revision: number,
+  now: OfferChanges,
+  ids: Iterable<Digest>,
+): Digest[] | undefined {
   const missed = now.revision - revision;
   if (missed === 0) return [];
   const start = now.changes.length - missed * digits;
-  if (missed < 0 || start < 0) return [...ids];
+  if (missed < 0 || start < 0) return undefined;
   const changed = new Set<string>();
   for (let at = start; at < now.changes.length; at += digits)
     changed.add(now.changes.slice(at, at + digits));

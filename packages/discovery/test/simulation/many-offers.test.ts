@@ -176,3 +176,22 @@ test("a node asks about everything after more changes than an entry names", asyn
   expect(added.flatMap((id) => offerers(b, id))).toHaveLength(100);
   await cluster.close();
 });
+
+test("the last answers stand while a node asks about everything, but not for an id that is named as changed", async () => {
+  const { cluster, a, b, notifiedOf } = await searching(79);
+  const open = new Set<number>();
+  b.discovery
+    .holdSearch(kind, stream(0), () => {
+      for (const at of [7, 150]) if (b.discovery.isAsking(kind, stream(at))) open.add(at);
+    })
+    .followAll(true);
+  await cluster.world.run(1_000);
+  open.clear();
+  await notifiedOf(() => {
+    for (let at = 200; at < 300; at++) a.discovery.offer(kind, stream(at));
+  });
+  expect([...open]).toEqual([]);
+  await notifiedOf(() => a.discovery.offer(kind, stream(150)));
+  expect([...open]).toEqual([150]);
+  await cluster.close();
+});

@@ -55,13 +55,14 @@ describe("an election with spread", () => {
     ["waits", 1_000],
     ["leads", 26_000],
   ])(
-    "lets a candidate that loses its lease while it %s stand for 20 seconds again",
-    (_, pauseAtMs) =>
+    "makes a candidate that loses its lease while it %s wait another 20 seconds",
+    (role, pauseAtMs) =>
       inCluster(async (cluster) => {
         const options = { spread: true, leaseMs: 3_000 };
         await withLeader(cluster, options);
         const paused = await candidate(cluster, options);
         await cluster.sleep(pauseAtMs);
+        expect(paused.leads.size > 0).toBe(role === "leads");
         await cluster.block(paused.node, 5_000);
         const { starts } = paused;
         await cluster.sleep(19_900);

@@ -8,8 +8,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     bug: "a node that has missed more changes than an entry names asks only about those that it names",
     patches: [
       {
-        from: "if (missed < 0 || start < 0) return [...ids];",
-        to: "if (missed < 0) return [...ids];",
+        from: "if (missed < 0 || start < 0) return undefined;",
+        to: "if (missed < 0) return undefined;",
       },
     ],
     violation: /instead of|handlers of|still waits|has missed/,
