@@ -192,7 +192,9 @@ class GroupStory implements WorkloadRun {
     const isBad = ({ id }: KeyedItem): boolean => id % 97 === 13 && attempt <= 3;
     if (misbehaves()) throw new Error("no luck");
     // These workers have no `onDeadLetter`, so they must retry such an item like any other.
-    if (hostility > 0 && items.some(isBad)) throw new PermanentError("a bad item");
+    // The items of a bad release are all innocent.
+    const hasBadItems = hostility > 0 && this.#release === undefined;
+    if (hasBadItems && items.some(isBad)) throw new PermanentError("a bad item");
     this.#ledger.handled(items);
   }
 
