@@ -402,21 +402,6 @@ importers:
 
   packages/adapters:
     dependencies:
-      '@mosaik/discovery':
-        specifier: workspace:*
-        version: link:../discovery
-      '@mosaik/functions':
-        specifier: workspace:*
-        version: link:../functions
-      '@mosaik/primitives':
-        specifier: workspace:*
-        version: link:../primitives
-      '@mosaik/store':
-        specifier: workspace:*
-        version: link:../store
-      '@mosaik/streams':
-        specifier: workspace:*
-        version: link:../streams
       '@noble/ciphers':
         specifier: ^2.4.0
         version: 2.4.0
@@ -442,6 +427,21 @@ importers:
       '@keyv/test-suite':
         specifier: 2.1.2
         version: 2.1.2(keyv@6.2.0)
+      '@mosaik/discovery':
+        specifier: workspace:*
+        version: link:../discovery
+      '@mosaik/functions':
+        specifier: workspace:*
+        version: link:../functions
+      '@mosaik/primitives':
+        specifier: workspace:*
+        version: link:../primitives
+      '@mosaik/store':
+        specifier: workspace:*
+        version: link:../store
+      '@mosaik/streams':
+        specifier: workspace:*
+        version: link:../streams
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
@@ -602,12 +602,6 @@ importers:
 
   packages/discovery:
     dependencies:
-      '@mosaik/primitives':
-        specifier: workspace:*
-        version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:*
-        version: link:../transport
       jose:
         specifier: ^6.2.18
         version: 6.2.18
@@ -615,9 +609,15 @@ importers:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)
     devDependencies:
+      '@mosaik/primitives':
+        specifier: workspace:*
+        version: link:../primitives
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../transport
       '@phala/dcap-qvl':
         specifier: 0.3.9
         version: 0.3.9
@@ -630,44 +630,44 @@ importers:
 
   packages/functions:
     dependencies:
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:*
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../transport
       zod:
         specifier: 4.6.7
         version: 4.6.7
 
   packages/groups:
     dependencies:
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:*
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../transport
       zod:
         specifier: 4.6.7
         version: 4.6.7
@@ -805,6 +805,16 @@ importers:
 
   packages/store:
     dependencies:
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
+      sorted-btree:
+        specifier: ^2.1.0
+        version: 2.1.0
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../discovery
@@ -817,56 +827,47 @@ importers:
       '@mosaik/streams':
         specifier: workspace:*
         version: link:../streams
-      '@mosaik/transport':
-        specifier: workspace:*
-        version: link:../transport
-      croner:
-        specifier: ^11.2.0
-        version: 11.2.0
-      sorted-btree:
-        specifier: ^2.1.0
-        version: 2.1.0
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../transport
       zod:
         specifier: 4.6.7
         version: 4.6.7
 
   packages/streams:
     dependencies:
+      valibot:
+        specifier: ^1.5.0
+        version: 1.6.0(typescript@6.0.3)
+    devDependencies:
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../discovery
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../primitives
-      '@mosaik/transport':
-        specifier: workspace:*
-        version: link:../transport
-      valibot:
-        specifier: ^1.5.0
-        version: 1.6.0(typescript@6.0.3)
-    devDependencies:
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing
+      '@mosaik/transport':
+        specifier: workspace:*
+        version: link:../transport
       zod:
         specifier: 4.6.7
         version: 4.6.7
 
   packages/testing:
     dependencies:
-      '@mosaik/primitives':
-        specifier: workspace:*
-        version: link:../primitives
       vitest:
         specifier: '*'
         version: 5.1.1(@opentelemetry/api@1.10.0)(@types/node@24.10.1)(@vitest/browser-playwright@5.1.1)(@vitest/coverage-v8@5.1.1)(@vitest/ui@5.1.1)(vite@8.3.8(@types/node@24.10.1)(esbuild@0.28.2)(jiti@2.7.0)(yaml@2.9.1))
+    devDependencies:
+      '@mosaik/primitives':
+        specifier: workspace:*
+        version: link:../primitives
 
   packages/transport:
     dependencies:
@@ -903,9 +904,6 @@ importers:
       '@libp2p/yamux':
         specifier: ^8.0.3
         version: 8.0.3
-      '@mosaik/primitives':
-        specifier: workspace:*
-        version: link:../primitives
       '@multiformats/multiaddr':
         specifier: ^13.0.3
         version: 13.0.3
@@ -934,6 +932,9 @@ importers:
       '@libp2p/webrtc':
         specifier: 6.0.33
         version: 6.0.33
+      '@mosaik/primitives':
+        specifier: workspace:*
+        version: link:../primitives
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../testing

@@ -5,6 +5,7 @@ export default defineConfig({
   ...library({
     index: "src/index.ts",
     advanced: "src/advanced.ts",
+    "for-adapters": "src/for-adapters.ts",
     internal: "src/internal.ts",
     node: "src/node/index.ts",
     browser: "src/browser.ts",

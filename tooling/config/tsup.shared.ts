@@ -62,6 +62,12 @@ export const lazyBuiltins = {
   },
 };
 
+/** Where the packages that do not depend on `@mosaik/primitives` find `registerVersion`. */
+const guardModules: Readonly<Record<string, string>> = {
+  "@mosaik/primitives": "./loaded-versions.js",
+  "@mosaik/adapters": "mosaik/internal/adapters",
+};
+
 /**
  * Makes each built file register the version of its package before its own code runs, so that a second version is
  * refused. Doing so in the entry points or in one shared module would not be enough: with `sideEffects: false`, an
@@ -75,10 +81,7 @@ export const versionGuard = {
     const isHelpers = file.startsWith("chunk-") && !code.includes("// src/");
     if (file === "loaded-versions.js" || isHelpers) return undefined;
     const { name, version } = JSON.parse(readFileSync("package.json", "utf8"));
-    const guard =
-      name === "@mosaik/primitives"
-        ? "./loaded-versions.js"
-        : "@mosaik/primitives/internal/loaded-versions";
+    const guard = guardModules[name] ?? "@mosaik/primitives/internal/loaded-versions";
     const call = `import { registerVersion as __registerVersion } from "${guard}"; __registerVersion("${name}", "${version}"); `;
     return { code: code.replace(/^(#!.*\n)?/, `$&${call}`), map: null }; // every line stays where it is
   },

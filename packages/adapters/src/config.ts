@@ -1,4 +1,4 @@
-import type { BackoffPolicy } from "@mosaik/primitives/internal";
+import type { BackoffPolicy } from "mosaik/internal/adapters";
 
 /** The maps that the stores use unless they are given a `name`. */
 export const defaultNames = {

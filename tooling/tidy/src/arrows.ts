@@ -18,7 +18,7 @@ export const arrows: Readonly<Record<string, readonly string[]>> = {
   "@mosaik/groups": network,
   "@mosaik/store": [...network, "@mosaik/streams", "@mosaik/groups"],
   mosaik: [...services, "@mosaik/testing"],
-  "@mosaik/adapters": [...services, "mosaik"], // only its tests use `mosaik` itself
+  "@mosaik/adapters": [...services, "mosaik"], // only its tests import the parts directly
   "@mosaik/cli": [...services, "@mosaik/testing", "@mosaik/adapters", "mosaik"],
 };
 

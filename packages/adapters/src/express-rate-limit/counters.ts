@@ -1,19 +1,17 @@
-import { isMosaikError } from "@mosaik/primitives";
 import {
   type CacheLimitOptions,
   type CollectionDefinition,
-  defineMap,
-  type SharedMap,
-  type WaitOptions,
-} from "@mosaik/store";
-import {
   type CollectionRef,
   call,
+  defineMap,
   encodeKey,
   getTtl,
   incrementEntry,
+  isMosaikError,
   type KeyspaceClient,
-} from "@mosaik/store/internal";
+  type SharedMap,
+  type WaitOptions,
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 
 /** The hits of one client in its current window, and the milliseconds until that window ends. */

@@ -1,6 +1,11 @@
-import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
-import type { CacheLimitOptions, SpaceOptions, WaitOptions } from "@mosaik/store";
 import type { ClientRateLimitInfo, Options, Store } from "express-rate-limit";
+import {
+  type CacheLimitOptions,
+  checkOptions,
+  type OptionNames,
+  type SpaceOptions,
+  type WaitOptions,
+} from "mosaik/internal/adapters";
 import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";

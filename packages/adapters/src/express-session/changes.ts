@@ -1,4 +1,4 @@
-import { parseJson } from "@mosaik/primitives/internal";
+import { parseJson } from "mosaik/internal/adapters";
 
 // Sessions are stored as JSON. These functions take and return that text.
 

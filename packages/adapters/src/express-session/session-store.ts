@@ -1,18 +1,17 @@
-import { cborCodec, type Logger } from "@mosaik/primitives";
+import expressSession, { type SessionData } from "express-session";
 import {
+  type CacheLimitOptions,
+  cborCodec,
   checkDuration,
   checkInteger,
   checkOptions,
+  defineMap,
+  type Logger,
   type OptionNames,
   parseJson,
-} from "@mosaik/primitives/internal";
-import {
-  type CacheLimitOptions,
-  defineMap,
   type SharedMap,
   type SpaceOptions,
-} from "@mosaik/store";
-import expressSession, { type SessionData } from "express-session";
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import {
   defaultNames,

@@ -1,5 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
-import { encodeUtf8, every, inspectable, onAbort } from "@mosaik/primitives/internal";
+import { type Clock, encodeUtf8, every, inspectable, onAbort } from "mosaik/internal/adapters";
 import { heartbeatMs } from "./config.ts";
 import { formatJson } from "./json-values.ts";
 import type { HttpProblem } from "./problem.ts";

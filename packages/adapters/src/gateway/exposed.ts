@@ -1,10 +1,12 @@
-import type { AnyFunction } from "@mosaik/functions/internal";
-import { checkType } from "@mosaik/primitives/internal";
-import type { CollectionDefinition } from "@mosaik/store";
-import type { EventLogDefinition } from "@mosaik/store/event-log";
-import type { CollectionRef } from "@mosaik/store/internal";
-import type { QueueDefinition } from "@mosaik/store/jobs";
-import type { StreamDefinition } from "@mosaik/streams";
+import {
+  type AnyFunction,
+  type CollectionDefinition,
+  type CollectionRef,
+  checkType,
+  type EventLogDefinition,
+  type QueueDefinition,
+  type StreamDefinition,
+} from "mosaik/internal/adapters";
 import type { Route } from "./route.ts";
 import type { RouteContext } from "./route-context.ts";
 import { functionRoutes } from "./routes/functions.ts";

@@ -1,17 +1,17 @@
-import type { Logger } from "@mosaik/primitives";
+import { type Context, Hono } from "hono";
 import {
   abortable,
   checkDuration,
   checkInteger,
   checkOptions,
   checkType,
+  defaultSpace,
   inspectable,
+  type Logger,
   type OptionNames,
   onAbort,
   waitAtMost,
-} from "@mosaik/primitives/internal";
-import { defaultSpace } from "@mosaik/store/internal";
-import { type Context, Hono } from "hono";
+} from "mosaik/internal/adapters";
 import { drainTimeoutMsDefault, idempotencyDefaults, limitDefaults } from "./config.ts";
 import { createEventStream, eventStreamHeaders, formatProblemEvent } from "./event-stream.ts";
 import { type Exposed, routesOf } from "./exposed.ts";

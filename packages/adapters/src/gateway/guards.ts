@@ -1,12 +1,6 @@
-import {
-  checkType,
-  concatBytes,
-  encodeUtf8,
-  equalBytes,
-  sha256,
-} from "@mosaik/primitives/internal";
 import type { Context, MiddlewareHandler } from "hono";
 import { bearerAuth } from "hono/bearer-auth";
+import { checkType, concatBytes, encodeUtf8, equalBytes, sha256 } from "mosaik/internal/adapters";
 import { tokenLengthMin } from "./config.ts";
 import { decodeJson } from "./json-values.ts";
 import { HttpProblem, invalidRequest } from "./problem.ts";

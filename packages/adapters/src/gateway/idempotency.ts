@@ -1,7 +1,12 @@
-import { digest, isMosaikError, type Logger } from "@mosaik/primitives";
-import { encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
-import type { Transaction } from "@mosaik/store";
-import type { CollectionRef } from "@mosaik/store/internal";
+import {
+  type CollectionRef,
+  digest,
+  encodeHex,
+  encodeUtf8,
+  isMosaikError,
+  type Logger,
+  type Transaction,
+} from "mosaik/internal/adapters";
 import { idempotencyKeyLengthMax, keptResponseBytesMax, storeGraceMs } from "./config.ts";
 import { isJsonObject } from "./json-values.ts";
 import { HttpProblem, type HttpReply, invalidRequest, problemOf } from "./problem.ts";

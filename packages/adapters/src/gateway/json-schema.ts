@@ -1,5 +1,5 @@
-import type { Schema } from "@mosaik/primitives";
 import { type ConversionConfig, toJsonSchema } from "@valibot/to-json-schema";
+import type { Schema } from "mosaik/internal/adapters";
 import { bigintDigitsMax } from "./config.ts";
 
 /** A JSON Schema of the draft 2020-12, as OpenAPI 3.1 uses it. Only the keywords that the gateway reads are typed. */

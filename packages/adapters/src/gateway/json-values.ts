@@ -1,13 +1,14 @@
-import { jsonCodec, type Schema } from "@mosaik/primitives";
+import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import {
   copyValue,
   decodeUtf8,
   isBinary,
+  jsonCodec,
   parseIsoTime,
+  type Schema,
   validate,
   viewBytes,
-} from "@mosaik/primitives/internal";
-import { decodeBase64, encodeBase64 } from "hono/utils/encode";
+} from "mosaik/internal/adapters";
 import { fieldErrorsMax } from "./config.ts";
 import { bigintPattern, type Components, type JsonSchema, type NativeType } from "./json-schema.ts";
 import { fieldProblem, invalidRequest, type RequestLocation } from "./problem.ts";

@@ -1,6 +1,12 @@
-import { isMosaikError } from "@mosaik/primitives";
-import type { EventLog, EventLogDefinition, EventStart } from "@mosaik/store/event-log";
-import { call, countEntries, type KeyspaceClient } from "@mosaik/store/internal";
+import {
+  call,
+  countEntries,
+  type EventLog,
+  type EventLogDefinition,
+  type EventStart,
+  isMosaikError,
+  type KeyspaceClient,
+} from "mosaik/internal/adapters";
 import { formatExactJson } from "./json-values.ts";
 import { HttpProblem } from "./problem.ts";
 

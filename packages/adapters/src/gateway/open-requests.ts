@@ -1,4 +1,4 @@
-import { onAbort } from "@mosaik/primitives/internal";
+import { onAbort } from "mosaik/internal/adapters";
 import { HttpProblem } from "./problem.ts";
 
 /** A request that counts against the limits until it ends. */

@@ -1,4 +1,4 @@
-import { digest } from "@mosaik/primitives";
+import { digest } from "mosaik/internal/adapters";
 import type { Components, JsonSchema } from "./json-schema.ts";
 import { formatJson } from "./json-values.ts";
 import { problemKinds, statusTitles } from "./problem.ts";

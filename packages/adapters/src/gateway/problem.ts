@@ -1,4 +1,4 @@
-import { type ErrorCode, isMosaikError } from "@mosaik/primitives";
+import { type ErrorCode, isMosaikError } from "mosaik/internal/adapters";
 import { fieldErrorsMax, fieldTextLengthMax } from "./config.ts";
 
 /** A complete response that is not an event stream. It is plain data, so that it can be stored for a retry. */

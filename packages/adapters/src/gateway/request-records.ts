@@ -1,19 +1,19 @@
-import { cborCodec, type Random } from "@mosaik/primitives";
+import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
 import {
+  type CollectionDefinition,
+  type CollectionRef,
+  cborCodec,
   concatBytes,
+  defineAttachedMap,
+  defineMap,
   deriveKey,
   durationMsMax,
   encodeHex,
   encodeUtf8,
-} from "@mosaik/primitives/internal";
-import {
-  type CollectionDefinition,
-  defineMap,
+  type Random,
   type Transaction,
   type TransactionMap,
-} from "@mosaik/store";
-import { type CollectionRef, defineAttachedMap } from "@mosaik/store/internal";
-import { xchacha20poly1305 } from "@noble/ciphers/chacha.js";
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { HttpProblem } from "./problem.ts";
 

@@ -1,4 +1,4 @@
-import type { Clock } from "@mosaik/primitives";
+import type { Clock } from "mosaik/internal/adapters";
 import type { Idempotency } from "./idempotency.ts";
 import type { Components } from "./json-schema.ts";
 import type { GatewayNode } from "./route.ts";

@@ -1,8 +1,11 @@
-import type { Discovery } from "@mosaik/discovery";
-import type { Functions } from "@mosaik/functions";
-import type { CollectionDefinition, KeyspaceServices } from "@mosaik/store";
-import type { CollectionRef } from "@mosaik/store/internal";
-import type { Streams } from "@mosaik/streams";
+import type {
+  CollectionDefinition,
+  CollectionRef,
+  Discovery,
+  Functions,
+  KeyspaceServices,
+  Streams,
+} from "mosaik/internal/adapters";
 import type { ServerEvents } from "./event-stream.ts";
 import type { JsonSchema } from "./json-schema.ts";
 import { formatJson } from "./json-values.ts";

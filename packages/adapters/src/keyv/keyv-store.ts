@@ -1,17 +1,23 @@
 // This store implements the interface of Keyv 5, which Keyv 6 wraps by itself. The interface of version 6 passes an absolute
 // time in the argument in which version 5 passes a duration, so it would need a second class.
 
-import { type Clock, cborCodec, isMosaikError, type Logger } from "@mosaik/primitives";
-import { checkOptions, checkType, type OptionNames, waitAtMost } from "@mosaik/primitives/internal";
+import type { KeyvEntry } from "keyv";
 import {
   type CacheLimitOptions,
+  type Clock,
+  cborCodec,
+  checkOptions,
+  checkType,
   defineMap,
+  isMosaikError,
+  type Logger,
+  type OptionNames,
+  pageEntriesMax,
   type SharedMap,
   type SpaceOptions,
   type WaitOptions,
-} from "@mosaik/store";
-import { pageEntriesMax } from "@mosaik/store/internal";
-import type { KeyvEntry } from "keyv";
+  waitAtMost,
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { defaultNames, failureLogIntervalMs, staleKeysMax, staleWaitMsDefault } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";

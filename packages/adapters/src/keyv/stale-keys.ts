@@ -1,6 +1,4 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { backoffMs, sleep } from "@mosaik/primitives/internal";
-import { pageEntriesMax } from "@mosaik/store/internal";
+import { backoffMs, isMosaikError, pageEntriesMax, sleep } from "mosaik/internal/adapters";
 import { staleKeysMax, staleRetryBackoff } from "../config.ts";
 import type { StoreNode } from "../stores/open.ts";
 

@@ -1,4 +1,4 @@
-import type { BackoffPolicy } from "@mosaik/primitives/internal";
+import type { BackoffPolicy } from "mosaik/internal/adapters";
 
 const KiB = 1_024;
 

@@ -1,5 +1,11 @@
-import { type Clock, MosaikError } from "@mosaik/primitives";
-import { abortable, checkType, Deadline, type PollerHost } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  type Clock,
+  checkType,
+  Deadline,
+  MosaikError,
+  type PollerHost,
+} from "mosaik/internal/adapters";
 import { answerTimeoutMs, sessionEnd } from "./config.ts";
 import { firstValueOf } from "./drivers.ts";
 

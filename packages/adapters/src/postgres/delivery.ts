@@ -1,6 +1,12 @@
-import { type ErrorCode, fail, isMosaikError } from "@mosaik/primitives";
-import { decodeHex, inBatches } from "@mosaik/primitives/internal";
-import { decodeOutboxEntry, type OutboxEntry } from "@mosaik/store/internal";
+import {
+  decodeHex,
+  decodeOutboxEntry,
+  type ErrorCode,
+  fail,
+  inBatches,
+  isMosaikError,
+  type OutboxEntry,
+} from "mosaik/internal/adapters";
 import { batchLimits, pageLimits } from "./config.ts";
 import type { Receipts } from "./receipts.ts";
 import type { RelayReport } from "./report.ts";

@@ -1,7 +1,12 @@
-import { condition, MosaikError, WatchSource } from "@mosaik/primitives";
-import { onAbort } from "@mosaik/primitives/internal";
-import type { KeyspaceServices, Leadership } from "@mosaik/store";
-import { defaultSpace } from "@mosaik/store/internal";
+import {
+  condition,
+  defaultSpace,
+  type KeyspaceServices,
+  type Leadership,
+  MosaikError,
+  onAbort,
+  WatchSource,
+} from "mosaik/internal/adapters";
 import type { OwnershipCheck } from "./ownership.ts";
 
 /**

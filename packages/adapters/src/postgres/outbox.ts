@@ -1,29 +1,26 @@
-import type { Discovery } from "@mosaik/discovery";
-import { MosaikError } from "@mosaik/primitives";
-import {
-  checkOptions,
-  checkType,
-  inSpan,
-  type OptionNames,
-  pollerHostOf,
-} from "@mosaik/primitives/internal";
-import type { KeyspaceServices } from "@mosaik/store";
-import type { EventLogDefinition, EventOptions } from "@mosaik/store/event-log";
 import {
   attachedName,
+  checkOptions,
+  checkType,
+  type Discovery,
+  type EventLogDefinition,
+  type EventOptions,
+  inSpan,
+  type JobOptions,
+  type JobOrId,
+  type KeyspaceServices,
+  MosaikError,
+  type OptionNames,
   type PreparedEntry,
+  pollerHostOf,
   prepareEvent,
   prepareJob,
   prepareSignal,
+  type QueueDefinition,
   receiptsName,
-} from "@mosaik/store/internal";
-import type {
-  JobOptions,
-  JobOrId,
-  QueueDefinition,
-  SendSignalOptions,
-  SignalDefinition,
-} from "@mosaik/store/jobs";
+  type SendSignalOptions,
+  type SignalDefinition,
+} from "mosaik/internal/adapters";
 import { tableDefault } from "./config.ts";
 import { checkRelayDatabase, type RelayDatabase } from "./connection.ts";
 import { checkNotDatabase, firstValueOf, type Queryable, senderOf } from "./drivers.ts";

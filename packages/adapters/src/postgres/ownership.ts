@@ -10,9 +10,13 @@
  * @module
  */
 
-import { MosaikError } from "@mosaik/primitives";
-import { type PollerHost, sleep } from "@mosaik/primitives/internal";
-import { clusterIdOf, type KeyspaceClient } from "@mosaik/store/internal";
+import {
+  clusterIdOf,
+  type KeyspaceClient,
+  MosaikError,
+  type PollerHost,
+  sleep,
+} from "mosaik/internal/adapters";
 import { relayBackoff } from "./config.ts";
 import { connect, type RelayDatabase } from "./connection.ts";
 import type { RelayReport } from "./report.ts";

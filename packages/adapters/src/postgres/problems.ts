@@ -1,5 +1,5 @@
 // The problems that the outbox reports. Each title has a row in docs/operations/monitoring.md.
-import { defineProblem } from "@mosaik/store/internal";
+import { defineProblem } from "mosaik/internal/adapters";
 
 export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", {
   severity: "error",

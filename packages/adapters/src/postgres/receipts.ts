@@ -1,8 +1,6 @@
-import { superjsonCodec } from "@mosaik/primitives";
-import { inBatches } from "@mosaik/primitives/internal";
-import type { CollectionDefinition, SharedMap } from "@mosaik/store";
 import {
   type Call,
+  type CollectionDefinition,
   type CollectionRef,
   call,
   callsOfEntries,
@@ -12,14 +10,17 @@ import {
   encodeKey,
   encodeValue,
   followDefinitions,
+  inBatches,
   type Key,
   type KeyspaceClient,
   type OutboxEntry,
   pageEntriesMax,
   receiptsName,
+  type SharedMap,
   storeReceipt,
+  superjsonCodec,
   targetOfEntry,
-} from "@mosaik/store/internal";
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { RowId } from "./rows.ts";
 

@@ -4,7 +4,7 @@ import {
   onAbort,
   type PollerHost,
   waitAtMost,
-} from "@mosaik/primitives/internal";
+} from "mosaik/internal/adapters";
 import {
   commitBackoff,
   heldCount,

@@ -1,6 +1,11 @@
-import type { Discovery } from "@mosaik/discovery";
-import { type Digest, digest, type Timer } from "@mosaik/primitives";
-import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
+import {
+  type Digest,
+  type Discovery,
+  digest,
+  type KeyspaceClient,
+  type ProblemReporter,
+  type Timer,
+} from "mosaik/internal/adapters";
 import { relayCheckMs } from "./config.ts";
 import { OutboxUnattended } from "./problems.ts";
 

@@ -1,4 +1,3 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import {
   backoffMs,
   checkInteger,
@@ -6,12 +5,14 @@ import {
   closeOnAbort,
   detached,
   every,
+  isMosaikError,
+  type KeyspaceServices,
+  MosaikError,
   type OptionNames,
   onAbort,
   type PollerHost,
   sleep,
-} from "@mosaik/primitives/internal";
-import type { KeyspaceServices } from "@mosaik/store";
+} from "mosaik/internal/adapters";
 import { endCheckMs, pollIntervalMsDefault, relayBackoff } from "./config.ts";
 import {
   checkRelayDatabase,

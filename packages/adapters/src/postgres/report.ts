@@ -1,6 +1,11 @@
-import { defineMetric, type LogFacts, type MeterScope } from "@mosaik/primitives";
-import { inspectable } from "@mosaik/primitives/internal";
-import type { KeyspaceClient, ProblemReporter } from "@mosaik/store/internal";
+import {
+  defineMetric,
+  inspectable,
+  type KeyspaceClient,
+  type LogFacts,
+  type MeterScope,
+  type ProblemReporter,
+} from "mosaik/internal/adapters";
 import { OutboxCopied, OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
 
 const metrics = {

@@ -1,4 +1,4 @@
-import { digest, MosaikError } from "@mosaik/primitives";
+import { digest, MosaikError } from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { errorLengthMax, heldCount, pageLimits, statementTimeoutMs } from "./config.ts";
 import type { RelayConnection } from "./connection.ts";

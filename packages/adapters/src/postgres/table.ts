@@ -1,4 +1,4 @@
-import { checkType, encodeHex, encodeUtf8 } from "@mosaik/primitives/internal";
+import { checkType, encodeHex, encodeUtf8 } from "mosaik/internal/adapters";
 import { errorLengthMax, tableDefault, tableNameLengthMax } from "./config.ts";
 import type { Statement } from "./drivers.ts";
 

@@ -1,11 +1,12 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { backoffMs, sleep } from "@mosaik/primitives/internal";
 import {
+  backoffMs,
   type CollectionRef,
   call,
   countEntries,
+  isMosaikError,
   type KeyspaceClient,
-} from "@mosaik/store/internal";
+  sleep,
+} from "mosaik/internal/adapters";
 import { relayBackoff, standby } from "./config.ts";
 import {
   deliver,

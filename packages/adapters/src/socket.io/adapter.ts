@@ -1,4 +1,4 @@
-import { waitAtMost } from "@mosaik/primitives/internal";
+import { waitAtMost } from "mosaik/internal/adapters";
 import type { Namespace, Socket } from "socket.io";
 import {
   Adapter,

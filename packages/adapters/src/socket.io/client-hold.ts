@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import type { Clock, Timer } from "mosaik/internal/adapters";
 import { joinHoldMsMax } from "./config.ts";
 
 /** A connection of Engine.IO. It queues its packets, and `flush`, a private method, hands them to the transport. */

@@ -1,21 +1,21 @@
-import type { Discovery } from "@mosaik/discovery";
 import {
+  backoffMs,
   type Clock,
+  Deadline,
+  type Discovery,
+  defineTopic,
+  detached,
   isMosaikError,
   type Logger,
   MosaikError,
   type PeerId,
   rawCodec,
   type Timer,
-} from "@mosaik/primitives";
-import {
-  backoffMs,
-  Deadline,
-  detached,
   TokenBucket,
+  type TopicGap,
+  type Topics,
   waitAtMost,
-} from "@mosaik/primitives/internal";
-import { defineTopic, type TopicGap, type Topics } from "@mosaik/streams/topics";
+} from "mosaik/internal/adapters";
 import type { StoreNode } from "../stores/open.ts";
 import { ClientHolds } from "./client-hold.ts";
 import {

@@ -1,4 +1,4 @@
-import type { BackoffPolicy } from "@mosaik/primitives/internal";
+import type { BackoffPolicy } from "mosaik/internal/adapters";
 
 /** How long a request waits for the other servers, in milliseconds. Socket.IO's own adapters wait as long. */
 export const requestTimeoutMsDefault = 5_000;

@@ -1,8 +1,12 @@
-import type { Discovery } from "@mosaik/discovery";
-import type { PeerId } from "@mosaik/primitives";
-import { checkInteger, checkOptions, type OptionNames } from "@mosaik/primitives/internal";
-import { checkSpace } from "@mosaik/store/internal";
-import type { Topics } from "@mosaik/streams/topics";
+import {
+  checkInteger,
+  checkOptions,
+  checkSpace,
+  type Discovery,
+  type OptionNames,
+  type PeerId,
+  type Topics,
+} from "mosaik/internal/adapters";
 import type { Namespace } from "socket.io";
 import type { Adapter } from "socket.io-adapter";
 import type { StoreNode } from "../stores/open.ts";

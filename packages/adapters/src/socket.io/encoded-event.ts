@@ -1,4 +1,4 @@
-import { isBinary, viewBytes } from "@mosaik/primitives/internal";
+import { isBinary, viewBytes } from "mosaik/internal/adapters";
 import type { Server } from "socket.io";
 import type { EncodedPart } from "./wire.ts";
 

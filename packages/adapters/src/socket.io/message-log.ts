@@ -1,13 +1,18 @@
 import {
+  backoffMs,
   cborCodec,
   condition,
+  defineEventLog,
+  type EventLog,
+  type EventLogDefinition,
+  encodeHex,
   isMosaikError,
   MosaikError,
   type PeerId,
+  sleep,
   WatchSource,
-} from "@mosaik/primitives";
-import { backoffMs, encodeHex, sleep, waitAtMost } from "@mosaik/primitives/internal";
-import { defineEventLog, type EventLog, type EventLogDefinition } from "@mosaik/store/event-log";
+  waitAtMost,
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import type { StoreNode } from "../stores/open.ts";
 import { answerPartBytes, keptBytesMax, logRetryBackoff, unreadBytesMax } from "./config.ts";

@@ -1,5 +1,4 @@
-import { Deadline, durationMsMax } from "@mosaik/primitives/internal";
-import { defineMap } from "@mosaik/store";
+import { Deadline, defineMap, durationMsMax } from "mosaik/internal/adapters";
 import type { Namespace, Server, Socket } from "socket.io";
 import type { Room, Session, SocketId } from "socket.io-adapter";
 import * as v from "valibot";

@@ -1,5 +1,12 @@
-import type { Catalog, Discovery } from "@mosaik/discovery";
-import { condition, type Digest, digest, MosaikError, type PeerId } from "@mosaik/primitives";
+import {
+  type Catalog,
+  condition,
+  type Digest,
+  type Discovery,
+  digest,
+  MosaikError,
+  type PeerId,
+} from "mosaik/internal/adapters";
 import { serversPerNodeMax } from "./config.ts";
 
 const offerKind = "socket.io";

@@ -1,5 +1,4 @@
-import { MosaikError } from "@mosaik/primitives";
-import { hashText, isBinary, parseJson, viewBytes } from "@mosaik/primitives/internal";
+import { hashText, isBinary, MosaikError, parseJson, viewBytes } from "mosaik/internal/adapters";
 import type { BroadcastFlags, BroadcastOptions, Room } from "socket.io-adapter";
 
 /** The sockets that a message is about. No rooms means all sockets of the namespace. */

@@ -1,5 +1,4 @@
-import { digest } from "@mosaik/primitives";
-import { checkType, durationMsMax } from "@mosaik/primitives/internal";
+import { checkType, digest, durationMsMax } from "mosaik/internal/adapters";
 import { plainKeyLengthMax } from "../config.ts";
 
 // The libraries accept keys and TTLs that a map does not. These functions make them fit.

@@ -1,5 +1,9 @@
-import { checkType } from "@mosaik/primitives/internal";
-import type { CacheLimitOptions, CollectionDefinition, KeyspaceServices } from "@mosaik/store";
+import {
+  type CacheLimitOptions,
+  type CollectionDefinition,
+  checkType,
+  type KeyspaceServices,
+} from "mosaik/internal/adapters";
 
 /** What a store needs of a node. Every node from `createNode` has it, whether or not it is a data node. */
 export type StoreNode = Pick<KeyspaceServices, "data" | "open" | "transaction">;

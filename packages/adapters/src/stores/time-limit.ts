@@ -1,6 +1,11 @@
-import { type Clock, MosaikError } from "@mosaik/primitives";
-import { abortable, checkInteger, Deadline } from "@mosaik/primitives/internal";
-import type { WaitOptions } from "@mosaik/store";
+import {
+  abortable,
+  type Clock,
+  checkInteger,
+  Deadline,
+  MosaikError,
+  type WaitOptions,
+} from "mosaik/internal/adapters";
 
 /** What a call of a store does. A write that is late may still be applied, so it must not look retryable. */
 export type StoreAccess = "read" | "write";

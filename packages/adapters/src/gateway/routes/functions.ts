@@ -1,6 +1,11 @@
-import { type AnyFunction, itemSchemaOf } from "@mosaik/functions/internal";
-import { MosaikError } from "@mosaik/primitives";
-import { Deadline, parseJson, validate } from "@mosaik/primitives/internal";
+import {
+  type AnyFunction,
+  Deadline,
+  itemSchemaOf,
+  MosaikError,
+  parseJson,
+  validate,
+} from "mosaik/internal/adapters";
 import { callTimeoutMs } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

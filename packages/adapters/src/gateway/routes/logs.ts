@@ -1,6 +1,9 @@
-import { parseJson } from "@mosaik/primitives/internal";
-import type { EventLogDefinition } from "@mosaik/store/event-log";
-import { predictingLog, queueLimits } from "@mosaik/store/internal";
+import {
+  type EventLogDefinition,
+  parseJson,
+  predictingLog,
+  queueLimits,
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { batchEventsMax, pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

@@ -1,7 +1,14 @@
-import { digest } from "@mosaik/primitives";
-import { durationMsMax, encodeUtf8 } from "@mosaik/primitives/internal";
-import type { CollectionDefinition, CollectionKey, MapHandle } from "@mosaik/store";
-import { encodedKeyBytesMax, encodeKey, isCollectionKey } from "@mosaik/store/internal";
+import {
+  type CollectionDefinition,
+  type CollectionKey,
+  digest,
+  durationMsMax,
+  encodedKeyBytesMax,
+  encodeKey,
+  encodeUtf8,
+  isCollectionKey,
+  type MapHandle,
+} from "mosaik/internal/adapters";
 import { pageEntries, pageLengthMax } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";
 import type { Components, JsonSchema } from "../json-schema.ts";

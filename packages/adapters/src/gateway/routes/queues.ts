@@ -1,7 +1,14 @@
-import { isMosaikError } from "@mosaik/primitives";
-import { Deadline, durationMsMax, validate } from "@mosaik/primitives/internal";
-import { jobStates, queueLimits } from "@mosaik/store/internal";
-import type { AddResult, Job, QueueDefinition } from "@mosaik/store/jobs";
+import {
+  type AddResult,
+  Deadline,
+  durationMsMax,
+  isMosaikError,
+  type Job,
+  jobStates,
+  type QueueDefinition,
+  queueLimits,
+  validate,
+} from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { resultWaitMs } from "../config.ts";
 import { idempotencyKey, keyOf } from "../idempotency.ts";

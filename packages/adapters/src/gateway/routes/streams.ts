@@ -1,4 +1,4 @@
-import type { Consumer, StreamDefinition } from "@mosaik/streams";
+import type { Consumer, StreamDefinition } from "mosaik/internal/adapters";
 import { streamWindowBytes } from "../config.ts";
 import { formatEvent } from "../event-stream.ts";
 import { describeOutput } from "../json-values.ts";
