@@ -699,6 +699,9 @@ importers:
         specifier: workspace:*
         version: link:../transport
     devDependencies:
+      '@libp2p/webrtc':
+        specifier: 6.0.33
+        version: 6.0.33
       '@opentelemetry/api':
         specifier: 1.10.0
         version: 1.10.0
@@ -723,6 +726,9 @@ importers:
       '@opentelemetry/sdk-trace':
         specifier: 3.1.2
         version: 3.1.2(@opentelemetry/api@1.10.0)
+      '@phala/dcap-qvl':
+        specifier: 0.3.9
+        version: 0.3.9
       '@trpc/client':
         specifier: 11.25.2
         version: 11.25.2(@trpc/server@11.25.2(@types/express@5.0.6)(@types/ws@8.18.2)(fastify@5.12.10)(typescript@6.0.3))(typescript@6.0.3)
@@ -735,6 +741,9 @@ importers:
       '@types/ws':
         specifier: 8.18.2
         version: 8.18.2
+      asn1js:
+        specifier: 4.0.0
+        version: 4.0.0
       bittorrent-dht:
         specifier: 11.0.12
         version: 11.0.12(supports-color@10.2.2)
@@ -753,6 +762,9 @@ importers:
       pino:
         specifier: 10.4.0
         version: 10.4.0
+      pkijs:
+        specifier: 4.0.1
+        version: 4.0.1(asn1js@4.0.0)
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)

@@ -1,7 +1,12 @@
 // A custom service consists of a protocol and a factory, and becomes a property of the node.
-import { defineMessage, type PeerId } from "@mosaik/primitives";
-import { composeNode, defineProtocol, type ServiceFactory } from "@mosaik/transport";
-import { libp2pTransport } from "@mosaik/transport/libp2p";
+import type { PeerId } from "mosaik";
+import {
+  composeNode,
+  defineMessage,
+  defineProtocol,
+  libp2pTransport,
+  type ServiceFactory,
+} from "mosaik/advanced";
 import * as v from "valibot";
 
 const EchoProtocol = defineProtocol("example/echo", {

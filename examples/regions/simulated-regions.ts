@@ -1,6 +1,6 @@
-import { World } from "@mosaik/testing";
 import { createNode, type Node, silentLogger } from "mosaik";
 import { createMemoryNetwork } from "mosaik/advanced";
+import { World } from "mosaik/testing";
 
 /** A network in virtual time, with a round trip of 1 ms within a region. */
 export function simulateRegions(seed: number, roundTripMs: number) {

@@ -11,8 +11,10 @@ export default defineConfig({
     browser: "src/browser.ts",
     opentelemetry: "src/opentelemetry.ts",
     operations: "src/operations/index.ts",
+    tdx: "src/tdx.ts",
     testing: "src/testing.ts",
     tickets: "src/tickets.ts",
+    webrtc: "src/webrtc.ts",
     zones: "src/zones/index.ts",
   }),
   external: ["#platform"], // another module in browsers

@@ -12,9 +12,9 @@ describe("bundled for browsers", () => {
     "mosaik",
     "mosaik/advanced",
     "mosaik/operations",
+    "mosaik/webrtc",
     "mosaik/zones",
     "@mosaik/testing",
-    "@mosaik/transport/webrtc",
   ])("%s asks for nothing of Node", async (entry) => {
     expect((await bundle(entry)).ofNode).toEqual([]);
   });

@@ -69,9 +69,9 @@ const guardModules: Readonly<Record<string, string>> = {
 };
 
 /**
- * Makes each built file register the version of its package before its own code runs, so that a second version is
- * refused. Doing so in the entry points or in one shared module would not be enough: with `sideEffects: false`, an
- * application's bundler keeps only the files whose own exports are used.
+ * Makes each built file register the version of its package before its own code runs, so that a second version, or a
+ * peer from another breaking release, is refused. Doing so in the entry points or in one shared module would not be
+ * enough: with `sideEffects: false`, an application's bundler keeps only the files whose own exports are used.
  */
 export const versionGuard = {
   name: "version-guard",
@@ -80,12 +80,30 @@ export const versionGuard = {
     // The guard must not import itself, nor be imported by esbuild's helpers, which every entry point imports.
     const isHelpers = file.startsWith("chunk-") && !code.includes("// src/");
     if (file === "loaded-versions.js" || isHelpers) return undefined;
-    const { name, version } = JSON.parse(readFileSync("package.json", "utf8"));
+    const { name, version, peerDependencies = {} } = manifestIn(".");
     const guard = guardModules[name] ?? "@mosaik/primitives/internal/loaded-versions";
-    const call = `import { registerVersion as __registerVersion } from "${guard}"; __registerVersion("${name}", "${version}"); `;
+    const call = `import { registerVersion as __registerVersion } from "${guard}"; __registerVersion("${name}", "${version}", ${JSON.stringify(ownRanges(peerDependencies))}); `;
     return { code: code.replace(/^(#!.*\n)?/, `$&${call}`), map: null }; // every line stays where it is
   },
 };
+
+interface Manifest {
+  readonly name: string;
+  readonly version: string;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
+}
+
+function manifestIn(folder: string): Manifest {
+  return JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
+}
+
+/** The peers that are our own packages, with the ranges that pnpm publishes for them. */
+function ownRanges(peers: Readonly<Record<string, string>>): Record<string, string> {
+  const names = Object.keys(peers).filter((name) => peers[name] === "workspace:^");
+  return Object.fromEntries(
+    names.map((name) => [name, `^${manifestIn(join("node_modules", name)).version}`]),
+  );
+}
 
 /** A range of code, and the single line of text that replaces it. */
 interface Edit {

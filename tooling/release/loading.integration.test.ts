@@ -132,8 +132,8 @@ it("runs with tsx in a CommonJS project", { timeout }, async () => {
   expect(printed.trim()).toBe(expected);
 });
 
-it("loads only what a client needs", { timeout }, async () => {
-  const cwd = await install("client", []);
+it("loads only what a client needs, also with an adapter", { timeout }, async () => {
+  const cwd = await install("client", ["@mosaik/adapters"]);
   const seed = `127.0.0.1:${await freePort()}`;
   const dataNode = await createNode({ network: "shop", data: "memory", listen: [seed] });
   onTestFinished(() => dataNode.close());

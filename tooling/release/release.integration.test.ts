@@ -40,10 +40,16 @@ describe.each([...packages.keys()])("%s as it is published", (name) => {
     expect(tarball(name).manifest).not.toMatch(/mosaik-source|"workspace:|"\.\/src/);
   });
 
-  it("needs exact versions of our packages, so that each of their releases releases it too", () => {
-    const { dependencies } = JSON.parse(tarball(name).manifest);
-    for (const need of packages.get(name)?.needs ?? [])
-      expect(dependencies[need], need).toBe(packages.get(need)?.version);
+  it("needs our packages in exact versions, or as peers that may take a patch", () => {
+    const { dependencies = {}, peerDependencies = {} } = JSON.parse(tarball(name).manifest);
+    const isExact = name === "mosaik" || name === "@mosaik/cli";
+    const needs = packages.get(name)?.needs;
+    for (const { name: other, version } of packages.values()) {
+      const ranges = isExact ? [version, undefined] : [undefined, `^${version}`];
+      expect([dependencies[other], peerDependencies[other]], other).toEqual(
+        needs?.includes(other) ? ranges : [undefined, undefined],
+      );
+    }
   });
 
   it("has the entry points that it has in the repository", async () => {

@@ -30,6 +30,30 @@ it.each([...packages.values()])(
   },
 );
 
+it.each([
+  ["@mosaik/streams", "@mosaik/streams", "@mosaik/transport"],
+  ["@mosaik/adapters", "@mosaik/adapters/postgres", "mosaik"],
+])("%s refuses a peer from another breaking release", async (name, entry, peer) => {
+  // The peer loads as usual, and then claims another version. Its files run only once, so they do not object.
+  const code = `
+    for (const entry of ${JSON.stringify(await importsOf(name))}) await import(entry);
+    globalThis[Symbol.for("mosaik.loaded-versions")].set("${peer}", "99.0.0");
+    await import("${entry}").catch((error) => console.log(error.conflict ?? error));`;
+  const { folder: cwd, version } = packages.get(name) ?? {};
+  const printed = await run(process.execPath, ["--input-type=module", "--eval", code], { cwd });
+  const range = `^${packages.get(peer)?.version}`;
+  expect(printed).toBe(
+    `${name} ${version} needs ${peer} ${range}, but the program has loaded 99.0.0\n`,
+  );
+});
+
+/** The entry points of our other packages that the built files of a package import. */
+async function importsOf(name: string): Promise<string[]> {
+  const files = globSync(join(packages.get(name)?.folder ?? "", "dist/*.js"));
+  const code = await Promise.all(files.map((file) => readFile(file, "utf8")));
+  return [...new Set(code.join("").match(/(?<=from ")@?mosaik[^"]*/g))];
+}
+
 describe("a second copy of a package", () => {
   const source = join(root, "packages/functions");
   const version = packages.get("@mosaik/functions")?.version;
@@ -66,7 +90,7 @@ describe("a second copy of a package", () => {
         return run(process.execPath, [output.file], { cwd });
       };
       expect(await load("./same.mjs")).toBe("2");
-      await expect(load("./other.mjs")).rejects.toThrow(`${conflict}. Update mosaik and all`);
+      await expect(load("./other.mjs")).rejects.toThrow(`${conflict}. Update the packages`);
     },
   );
 

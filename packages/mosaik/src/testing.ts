@@ -4,11 +4,14 @@
  * `node:test`.
  *
  * Use {@link createTestNode} for most tests, and {@link createTestCluster} to test crashes, pauses
- * and network partitions.
+ * and network partitions. To test a service or a storage of your own under finer faults, use a
+ * {@link World} and a {@link MemoryDisk}.
  *
  * @module
  */
 
+export { MemoryDisk, type MemoryDiskOptions } from "@mosaik/groups/memory";
+export { World, type WorldOptions } from "@mosaik/testing";
 export {
   createTestCluster,
   createTestNode,

@@ -9,7 +9,7 @@ export interface Published {
   readonly name: string;
   readonly version: string;
   readonly folder: string;
-  /** The names of the packages of this repository that it needs to run. */
+  /** The names of the packages of this repository that it needs to run, as dependencies or as peers. */
   readonly needs: readonly string[];
 }
 
@@ -18,6 +18,7 @@ interface Manifest {
   readonly version: string;
   readonly private?: boolean;
   readonly dependencies?: Readonly<Record<string, string>>;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
 }
 
 /** All packages that are published, by name. */
@@ -26,7 +27,7 @@ export async function publishedPackages(workspace = root): Promise<ReadonlyMap<s
   for await (const file of glob("packages/*/package.json", { cwd: workspace })) {
     const manifest: Manifest = JSON.parse(await readFile(join(workspace, file), "utf8"));
     if (manifest.private) continue;
-    const needs = Object.entries(manifest.dependencies ?? {})
+    const needs = Object.entries({ ...manifest.dependencies, ...manifest.peerDependencies })
       .filter(([, range]) => range.startsWith("workspace:"))
       .map(([name]) => name);
     const { name, version } = manifest;

@@ -8,6 +8,8 @@ export const entryPoints = [
   "mosaik/operations",
   "mosaik/opentelemetry",
   "mosaik/tickets",
+  "mosaik/tickets/tdx",
+  "mosaik/webrtc",
   "mosaik/zones",
   "mosaik/advanced",
   "@mosaik/adapters/express-rate-limit",
@@ -16,8 +18,6 @@ export const entryPoints = [
   "@mosaik/adapters/socket.io",
   "@mosaik/adapters/gateway",
   "@mosaik/adapters/postgres",
-  "@mosaik/discovery/tickets/tdx",
-  "@mosaik/transport/webrtc",
 ];
 
 /** The name of the page that introduces an entry point and lists its exports. */

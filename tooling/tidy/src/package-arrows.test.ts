@@ -24,6 +24,13 @@ describe("package-arrows", () => {
     expect(inDiscovery(manifest({ devDependencies: dependencies }), "package.json")).toEqual([]);
   });
 
+  it("finds a peer that is not repeated under devDependencies", () => {
+    const peerDependencies = { "@mosaik/transport": "workspace:^" };
+    expect(inDiscovery(manifest({ peerDependencies }), "package.json")).toHaveLength(1);
+    const repeated = manifest({ peerDependencies, devDependencies: peerDependencies });
+    expect(inDiscovery(repeated, "package.json")).toEqual([]);
+  });
+
   it("finds an arrow that points up in an import, of a type and in a test too", () => {
     const streams = 'import { streams } from "@mosaik/streams";';
     expect(inDiscovery(`\n${streams}`)).toEqual(["packages/discovery/src/a.ts:2"]);

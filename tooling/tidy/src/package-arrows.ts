@@ -45,6 +45,15 @@ function checkManifest({ folder, manifest }: PackageFolder): Violation[] {
       });
     }
   }
+  for (const name of Object.keys(manifest.peerDependencies ?? {})) {
+    if (!isOwn(name) || !mayUse(manifest.name, name, false)) continue;
+    if (manifest.devDependencies?.[name] !== undefined) continue;
+    found.push({
+      ...place,
+      problem: `${name} is only a peer dependency, so turbo does not build it first`,
+      fix: "repeat it under devDependencies",
+    });
+  }
   return found;
 }
 

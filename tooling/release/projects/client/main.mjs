@@ -1,4 +1,5 @@
-// Uses a map and a queue through the data node whose address it is given, and prints what it has loaded for that.
+// Imports an adapter, uses a map and a queue through the data node whose address it is given, and prints what it has
+// loaded for that.
 import { registerHooks } from "node:module";
 
 const files = [];
@@ -32,6 +33,7 @@ for (const [owner, name] of [
 }
 
 const { createNode, defineMap, defineQueue } = await import("mosaik");
+await import("@mosaik/adapters/postgres");
 const schema = { "~standard": { version: 1, vendor: "test", validate: (value) => ({ value }) } };
 const node = await createNode({ network: "shop", seeds: [process.argv[2]] });
 await (await node.open(defineMap("stock", { schema }))).set("nails", 7);

@@ -1,0 +1,16 @@
+/**
+ * Direct connections to and between browsers. Install `@libp2p/webrtc`, and pass the result of
+ * {@link webrtc} to `createNode` at both ends.
+ *
+ * @module
+ */
+
+export {
+  createWebRtcCertificate,
+  type IceServer,
+  type WebRtc,
+  type WebRtcCertificate,
+  type WebRtcOptions,
+  type WebRtcTransports,
+  webrtc,
+} from "@mosaik/transport/webrtc";
