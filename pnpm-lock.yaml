@@ -430,9 +430,6 @@ importers:
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../discovery
-      '@mosaik/functions':
-        specifier: workspace:*
-        version: link:../functions
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../primitives

@@ -39,7 +39,7 @@ it.each([
     for (const entry of ${JSON.stringify(await importsOf(name))}) await import(entry);
     globalThis[Symbol.for("mosaik.loaded-versions")].set("${peer}", "99.0.0");
     await import("${entry}").catch((error) => console.log(error.conflict ?? error));`;
-  const { folder: cwd, version } = packages.get(name) ?? {};
+  const { folder: cwd = "", version } = packages.get(name) ?? {};
   const printed = await run(process.execPath, ["--input-type=module", "--eval", code], { cwd });
   const range = `^${packages.get(peer)?.version}`;
   expect(printed).toBe(
