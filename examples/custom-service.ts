@@ -4,6 +4,7 @@ import {
   composeNode,
   defineMessage,
   defineProtocol,
+  diagnostics,
   libp2pTransport,
   type ServiceFactory,
 } from "mosaik/advanced";
@@ -53,7 +54,7 @@ const start = () =>
   composeNode({
     network: "custom-service",
     transport: libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] }),
-    services: { echo },
+    services: { diagnostics: diagnostics(), echo },
   });
 
 const ada = await start();

@@ -29,6 +29,14 @@ describe("the examples of the documentation", () => {
     expect(offenders.map(({ file }) => file)).toEqual([]);
   });
 
+  it("compose only nodes that the tools can inspect", () => {
+    const offenders = modules.filter(
+      ({ example: { code } }) =>
+        /^[^/\n]*composeNode\(\{/m.test(code) && !/\bdiagnostics\(/.test(code),
+    );
+    expect(offenders.map(({ title }) => title)).toEqual([]);
+  });
+
   it("pass the type checker", () => {
     writeFileSync(
       join(folder, "tsconfig.json"),

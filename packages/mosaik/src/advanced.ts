@@ -6,12 +6,16 @@
  *
  * @example
  * ```ts
- * import { composeNode, discovery, libp2pTransport, streams } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, libp2pTransport, streams } from "mosaik/advanced";
  *
  * const node = await composeNode({
  *   network: "example",
  *   transport: libp2pTransport(),
- *   services: { discovery: discovery(), streams: streams() },
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *     discovery: discovery(),
+ *     streams: streams(),
+ *   },
  * });
  * ```
  *

@@ -37,12 +37,16 @@ export type KeyspaceFactories = {
  * release their leases when the node closes. For `node.schedule`, add `schedules` after them.
  * @example
  * ```ts
- * import { composeNode, discovery, keyspaceClient, libp2pTransport } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, keyspaceClient, libp2pTransport } from "mosaik/advanced";
  *
  * const client = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport(),
- *   services: { discovery: discovery(), ...keyspaceClient() },
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *     discovery: discovery(),
+ *     ...keyspaceClient(),
+ *   },
  * });
  * ```
  */

@@ -480,12 +480,16 @@ const reservedNames: readonly string[] = [
  * cannot join within `joinTimeoutMs`.
  * @example
  * ```ts
- * import { composeNode, discovery, libp2pTransport, topics } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, libp2pTransport, topics } from "mosaik/advanced";
  *
  * const node = await composeNode({
  *   network: "chat",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
- *   services: { discovery: discovery(), topics: topics() },
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *     discovery: discovery(),
+ *     topics: topics(),
+ *   },
  * });
  * ```
  */

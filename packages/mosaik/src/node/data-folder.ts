@@ -31,14 +31,18 @@ const retryEveryMs = 50;
  * ```ts
  * import { tmpdir } from "node:os";
  * import { join } from "node:path";
- * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
  * const data = await openDataFolder(join(tmpdir(), "chosen-services"), "example");
  * const node = await composeNode({
  *   network: "example",
  *   identity: data,
  *   transport: libp2pTransport(),
- *   services: { discovery: discovery(), groups: groups({ storage: data.groups }) },
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *     discovery: discovery(),
+ *     groups: groups({ storage: data.groups }),
+ *   },
  * });
  * await node.close();
  * ```

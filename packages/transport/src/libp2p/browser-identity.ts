@@ -53,14 +53,15 @@ export interface BrowserIdentity extends Disposable {
  * @example
  * ```ts
  * // not run: needs a browser
- * import { composeNode } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { browserIdentity } from "@mosaik/transport/browser";
  *
  * const identity = await browserIdentity();
  * const { secretKey } = identity;
  * const transport = libp2pTransport();
- * const node = await composeNode({ network: "weather", secretKey, transport, services: {} });
+ * const services = { diagnostics: diagnostics() };
+ * const node = await composeNode({ network: "weather", secretKey, transport, services });
  * console.log(node.peer, identity.kept); // the same after a reload
  * ```
  */

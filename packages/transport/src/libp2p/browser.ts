@@ -25,14 +25,16 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * @example
  * ```ts
  * // not run: needs a browser, and a node that listens
- * import { composeNode } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
  * const node = await composeNode({
  *   network: "weather",
  *   seeds: ["wss://seed.example"],
  *   transport: libp2pTransport(),
- *   services: {},
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *   },
  * });
  * console.log(node.peer);
  * ```

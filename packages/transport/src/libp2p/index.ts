@@ -22,14 +22,16 @@ export type { Libp2pTransportOptions, Libp2pTuning } from "./options.ts";
  * @throws `RangeError` if a limit is not a positive integer, or an origin is malformed.
  * @example
  * ```ts
- * import { composeNode } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
  * const node = await composeNode({
  *   network: "shop",
  *   // TCP for other processes, and WebSockets for browsers.
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] }),
- *   services: {},
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *   },
  * });
  * ```
  */

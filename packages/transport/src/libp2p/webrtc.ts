@@ -61,7 +61,7 @@ export interface WebRtcCertificate {
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
- * import { composeNode } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  * import { webrtc } from "@mosaik/transport/webrtc";
  *
@@ -69,7 +69,9 @@ export interface WebRtcCertificate {
  *   network: "weather",
  *   seeds: ["wss://relay.example"],
  *   transport: libp2pTransport({ webrtc: webrtc() }),
- *   services: {},
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *   },
  * });
  * console.log(node.peer);
  * ```

@@ -49,7 +49,7 @@ const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
  * import { discovery } from "@mosaik/discovery";
  * import { fileStorage } from "@mosaik/groups/node";
  * import { openIdentity } from "@mosaik/primitives/storage/node";
- * import { composeNode } from "@mosaik/transport";
+ * import { composeNode, diagnostics } from "@mosaik/transport";
  * import { libp2pTransport } from "@mosaik/transport/libp2p";
  *
  * const folder = join(tmpdir(), "group-member");
@@ -58,7 +58,11 @@ const tuningNames: OptionNames<FileStorageTuning> = { segmentBytesMax: true };
  *   network: "shop",
  *   identity: await openIdentity(folder),
  *   transport: libp2pTransport(),
- *   services: { discovery: discovery(), groups: groups({ storage }) },
+ *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
+ *     discovery: discovery(),
+ *     groups: groups({ storage }),
+ *   },
  * });
  * ```
  */

@@ -39,12 +39,13 @@ const optionNames: OptionNames<DataNodeOptions> = {
  * @example
  * ```ts
  * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
- * import { composeNode, discovery, groups, libp2pTransport } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, groups, libp2pTransport } from "mosaik/advanced";
  *
  * const server = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport(),
  *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
  *     discovery: discovery(),
  *     groups: groups(),
  *     dataNode: dataNode({ founders: 1 }),

@@ -20,12 +20,13 @@ const modelLimits: DiskLimits = { blockBytes: 256, cacheBytes: 2_048, verifiedBy
  * import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
  * import { dataNode, defineMap, keyspaceClient } from "@mosaik/store";
  * import { modelEngine } from "@mosaik/store/internal/memory";
- * import { composeNode, discovery, groups, libp2pTransport } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, groups, libp2pTransport } from "mosaik/advanced";
  *
  * const server = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport(),
  *   services: {
+ *     diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
  *     discovery: discovery(),
  *     groups: groups(),
  *     dataNode: dataNode({ founders: 1, storage: memoryStorage({ disk: new MemoryDisk() }), engine: modelEngine }),

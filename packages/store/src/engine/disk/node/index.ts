@@ -16,7 +16,7 @@ import type { DataEngine } from "../disk-machine.ts";
  * ```ts
  * import { dataNode, keyspaceClient } from "@mosaik/store";
  * import { sqliteEngine } from "@mosaik/store/node";
- * import { composeNode, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
+ * import { composeNode, diagnostics, discovery, groups, libp2pTransport, openDataFolder } from "mosaik/advanced";
  *
  * async function startDataNode(dir: string) {
  *   const folder = await openDataFolder(dir, "shop");
@@ -25,6 +25,7 @@ import type { DataEngine } from "../disk-machine.ts";
  *     identity: folder,
  *     transport: libp2pTransport(),
  *     services: {
+ *       diagnostics: diagnostics(), // lets `mosaik status` and the inspector read this node
  *       discovery: discovery(),
  *       groups: groups(),
  *       dataNode: dataNode({ founders: 1, storage: folder.groups, engine: sqliteEngine }),
