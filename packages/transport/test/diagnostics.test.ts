@@ -664,6 +664,25 @@ describe("a forwarded connection", () => {
     await expect(world.settle(client.act(Add, 1))).rejects.toMatchObject(refused);
   });
 
+  it("tells a node without diagnostics from a forwarder without them", async () => {
+    const { world, nodes, one, two, three, inspect } = await chain();
+    const bare = await world.settle(
+      composeNode({
+        network: "diagnostics",
+        transport: nodes.memory.transport(),
+        services: {},
+        tuning: { system: { clock: world.clock(), random: world.random("bare"), ed25519 } },
+      }),
+    );
+    for (const node of [one, two]) await world.settle(node.connect(bare.addresses[0] ?? ""));
+    await expect(world.settle(inspect(readKey, bare.peer))).rejects.toMatchObject({
+      code: "UNSUPPORTED",
+      detail: "protocol",
+    });
+    const through = one.diagnostics.inspect(three.peer, { readKey, via: bare.peer });
+    await expect(world.settle(through)).rejects.toMatchObject({ code: "UNAVAILABLE" });
+  });
+
   it("does not count against the limit of its client, and frees both links when it closes", async () => {
     const { world, nodes, two, three, inspect } = await chain();
     const peers = [two.peer, three.peer];

@@ -439,6 +439,10 @@ function failureOf(message: DiagnosticsMessage): MosaikError {
 function endedBy(reason: CloseReason): MosaikError {
   if (reason.name === "refused")
     return new MosaikError("NOT_ALLOWED", reason.text, { detail: "diagnostics-key" });
+  if (reason.name === "unserved")
+    return new MosaikError("UNSUPPORTED", "the node has no diagnostics service", {
+      detail: "protocol",
+    });
   const message = "the connection to the diagnostics of the node has ended";
   return new MosaikError("UNAVAILABLE", message, { detail: "connection-lost", data: { reason } });
 }

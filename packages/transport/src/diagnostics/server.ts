@@ -212,8 +212,8 @@ export class DiagnosticsServer {
     const key = this.#entrance === "read-key" ? this.#rules.readKey : undefined;
     try {
       this.#onward = await forward(this.#context, this.#link, to, key);
-    } catch {
-      this.#link.close("going-away");
+    } catch (error) {
+      this.#link.close(isMosaikError(error, "UNSUPPORTED") ? "unserved" : "going-away");
     }
   }
 

@@ -1,4 +1,4 @@
-import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   abortable,
   checkOptions,
@@ -71,7 +71,8 @@ const inspectNames: OptionNames<InspectPeerOptions> = { readKey: true, via: true
 /**
  * The diagnostics service for `composeNode`. It lets the command line and the inspector read the
  * state of this node, and lets this node read the state of others. A node from `createNode` already
- * has it.
+ * has it. `composeNode` never adds it by itself, because it gives the rights that {@link DiagnosticsOptions}
+ * describes. While a node lacks it, `mosaik status` does not call the network healthy.
  *
  * @throws `RangeError` if `readKey` is not a generated key.
  * @example
@@ -150,6 +151,7 @@ export class DiagnosticsService {
    * done.
    *
    * @throws `NOT_ALLOWED` if this node is not an operator of the peer, and lacks its read key.
+   * @throws `UNSUPPORTED` if the peer was composed without `diagnostics()`.
    * @throws `UNAVAILABLE` if the peer cannot be reached, and the other errors of
    * {@link ServiceContext.open}.
    * @example
@@ -172,7 +174,12 @@ export class DiagnosticsService {
     // Forwarded links are opened in turn, because each counts against `clientsPerPeerMax` until its hello.
     const opening = via === undefined ? open() : this.#opening.then(open, open);
     if (via !== undefined) this.#opening = opening;
-    const link = await opening;
+    const link = await opening.catch((cause: unknown) => {
+      if (via === undefined || !isMosaikError(cause, "UNSUPPORTED")) throw cause;
+      // `UNSUPPORTED` would blame the peer, which may well have the service.
+      const message = "the node that would forward the connection has no diagnostics service";
+      throw new MosaikError("UNAVAILABLE", message, { detail: "unreachable", cause });
+    });
     const client = await abortable(connectClient(link, context, key, via && peer), signal, () =>
       link.close("cancelled"),
     );

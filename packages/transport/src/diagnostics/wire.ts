@@ -103,7 +103,11 @@ export type DiagnosticsMessage = v.InferOutput<typeof schema>;
 export const transferIdBytes = 4;
 
 /** The close reasons of this protocol, in addition to the common reasons. */
-const reasons = { refused: 100 } as const;
+const reasons = {
+  refused: 100,
+  /** The peer to which the link was to be forwarded has no diagnostics service. */
+  unserved: 101,
+} as const;
 
 /** The diagnostics protocol: the client opens the link. */
 export const DiagnosticsProtocol = defineProtocol("diagnostics", {
