@@ -34,6 +34,7 @@ export {
   memberCountOf,
   type ObservedGroup,
   type ObservedMember,
+  weakestOf,
 } from "./operations/snapshot/groups.ts";
 export type { NetworkState, ObservedEvent } from "./operations/snapshot/network-snapshot.ts";
 export {

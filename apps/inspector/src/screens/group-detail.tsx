@@ -29,15 +29,14 @@ const columns: readonly Column<ObservedMember>[] = [
   {
     name: "part",
     title: "Role",
-    by: ({ own }) => own?.role ?? "",
-    cell: ({ peer, own, voting, kind, isReplaced }) => {
+    by: ({ role }) => role,
+    cell: ({ peer, own, role, isReplaced }) => {
       if (isReplaced) return <strong class="bad">replaced, but still a voter</strong>;
       const gone = view.value.missing.find(({ id }) => id === peer);
       if (gone !== undefined)
         return <strong class="bad">missing since {formatDateTime(gone.heardAt)}</strong>;
-      const role =
-        own === undefined ? "not inspectable" : own.state === "running" ? own.role : own.state;
-      return `${role}, ${voting ? "voter" : "learner"}${kind === "data" ? "" : `, ${kind}`}`;
+      const state = own?.state ?? "not inspectable";
+      return state === "running" ? role : `${role} (${state})`;
     },
   },
   countColumn("term", "Term", ({ own }) => own?.term, String),

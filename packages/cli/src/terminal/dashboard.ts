@@ -45,11 +45,18 @@ export async function showDashboard(
   let before: readonly NodeReport[] = [];
   try {
     for (;;) {
+      // As in the verdict, every node counts unless it is a tool, even the dashboard's own node.
+      const { me, peers } = node.discovery.catalog.value;
+      const tools = new Set<string>(
+        [me, ...peers.values()].filter(({ tags }) => isTool(tags)).map(({ peer }) => peer),
+      );
       const reports = network.reports.filter(
-        (report) => report.peer !== node.peer && !isTool(report.node?.tags ?? []),
+        (report) => !tools.has(report.peer) && !isTool(report.node?.tags ?? []),
       );
       const health = network.assess();
-      const hasAnswer = reports.some((report) => report.node !== undefined);
+      // Nodes that cannot be inspected never answer, and the verdict says why.
+      const hasAnswer =
+        health.problems.length > 0 || reports.some((report) => report.node !== undefined);
       // Once there are rows, they are updated even if no node answers: the last ones may have died.
       if (hasAnswer || dashboard.hasRows) dashboard.update(rowsOf(health, reports, before));
       before = reports;

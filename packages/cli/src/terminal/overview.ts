@@ -1,3 +1,4 @@
+import { spaceOfMachine } from "@mosaik/store/internal";
 import { earliestStart, formatMargin, formatRemedy, formatSpan, hasMargin } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
 import { cell, type Line, type Style, widthOf, wrap } from "../output/text.ts";
@@ -60,13 +61,31 @@ export function overviewLines(health: NetworkHealth, now: number, columns: numbe
         isWhole ? counts : { ...counts, style: "yellow" },
       ];
     }),
+    ...groupLines(
+      "GROUP",
+      groups.filter((group) => !isSharedData(group)),
+      width,
+    ),
+    ...groupLines("SHARED DATA", groups.filter(isSharedData), width),
+    ...(past.length === 0 ? [] : [[], [{ text: "LAST HOUR", style: "bold" } as const]]),
+    ...past.map(({ title, since, endedAt }): Line => {
+      const times = [since, endedAt].flatMap((at) => (at === undefined ? [] : [clockOf(at)]));
+      return [{ text: `${times.join("–")}  `, style: "dim" }, { text: title }];
+    }),
+  ];
+}
+
+/** The verdict does not count the groups of the data nodes as groups, so they have a table of their own. */
+function isSharedData({ name }: GroupHealth): boolean {
+  return spaceOfMachine(name) !== undefined;
+}
+
+function groupLines(title: string, groups: readonly GroupHealth[], width: number): Line[] {
+  if (groups.length === 0) return [];
+  const head = `${cell(title, width)}  ${cell("LEADER", 16)}  COMMITS/S  FAULT TOLERANCE`;
+  return [
     [],
-    [
-      {
-        text: `${cell("GROUP", width)}  ${cell("LEADER", 16)}  COMMITS/S  FAULT TOLERANCE`,
-        style: "bold",
-      },
-    ],
+    [{ text: head, style: "bold" }],
     ...groups.map((group): Line => {
       const { name, leaderName = "none", commitsPerSecond: rate } = group;
       const commits = rate === undefined ? "-" : rate.toFixed(rate < 10 ? 1 : 0);
@@ -74,11 +93,6 @@ export function overviewLines(health: NetworkHealth, now: number, columns: numbe
         { text: `${cell(name, width)}  ${cell(leaderName, 16)}  ${cell(commits, 9, "right")}  ` },
         { text: formatMargin(group), style: marginStyle(group) },
       ];
-    }),
-    ...(past.length === 0 ? [] : [[], [{ text: "LAST HOUR", style: "bold" } as const]]),
-    ...past.map(({ title, since, endedAt }): Line => {
-      const times = [since, endedAt].flatMap((at) => (at === undefined ? [] : [clockOf(at)]));
-      return [{ text: `${times.join("–")}  `, style: "dim" }, { text: title }];
     }),
   ];
 }

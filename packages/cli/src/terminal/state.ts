@@ -82,8 +82,6 @@ export function rowsOf(
   before: readonly NodeReport[],
 ): TopRows {
   const compared = compareReports(reports, before);
-  // The verdict also covers the dashboard's own node, whose report is not among these. A group that
-  // only this node has reported gets no row.
   const groups = groupsOf(reports).flatMap((group) => {
     const assessed = health.groups.find(({ id }) => id === group.id);
     return assessed === undefined ? [] : [groupRow(assessed, group)];

@@ -97,6 +97,20 @@ describe("the screen of top", () => {
     );
   });
 
+  it("counts nodes and groups as its verdict does", () => {
+    const nodes = ["a", "b"].map(
+      (peer) => ({ peer, tags: [], offers: {}, access: "open" }) as const,
+    );
+    const rows = rowsOf("ledger");
+    const groups = rows.groups.flatMap((one) => [one, { ...one, name: "mosaik/keyspace" }]);
+    const health = { ...assessNetwork({ at: 1, nodes }), groups };
+    const screen = renderTop("n", { ...rows, health }, initialState, { columns: 100, rows: 20 })
+      .map((line) => paint(line, 100, false))
+      .join("\n");
+    expect(screen.match(/\d+ nodes?/g)).toEqual(["2 nodes", "2 nodes"]);
+    expect(screen).toMatch(/^GROUP .*\nledger .*\n *\nSHARED DATA .*\nmosaik\/keyspace /m);
+  });
+
   it("shows an added page as the last tab", () => {
     const page = {
       name: "processes",

@@ -1,5 +1,5 @@
 import { formatBytes } from "@mosaik/primitives/internal";
-import { formatMargin } from "mosaik/internal";
+import { countOf, formatMargin, weakestOf } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
 import { type Column, formatDuration, layOut } from "../output/printer.ts";
 import type { StreamRow } from "../output/stream-row.ts";
@@ -141,10 +141,11 @@ function header(
 ): Line[] {
   const facts: TextSpan[] = [{ text: "mosaik top ", style: "bold" }, { text: network }];
   if (rows !== undefined) {
-    const { state, problems, groups } = rows.health;
-    const weakest = [...groups].sort((a, b) => a.mayLose - b.mayLose)[0];
+    const { state, problems, groups, roles } = rows.health;
+    const weakest = weakestOf(groups);
+    const nodes = roles.reduce((sum, { now }) => sum + now, 0);
     const style = stateStyles[state];
-    facts.push({ text: `  ${rows.peers.length} nodes  `, style: "dim" }, { text: state, style });
+    facts.push({ text: `  ${countOf(nodes, "node")}  `, style: "dim" }, { text: state, style });
     if (problems.length > 0) facts.push({ text: `: ${problems[0]?.title}`, style });
     if (weakest !== undefined)
       facts.push({ text: `  ${formatMargin(weakest)}`, style: marginStyle(weakest) });

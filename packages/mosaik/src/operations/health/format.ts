@@ -10,8 +10,9 @@ export function formatMargin({
 }: Pick<GroupHealth, "canCommit" | "mayLose" | "dependsOnOneHost">): string {
   if (!canCommit) return "writes have stopped";
   if (mayLose <= 0) return "the next loss stops writes";
-  const margin = `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
-  return dependsOnOneHost ? `${margin}, but not of a shared host` : margin;
+  if (dependsOnOneHost)
+    return `can lose ${countOf(mayLose, "node")}, but not the machine that several nodes run on`;
+  return `survives ${mayLose} more ${mayLose === 1 ? "loss" : "losses"}`;
 }
 
 const catchUpPhases: Readonly<Record<CatchUpProgress["phase"], string>> = {

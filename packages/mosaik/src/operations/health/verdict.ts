@@ -2,7 +2,7 @@ import { clampedDate } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { severities } from "@mosaik/transport/internal";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
-import type { GroupHealth, ObservedGroup } from "../snapshot/groups.ts";
+import { type GroupHealth, type ObservedGroup, weakestOf } from "../snapshot/groups.ts";
 import {
   type NetworkSnapshot,
   type NetworkState,
@@ -196,7 +196,6 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
   const { nodes, groups, streams } = snapshot;
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
-  const writable = groups.filter(({ canCommit }) => canCommit);
   // Most applications have no group of their own, and know that of the data nodes only as their shared data.
   const own = groups.filter((group) => !isKeyspace(group));
   const ownWritable = own.filter(({ canCommit }) => canCommit).length;
@@ -231,17 +230,12 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
     problems === 0 ? "no problems" : countOf(problems, "problem"),
     ...(notices > 0 ? [countOf(notices, "notice")] : []),
   ];
-  const [weakest] = [...writable].sort(
-    (a, b) => hostLossesOf(a) - hostLossesOf(b) || a.mayLose - b.mayLose,
-  );
-  if (weakest === undefined) return parts.join(", ");
+  const weakest = weakestOf(groups);
+  // Beside a group that has stopped, the margin of another group would read as that of the network.
+  if (!weakest?.canCommit) return parts.join(", ");
   const space = spaceOfMachine(weakest.name);
   const data = namesSpaces ? `the space ${space}` : "the shared data";
   const name = space === undefined ? weakest.name : data;
   const which = weakest.mayLose <= 0 && groups.length > 1 ? ` to ${name}` : "";
   return `${parts.join(", ")}; ${formatMargin(weakest)}${which}`;
-}
-
-function hostLossesOf({ mayLose, dependsOnOneHost }: ObservedGroup): number {
-  return dependsOnOneHost ? 0 : mayLose;
 }

@@ -34,7 +34,7 @@ test("observers and members of another instance are listed, but are not counted 
   const group = groupOf({
     a: { role: "leader" },
     d: { ...membership("d", ["d"]), instance: "another" },
-    e: { preference: "observer", source: "a#1", lag: 4 },
+    e: { preference: "observer", source: "a#1", lag: 4, lastIndex: 5 },
   });
   expect(group?.voters).toBe(3);
   expect(group?.members.slice(3)).toMatchObject([
@@ -65,4 +65,29 @@ test("a member that was replaced under its name is listed for as long as it has 
 test("a lost member stays listed without a vote if no other member has its name", () => {
   const members = afterLoss({ voting: false }, "db-4")?.members;
   expect(members?.map(({ name }) => name)).toEqual(["db-1", "db-4", "db-3"]);
+});
+
+test("a member has one role", () => {
+  const { members } = membership("a", trio);
+  const learner = { peer: "d", kind: "data", voting: false, bonded: true };
+  const group = groupOf({
+    a: { role: "leader", members: { ...members, "d#1": learner } },
+    b: {},
+    d: {},
+    e: { preference: "observer" },
+  });
+  const roles = group?.members.map(({ role }) => role);
+  expect(roles).toEqual(["leader", "follower", "voter", "learner", "observer"]);
+});
+
+test("the lag of a member agrees with the positions, although they were read at different times", () => {
+  const listed = Object.entries(membership("a", trio).members);
+  const members = Object.fromEntries(listed.map(([id, one]) => [id, { ...one, lag: 12 }]));
+  const lagsWith = (b: object) =>
+    groupOf({ a: { role: "leader", term: 2, lastIndex: 3_835, members }, b })?.members.map(
+      ({ lag }) => lag,
+    );
+  // The third member has not reported, so only the leader knows its lag.
+  expect(lagsWith({ term: 2, lastIndex: 3_840 })).toEqual([0, 0, 12]);
+  expect(lagsWith({ term: 2, lastIndex: 3_830 })).toEqual([0, 5, 12]);
 });

@@ -39,6 +39,19 @@ export function hasMargin({
   return canCommit && mayLose > 0;
 }
 
+/** The group that is closest to stopping, or has stopped. The loss of a host counts as one loss. */
+export function weakestOf<
+  Group extends Pick<GroupHealth, "canCommit" | "mayLose" | "dependsOnOneHost">,
+>(groups: readonly Group[]): Group | undefined {
+  const hostLossesOf = ({ mayLose, dependsOnOneHost }: Group) => (dependsOnOneHost ? 0 : mayLose);
+  return groups.toSorted(
+    (a, b) =>
+      Number(a.canCommit) - Number(b.canCommit) ||
+      hostLossesOf(a) - hostLossesOf(b) ||
+      a.mayLose - b.mayLose,
+  )[0];
+}
+
 /** True if a member says that its disk hangs. It is connected, but confirms no write. */
 export function hasHungDisk({ state, alarms }: GroupMembership): boolean {
   return state === "running" && alarms.some(({ kind }) => kind === "hung-disk");
@@ -80,9 +93,13 @@ export interface ObservedGroup<Peer extends string = string>
 
 /** A member or an observer of a group. */
 export interface ObservedMember
-  extends Pick<GroupMembership["members"][string], "peer" | "kind" | "voting" | "bonded" | "lag"> {
+  extends Pick<GroupMembership["members"][string], "peer" | "kind" | "voting" | "bonded"> {
   /** The id of the member. A node that loses its data comes back with a new member id. */
   readonly id: string;
+  /** Its one role, such as `leader`, `follower`, `learner` or `observer`. A voter that has not reported is a `voter`. */
+  readonly role: string;
+  /** How many entries its log is behind the leader's log. It agrees with the positions in their own reports. */
+  readonly lag?: number | undefined;
   /** The member's own report, if it can be inspected. */
   readonly own: GroupMembership | undefined;
   /** The name of its node, if any member knows it. */
@@ -197,7 +214,7 @@ function membersOf(
   reports: ReadonlyMap<string, GroupMembership>,
   best: GroupMembership,
 ): ObservedMember[] {
-  const members = new Map<string, ObservedMember>();
+  const members = new Map<string, Omit<ObservedMember, "role">>();
   for (const [id, member] of Object.entries(best.members)) {
     const report = reports.get(member.peer);
     members.set(id, { ...member, id, own: report?.me === id ? report : undefined });
@@ -213,9 +230,36 @@ function membersOf(
       members.set(id, { id, peer, kind: listed.kind, voting: listed.voting, bonded: false, own });
     }
   }
-  return withoutReplaced([...members.values()], reports).sort(
+  const described = [...members.values()].map((member) => ({
+    ...member,
+    role: roleOf(member, best),
+    lag: lagOf(member, best),
+  }));
+  return withoutReplaced(described, reports).sort(
     (a, b) => Number(b.voting) - Number(a.voting) || (a.peer < b.peer ? -1 : 1),
   );
+}
+
+function roleOf(
+  { id, kind, voting, own }: Omit<ObservedMember, "role">,
+  best: GroupMembership,
+): string {
+  if (kind === "observer") return kind;
+  if (own === undefined ? id === best.leader : own.role === "leader") return "leader";
+  return voting ? (own?.role ?? "voter") : "learner";
+}
+
+/**
+ * The reports are from different moments, so the lag that the leader has reported could stand beside a position that is
+ * ahead of the leader's. It is used only if the two logs cannot be compared.
+ */
+function lagOf(
+  { own, lag }: Pick<ObservedMember, "own" | "lag">,
+  best: GroupMembership,
+): number | undefined {
+  const isComparable =
+    best.role === "leader" && own?.instance === best.instance && own.term === best.term;
+  return isComparable ? Math.max(0, best.lastIndex - own.lastIndex) : lag;
 }
 
 /** Names the members, and leaves out those that were replaced under their name and no longer count for the majority. */
