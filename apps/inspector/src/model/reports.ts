@@ -28,6 +28,7 @@ function observe(peer: Peer): ObservedNode {
     offers: entry?.offers ?? {},
     access: accessOf(peer),
     failure: access?.state === "failed" ? access.why : undefined,
+    failureCode: access?.state === "failed" ? access.code : undefined,
   };
 }
 

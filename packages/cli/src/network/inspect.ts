@@ -1,6 +1,6 @@
-import type { PeerId } from "@mosaik/primitives";
+import { isMosaikError, type PeerId } from "@mosaik/primitives";
 import type { DiagnosticsClient, Section } from "@mosaik/transport";
-import { inspectPeer, isInspectable, isTrusted } from "mosaik/internal";
+import { countOf, inspectPeer, isInspectable, isTrusted, listOf } from "mosaik/internal";
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
@@ -98,8 +98,41 @@ export interface SectionAnswers<Value> {
     readonly readAt: Date;
     readonly value: Value | undefined;
   }[];
-  /** The number of nodes that could not be inspected. */
-  readonly silent: number;
+  /** The nodes that could not be inspected, if there are any. */
+  readonly unseen: UnseenNodes | undefined;
+}
+
+/** The nodes that are missing from an answer. */
+export interface UnseenNodes {
+  /** Those of them that were composed without `diagnostics()`. */
+  readonly withoutDiagnostics: readonly PeerId[];
+  /** Says how many they are, and names those without `diagnostics()`. */
+  readonly text: string;
+  /** What to do about it. */
+  readonly hint: string;
+}
+
+/** Describes the nodes whose inspection has failed, or returns `undefined` if all have answered. */
+export function unseenOf(
+  results: ReadonlyMap<PeerId, InspectResult<unknown>>,
+): UnseenNodes | undefined {
+  const failed = [...results].flatMap(([peer, result]) => (result.ok ? [] : { peer, ...result }));
+  if (failed.length === 0) return undefined;
+  const text = `${countOf(failed.length, "node")} could not be inspected`;
+  const withoutDiagnostics = failed
+    .filter(({ error }) => isMosaikError(error, "UNSUPPORTED") && error.detail === "protocol")
+    .map(({ peer }) => peer);
+  if (withoutDiagnostics.length > 0) {
+    const names = listOf(withoutDiagnostics.map((peer) => peerLabel(peer)));
+    return {
+      withoutDiagnostics,
+      text: `${text}: there is no diagnostics service on ${names}`,
+      hint: "add diagnostics() to the services that composeNode() is given there",
+    };
+  }
+  const isRefused = failed.some(({ error }) => isMosaikError(error, "NOT_ALLOWED"));
+  const hint = isRefused ? "add the read key: --read-key-file" : "mosaik doctor";
+  return { withoutDiagnostics, text, hint };
 }
 
 /** Reads one section from every node that can be inspected. */
@@ -116,7 +149,7 @@ export async function readFromAll<Value>(
     return { peer: client.peer, readAt: new Date(), value };
   });
   const answers = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
-  return { answers, silent: results.size - answers.length };
+  return { answers, unseen: unseenOf(results) };
 }
 
 /** Connects to a node to read its diagnostics, with the read key if one is configured. */

@@ -200,7 +200,13 @@ const cases: readonly (readonly [
     /connected before/,
   ],
   ["nothing-wanted", "nothing to do", {}, {}, /nothing|no stream/],
-  ["cannot-look", "a shut door", {}, { catalog: undefined, node: undefined }, /denies access/],
+  [
+    "cannot-look",
+    "a shut door",
+    {},
+    { catalog: undefined, node: undefined },
+    /cannot be inspected/,
+  ],
 ];
 
 describe("the explanation of why two nodes are not connected", () => {

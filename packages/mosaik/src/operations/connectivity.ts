@@ -436,8 +436,9 @@ function noOtherCause(one: NodeReport, two: NodeReport): ConnectivityCause {
   return {
     kind: "cannot-look",
     certainty: "likely",
-    text: "at least one of the nodes denies access to its diagnostics, and the other reports no cause",
-    remedy: "pass the read key, or run this on the same machine as the node",
+    text: "at least one of the nodes cannot be inspected, and the other reports no cause",
+    remedy:
+      "add diagnostics() to that node if it was composed without it; otherwise pass the read key, or run this on its machine",
   };
 }
 

@@ -1,5 +1,5 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
+import { type Clock, isMosaikError, MosaikError, type PeerId } from "@mosaik/primitives";
 import {
   checkInteger,
   checkOptions,
@@ -76,6 +76,7 @@ export function watchNetwork(node: WatchingNode, options?: WatchNetworkOptions):
 interface WatchedNode {
   access: ObservedNode["access"];
   failure: string | undefined;
+  failureCode?: string | undefined;
   report: NodeReport;
   /** An earlier report, for rates. */
   before: NodeReport | undefined;
@@ -156,6 +157,7 @@ export class NetworkWatch implements Disposable {
         offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
         access,
         failure,
+        failureCode: watched.failureCode,
       };
     });
     return { at, nodes, events: this.#events };
@@ -304,6 +306,7 @@ export class NetworkWatch implements Disposable {
     this.#update(client.peer, {
       access: "open",
       failure: undefined,
+      failureCode: undefined,
       report,
       before: readAt > 0 && !hasRate ? last : before,
     });
@@ -312,7 +315,8 @@ export class NetworkWatch implements Disposable {
   #failed(peer: PeerId, error: unknown): void {
     const failure = sanitizeText(error instanceof Error ? error.message : String(error));
     const access = accessAfterError(error);
-    this.#update(peer, { access, failure, report: { peer }, before: undefined });
+    const failureCode = isMosaikError(error) ? error.code : undefined;
+    this.#update(peer, { access, failure, failureCode, report: { peer }, before: undefined });
     // It may have counted as present only because it answered through another node.
     if (!this.#node.discovery.catalog.value.peers.has(peer)) this.#follow();
   }

@@ -28,6 +28,27 @@ test("a watch knows when a problem began, even if its owner did not ask at that 
   });
 });
 
+test("a node without diagnostics is a problem for which no read key is asked", async () => {
+  const network = new SimulatedNetwork();
+  await network.run(async () => {
+    const bare = await network.start({ discovery: discovery() });
+    const node = await network.start({ discovery: discovery(), diagnostics: diagnostics() });
+    await node.connect(bare.addresses[0] ?? "");
+    using watch = watchNetwork(node);
+    await watch.settle();
+    await network.sleep(10_000);
+    expect(watch.assess()).toMatchObject({
+      state: "degraded",
+      problems: [
+        {
+          title: "1 of 2 nodes has no diagnostics service",
+          remedy: expect.stringMatching(/^add diagnostics\(\)/),
+        },
+      ],
+    });
+  });
+});
+
 test("a watch ends with its node, and does not call the network healthy afterwards", async () => {
   const network = new SimulatedNetwork();
   await network.run(async () => {

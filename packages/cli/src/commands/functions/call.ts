@@ -95,7 +95,7 @@ async function findDefinition(
   options: CallFlags,
   session: NodeSession<CliNode>,
 ): Promise<FunctionDefinition<unknown, unknown>> {
-  const { served, silent } = await readFunctions(environment, options, session);
+  const { served, unseen } = await readFunctions(environment, options, session);
   const { functionVersion } = options;
   const { peers } = session.node.discovery.catalog.value;
   const [newest] = served
@@ -106,9 +106,9 @@ async function findDefinition(
     const which = functionVersion === undefined ? "" : ` version ${functionVersion}`;
     const isFiltered = options.peer !== undefined || options.withTag !== undefined;
     const selected = isFiltered ? " among those that --peer and --with-tag select" : "";
-    const unseen = silent === 0 ? "" : `; nodes that could not be inspected: ${silent}`;
-    const message = `no node serves the function '${name}'${which}${selected}${unseen}`;
-    const hint = silent === 0 ? "mosaik functions ls" : "add the read key: --read-key-file";
+    const doubt = unseen === undefined ? "" : `; ${unseen.text}`;
+    const message = `no node serves the function '${name}'${which}${selected}${doubt}`;
+    const hint = unseen?.hint ?? "mosaik functions ls";
     throw new CliError("NOT_FOUND", message, { hint });
   }
   const { version, codec, streamed, subscription } = newest;

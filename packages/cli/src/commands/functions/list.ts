@@ -7,7 +7,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { perSecond } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { readFromAll } from "../../network/inspect.ts";
+import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
@@ -19,8 +19,8 @@ export interface FunctionFacts {
   readonly called: readonly (CalledFunctionInfo & { readonly by: PeerId })[];
   /** Time at which they were read, milliseconds. */
   readonly at: number;
-  /** Number of nodes that could not be inspected. */
-  readonly silent: number;
+  /** The nodes that could not be inspected, if there are any. */
+  readonly unseen: UnseenNodes | undefined;
 }
 
 /** Reads the functions of all nodes. */
@@ -29,14 +29,14 @@ export async function readFunctions(
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<FunctionFacts> {
-  const { answers, silent } = await readFromAll(environment, options, session, FunctionsSection);
+  const { answers, unseen } = await readFromAll(environment, options, session, FunctionsSection);
   const withNodeOf = <Info>(by: PeerId, all: Readonly<Record<string, Info>>) =>
     Object.values(all).map((one) => ({ ...one, by }));
   return {
     served: answers.flatMap(({ peer, value }) => withNodeOf(peer, value?.served ?? {})),
     called: answers.flatMap(({ peer, value }) => withNodeOf(peer, value?.called ?? {})),
     at: performance.now(),
-    silent,
+    unseen,
   };
 }
 
@@ -104,7 +104,7 @@ export async function listFunctions(environment: Environment, options: ListFlags
     await pause(rateOverMs, session.signal);
     const now = await readFunctions(environment, options, session);
     printer.list("functions", functionRows(before, now), functionColumns);
-    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
+    if (now.unseen) notice(environment, options, now.unseen.text);
   });
 }
 

@@ -12,7 +12,7 @@ import { peerLabel, writerLabel } from "../../output/peer-label.ts";
 import { type Column, formatCount, notice, Printer, shortenId } from "../../output/printer.ts";
 import { marginStyle } from "../../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
-import { findGroup, type GroupView, memberLabel, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, memberLabel, readGroups, readGroupViews } from "./views.ts";
 
 interface GroupRow {
   readonly [name: string]: unknown;
@@ -40,8 +40,9 @@ interface GroupRow {
 /** Lists the groups of the network. */
 export async function listGroups(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    const groups = await readGroupViews(environment, options, session);
+    const { groups, unseen } = await readGroups(environment, options, session);
     printer.list("groups", groups.map(groupRow), groupColumns);
+    if (unseen) notice(environment, options, unseen.text);
   });
 }
 
@@ -90,7 +91,7 @@ interface MemberRow extends CatchingUp {
   readonly role: string;
   readonly voting: boolean;
   readonly bonded: boolean;
-  /** How many log entries the member is behind, as reported by the leader. */
+  /** How many log entries the member is behind the leader. */
   readonly trails?: number;
   /** Reported only by the member itself. */
   readonly term?: number;
@@ -110,7 +111,8 @@ export async function groupStatus(
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const { groups, unseen } = await readGroups(environment, options, session);
+    const group = findGroup(groups, nameOrId, unseen);
     await readDisappeared(environment, options, session);
     const rows = memberRows(group);
     printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
@@ -121,14 +123,13 @@ export async function groupStatus(
   });
 }
 
-function memberRows({ members, best }: GroupView): MemberRow[] {
-  const rows = members.map((member) => memberRow(member, member.id === best.leader));
+function memberRows({ members }: GroupView): MemberRow[] {
+  const rows = members.map(memberRow);
   return rows.sort((a, b) => (a.peer < b.peer ? -1 : 1));
 }
 
-function memberRow(member: ObservedMember, leads: boolean): MemberRow {
-  const { peer, kind, voting, bonded, lag, own } = member;
-  const role = kind === "observer" ? kind : (own?.role ?? (leads ? "leader" : "?"));
+function memberRow(member: ObservedMember): MemberRow {
+  const { peer, role, voting, bonded, lag, own } = member;
   const inside = own && {
     term: own.term,
     machineVersion: own.machineVersion,

@@ -13,7 +13,7 @@ import type { Problem } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { readFromAll } from "../../network/inspect.ts";
+import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 
 import { peerLabel } from "../../output/peer-label.ts";
@@ -35,8 +35,17 @@ export async function readGroupViews(
   options: InspectFlags,
   session: NodeSession<CliNode>,
 ): Promise<GroupView[]> {
-  const { answers } = await readFromAll(environment, options, session, GroupsSection);
-  return groupViewsOf(session.node, answers);
+  return (await readGroups(environment, options, session)).groups;
+}
+
+/** Like {@link readGroupViews}, and also returns the nodes whose groups are unknown. */
+export async function readGroups(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+): Promise<{ readonly groups: GroupView[]; readonly unseen: UnseenNodes | undefined }> {
+  const { answers, unseen } = await readFromAll(environment, options, session, GroupsSection);
+  return { groups: groupViewsOf(session.node, answers, unseen?.withoutDiagnostics), unseen };
 }
 
 /** The groups in the answers of some nodes, sorted by name. */
@@ -46,13 +55,17 @@ export function groupViewsOf(
     readonly peer: PeerId;
     readonly value: Infer<typeof GroupsSection.value> | undefined;
   }[],
+  withoutDiagnostics: readonly PeerId[] = [],
 ): GroupView[] {
   const { peers } = discovery.catalog.value;
-  const nodes = answers.map(({ peer, value: groups }) => {
-    const tags = [...(peers.get(peer)?.tags ?? [])];
-    return { peer, tags, offers: {}, access: "open", groups } as const;
-  });
-  const { problems } = assessNetwork({ at: Date.now(), nodes });
+  const nodeOf = (peer: PeerId) => ({ peer, tags: [...(peers.get(peer)?.tags ?? [])], offers: {} });
+  const nodes = answers.map(
+    ({ peer, value: groups }) => ({ ...nodeOf(peer), access: "open", groups }) as const,
+  );
+  const unseen = withoutDiagnostics.map(
+    (peer) => ({ ...nodeOf(peer), access: "refused", failureCode: "UNSUPPORTED" }) as const,
+  );
+  const { problems } = assessNetwork({ at: Date.now(), nodes: [...nodes, ...unseen] });
   return groupsOf(nodes.filter((node) => !isTool(node.tags))).map((group) => {
     const members = new Set(Object.values(group.best.members).map(({ peer }) => peer));
     const its = problems.filter(({ subject, causedBy }) => {
@@ -86,7 +99,11 @@ export function leaderOf({ leader }: GroupView): PeerId | undefined {
  *
  * @throws `NOT_FOUND` or `USAGE`.
  */
-export function findGroup(groups: readonly GroupView[], nameOrId: string): GroupView {
+export function findGroup(
+  groups: readonly GroupView[],
+  nameOrId: string,
+  unseen?: UnseenNodes,
+): GroupView {
   const digits = nameOrId.replace(/…$/, "");
   // A peer chooses the name of its group, which could be the id of another group.
   const exact = groups.find(({ id }) => id === nameOrId);
@@ -95,6 +112,8 @@ export function findGroup(groups: readonly GroupView[], nameOrId: string): Group
   const [first, second] = digits === "" ? [] : found;
   if (first === undefined) {
     const message = `no group '${nameOrId}' on any node that allows inspection`;
+    if (unseen)
+      throw new CliError("NOT_FOUND", `${message}; ${unseen.text}`, { hint: unseen.hint });
     throw new CliError("NOT_FOUND", message, { hint: "mosaik groups ls" });
   }
   if (second === undefined) return first;

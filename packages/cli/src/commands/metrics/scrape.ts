@@ -4,7 +4,7 @@ import { formatMetrics, type NodeMetrics } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import { inspectablePeers, inspectNodes, readKeyOf, unseenOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
 import { notice, Printer } from "../../output/printer.ts";
@@ -33,9 +33,8 @@ export async function scrape(
       return result?.ok === true ? [{ peer: one, metrics: result.value }] : [];
     });
     if (nodes.length === 0) throw refused(results.values());
-    const silent = peers.length - nodes.length;
-    if (silent > 0)
-      notice(environment, options, `${silent} of ${peers.length} nodes could not be inspected`);
+    const unseen = unseenOf(results);
+    if (unseen) notice(environment, options, unseen.text);
     if (printer.format === "json" || printer.format === "ndjson") {
       printer.one({ nodes }, () => []);
     } else environment.stdout.write(sanitizeJson(textOf(nodes)));

@@ -14,7 +14,7 @@ import type { NodeReport } from "mosaik/operations";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { readFromAll } from "../../network/inspect.ts";
+import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
@@ -34,8 +34,8 @@ export interface StreamFacts {
   readonly streams: readonly ObservedStream[];
   /** The reports that they come from. */
   readonly reports: readonly NodeReport[];
-  /** Number of nodes that could not be inspected. */
-  readonly silent: number;
+  /** The nodes that could not be inspected, if there are any. */
+  readonly unseen: UnseenNodes | undefined;
 }
 
 /** Reads the streams of all nodes. They have rates if the result of an earlier call is given. */
@@ -45,9 +45,9 @@ export async function readStreams(
   session: NodeSession<CliNode>,
   before?: StreamFacts,
 ): Promise<StreamFacts> {
-  const { answers, silent } = await readFromAll(environment, options, session, StreamsSection);
+  const { answers, unseen } = await readFromAll(environment, options, session, StreamsSection);
   const reports = answers.map(({ peer, readAt, value }) => ({ peer, readAt, streams: value }));
-  return { streams: streamsOf(compareReports(reports, before?.reports)), reports, silent };
+  return { streams: streamsOf(compareReports(reports, before?.reports)), reports, unseen };
 }
 
 /** Time between the two samples for a rate, ms. */
@@ -60,7 +60,7 @@ export async function listStreams(environment: Environment, options: ListFlags):
     await pause(rateOverMs, session.signal);
     const now = await readStreams(environment, options, session, before);
     printer.list("streams", now.streams.map(streamRow), streamColumns);
-    if (now.silent > 0) notice(environment, options, `${now.silent} nodes could not be inspected`);
+    if (now.unseen) notice(environment, options, now.unseen.text);
   });
 }
 
@@ -117,8 +117,7 @@ export async function showStream(
       (column) => !optionalTitles.has(column.title) || rows.some((row) => column.of(row) !== ""),
     );
     printer.list("subscriptions", rows, columns);
-    if (facts.silent > 0)
-      notice(environment, options, `${facts.silent} nodes could not be inspected`);
+    if (facts.unseen) notice(environment, options, facts.unseen.text);
   });
 }
 

@@ -550,12 +550,35 @@ test("a disk that damages files is a problem of its node", () => {
   expect(assess([node("recorder-1")], [{ ...damaged, at: now - 130_000 }]).state).toBe("healthy");
 });
 
+test("the summary gives no margin while a group has stopped", () => {
+  const data = { machine: keyspaceMachineName("default"), online: false };
+  const dataNode = node("data-1", { groups: { k: membership("data-1", ["data-1"], data) } });
+  expect(assess([...members(trio), dataNode]).summary).not.toContain("survives");
+});
+
+test.each([
+  ["0.4.1", "0.4.12", []],
+  ["1.2.0", "1.2.3", []],
+  ["0.4.1", "0.5.1", ["@mosaik/streams 0.4.x on 1, 0.5.x on 1"]],
+  ["1.2.0", "2.2.0", ["@mosaik/streams 1.2.x on 1, 2.2.x on 1"]],
+  ["1.2.0", "1.2.0-rc.1", ["@mosaik/streams 1.2.x on 1, 1.2.0-rc.1 on 1"]],
+])("the versions %s and %s are a problem unless they differ by a patch", (one, two, evidence) => {
+  const running = (name: string, version: string, patch: number) => {
+    const packages = { "@mosaik/discovery": `0.1.${patch}`, "@mosaik/streams": version };
+    return node(name, { node: { now, startedAt: 0, packages } as unknown as ObservedNode["node"] });
+  };
+  const { problems } = assess([running("a", one, 0), running("b", two, 1)]);
+  expect(problems.map((problem) => problem.evidence)).toEqual(evidence);
+});
+
 test("a margin that rests on one host says so, and is no problem", () => {
   const on = (...hosts: string[]) =>
     assess(hosts.flatMap((host, at) => members(trio, [], { host })[at] ?? []));
   expect(on("a", "b", "c").summary).toMatch(/survives 1 more loss$/);
   for (const { summary } of [on("a", "a", "a"), on("a", "b", "a")])
-    expect(summary).toMatch(/no problems; survives 1 more loss, but not of a shared host$/);
+    expect(summary).toMatch(
+      /no problems; can lose 1 node, but not the machine that several nodes run on$/,
+    );
 });
 
 test("voters whose disks hang do not count, and are not taken for lost", () => {

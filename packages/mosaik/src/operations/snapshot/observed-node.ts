@@ -9,12 +9,14 @@ export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
   readonly offers: Readonly<Record<string, readonly string[]>>;
   /**
    * Whether the node can be inspected: `open` if it can, `opening` until it first answers,
-   * `refused` without the right key, and `silent` if it does not answer. In a large network, a node
+   * `refused` if it turns the reader away, and `silent` if it does not answer. In a large network, a node
    * that has had to wait for its turn is `queued` instead of `opening`.
    */
   readonly access: "queued" | "opening" | "open" | "refused" | "silent";
   /** The reason why it cannot be inspected. */
   readonly failure?: string | undefined;
+  /** The error code of that failure, if it has one. */
+  readonly failureCode?: string | undefined;
   /**
    * The alarms of the node's catalog. The catalog's peers are left out, because there may be
    * thousands.
@@ -32,6 +34,11 @@ const refusals: ReadonlySet<string> = new Set<ErrorCode>([
 /** Returns the `access` value for a node whose inspection failed with this error code. */
 export function accessAfter(code: string): "refused" | "silent" {
   return refusals.has(code) ? "refused" : "silent";
+}
+
+/** True for a node that was composed without `diagnostics()`, which no key can open. */
+export function lacksDiagnostics({ failureCode }: Pick<ObservedNode, "failureCode">): boolean {
+  return failureCode === "UNSUPPORTED";
 }
 
 /** How far a node's clock is ahead of the reader's clock, in milliseconds. */

@@ -6,7 +6,7 @@ import { driftMs, noticeMs } from "../../config.ts";
 import type { GoneNode } from "../../snapshot/disappeared.ts";
 import { isPlaced } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
-import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
+import { clockAheadMs, lacksDiagnostics, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
@@ -93,6 +93,7 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
     ...unanswering(snapshot, silent),
     ...absent.map((peer) => absentVoter(snapshot, peer)),
     ...dark(snapshot, known),
+    ...withoutDiagnostics(snapshot),
     ...unread(snapshot),
     ...unreachable(snapshot, known),
   ];
@@ -228,7 +229,9 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
 /** Finds nodes that cannot be inspected, except those that are known to be missing. */
 function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundProblem[] {
   return (["refused", "silent"] as const).flatMap((kind) => {
-    const failed = nodes.filter(({ peer, access }) => access === kind && !known.has(peer));
+    const failed = nodes.filter(
+      (node) => node.access === kind && !known.has(node.peer) && !lacksDiagnostics(node),
+    );
     const [first] = failed;
     if (first === undefined) return [];
     const { failure = "no answer" } = first;
@@ -255,6 +258,27 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
       }),
     ];
   });
+}
+
+/** Finds nodes that were composed without `diagnostics()`. Their groups may have stopped unseen, so this is no notice. */
+function withoutDiagnostics({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
+  const peers = nodes.filter(lacksDiagnostics).map(({ peer }) => peer);
+  const [first] = peers;
+  if (first === undefined) return [];
+  return [
+    found({
+      id: "access no diagnostics",
+      severity: "warning",
+      subject: { kind: "node", id: first },
+      title: `${peers.length} of ${countOf(nodes.length, "node")} ${peers.length === 1 ? "has" : "have"} no diagnostics service`,
+      evidence: `the streams, groups and problems of ${listOf(peers.map(nameOf))} are unknown`,
+      remedy:
+        "add diagnostics() to the services that composeNode() is given there, unless the node is just shutting down",
+      causedBy: peers,
+      // A node that closes stops serving its diagnostics before it leaves.
+      graceMs: answerMs,
+    }),
+  ];
 }
 
 /** Finds the nodes of a large network that the reader has not come to. */
@@ -426,24 +450,34 @@ function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
   });
 }
 
+/** Finds an upgrade that has not reached all nodes. Each of our packages has a version of its own. */
 function versions({ nodes }: NetworkSnapshot): FoundProblem[] {
-  const versions = new Map<string, ObservedNode[]>();
-  for (const node of nodes) {
-    const version = node.node?.packages["@mosaik/discovery"];
-    if (version !== undefined) versions.set(version, [...(versions.get(version) ?? []), node]);
-  }
-  const [fewest] = [...versions.values()].sort((a, b) => a.length - b.length);
-  if (versions.size < 2 || fewest === undefined) return [];
+  const installed = nodes.flatMap(({ peer, node }) =>
+    Object.entries(node?.packages ?? {})
+      .filter(([name]) => name.startsWith("@mosaik/"))
+      .map(([name, version]) => ({ peer, name, release: withoutPatch(version) })),
+  );
+  const [mixed] = [...Map.groupBy(installed, ({ name }) => name)]
+    .map(([name, all]) => ({ name, releases: [...Map.groupBy(all, ({ release }) => release)] }))
+    .sort((a, b) => b.releases.length - a.releases.length || (a.name < b.name ? -1 : 1));
+  if (mixed === undefined || mixed.releases.length < 2) return [];
+  const { name, releases } = mixed;
+  const [fewest] = releases.map(([, at]) => at).sort((a, b) => a.length - b.length);
   return [
     found({
       id: "versions",
       severity: "warning",
-      subject: { kind: "node", id: fewest[0]?.peer ?? "" },
-      title: `Nodes run ${versions.size} different versions`,
-      evidence: [...versions].map(([version, at]) => `${version} on ${at.length}`).join(", "),
+      subject: { kind: "node", id: fewest?.[0]?.peer ?? "" },
+      title: `Nodes run ${releases.length} different versions`,
+      evidence: `${name} ${releases.map(([release, at]) => `${release} on ${at.length}`).join(", ")}`,
       remedy: "upgrade all nodes to the latest version: only consecutive releases are compatible",
     }),
   ];
+}
+
+/** Turns `0.4.2` into `0.4.x`. A prerelease stays as it is, because it promises no compatibility. */
+function withoutPatch(version: string): string {
+  return version.replace(/^(\d+\.\d+)\.\d+$/, "$1.x");
 }
 
 function forged({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] {
