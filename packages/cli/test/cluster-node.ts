@@ -67,7 +67,13 @@ await group.when.online();
 const prices = await node.open(Prices);
 for await (const { version } of group.status.changes()) if (version > 0) break; // an entry of the log
 if (isProducer) {
-  await group.transferLeadership(node.peer); // so that the leader is always the same
+  // Any founder may lead at first. Two transfers always give the same leader and the same log.
+  const other = group.status.value.members.find(
+    ({ id, peer }) => peer !== node.peer && id !== group.status.value.leader,
+  );
+  await group.transferLeadership(other?.peer);
+  await group.transferLeadership(node.peer);
+  await node.dataNode?.group.transferLeadership(node.peer);
   await group.executeMany([
     ["add", 1],
     ["add", 2],

@@ -30,7 +30,7 @@ export async function startCluster(): Promise<Cluster> {
   const nodes: ClusterNode[] = [];
   const settled: Promise<void>[] = [];
   for (const [at, name] of names.entries()) {
-    // fixed keys, so that ids always sort the same; the first node has the smallest and leads
+    // fixed keys, so that ids always sort the same; the first node has the smallest
     const secretKey = String(names.length - at).repeat(64);
     const seeds = nodes.slice(0, 1).map(({ address }) => address);
     const child = fork(program, [name, secretKey, key, ...seeds], {

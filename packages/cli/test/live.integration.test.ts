@@ -230,7 +230,7 @@ describe("groups", () => {
   test("leader", () =>
     golden("groups-leader", ["groups", "leader", "counter"], ["groups", "leader", "x"]));
   test("log", () =>
-    golden("groups-log", ["groups", "log", "counter", "--limit", "5"], ["groups", "log", "x"]));
+    golden("groups-log", ["groups", "log", "counter", "--limit", "6"], ["groups", "log", "x"]));
   test("in a pipe, a query prints only its answer", async () => {
     expect((await invoke(["groups", "query", "counter", "total", ...cluster.join])).out).toBe(
       "3\n",
@@ -264,7 +264,7 @@ describe("groups", () => {
     );
     expect(readdirSync(cwd)).toEqual(["again.state", "counter.state"]);
     const backup = await readSnapshot(Counter, [readFileSync(join(cwd, "again.state"))]);
-    expect(backup.head).toMatchObject({ machine: "counter", position: 4 });
+    expect(backup.head).toMatchObject({ machine: "counter", position: 6 });
     expect(backup.query("total")).toBe(3);
   });
 });
