@@ -395,6 +395,9 @@ export const windowBytesMax = 1024 * 1024 * 1024;
 /** How many refused consumers a producer remembers for diagnostics. */
 export const refusedMax = 64;
 
+/** How many consumers a producer reports for losing items. Only the most recent are kept, so that they bury no other problem. */
+export const losingConsumersMax = 8;
+
 /**
  * The maximum number of concurrent attempts to subscribe, per consumer. A dial takes about 14 ms of
  * CPU time.

@@ -1,13 +1,13 @@
 import type { Counter, LogFacts, MeterScope, PeerId } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { refusedMax, stateErrorIntervalMs } from "../config.ts";
+import { losingConsumersMax, refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
 import { type ProducedStream, streamsMetrics } from "../diagnostics.ts";
 import { formatLagChoice } from "../lag-choice.ts";
 import { LossCount } from "../loss-count.ts";
 import { LossWatch } from "../loss-watch.ts";
-import { GroupLosing } from "../problems.ts";
+import { ConsumerLosing, GroupLosing } from "../problems.ts";
 import type { LiveGroup } from "../work/assigning/live-group.ts";
 import type { MemberStream } from "../work/assigning/member-stream.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
@@ -30,6 +30,8 @@ export class ProducerStats {
   readonly #lost: LossCount;
   /** The consumer groups that have lost items, by name. The problem outlasts a group that is given up. */
   readonly #losingGroups = new Map<string, LossWatch>();
+  /** The nodes whose consumers were disconnected for lag, the most recent last. The problem outlasts the subscription. */
+  readonly #losingConsumers = new Map<PeerId, LossWatch>();
   #refusedSends = 0;
   #refusedSendsCounter: Counter | undefined;
 
@@ -76,9 +78,10 @@ export class ProducerStats {
     return watch;
   }
 
-  /** Ends the problems of groups that have lost items, because the producer has closed. */
+  /** Ends the problems of groups and consumers that have lost items, because the producer has closed. */
   clearProblems(): void {
     for (const watch of this.#losingGroups.values()) watch[Symbol.dispose]();
+    for (const watch of this.#losingConsumers.values()) watch[Symbol.dispose]();
   }
 
   /** The number of calls of `trySend()` that did not send their item. */
@@ -92,9 +95,27 @@ export class ProducerStats {
     this.#refusedSendsCounter.add();
   }
 
+  /** Counts a consumer that is disconnected for lag, and reports its loss as a problem. */
   countTooSlow(consumer: PeerId): void {
     this.#meter.counter(streamsMetrics.tooSlow, this.#stream).add();
-    if (!this.#context.names.isTool(consumer)) this.#emit("stream.too-slow", { consumer });
+    if (this.#context.names.isTool(consumer)) return;
+    this.#emit("stream.too-slow", { consumer });
+    const watch = this.#losingConsumers.get(consumer) ?? this.#watchConsumer(consumer);
+    this.#losingConsumers.delete(consumer);
+    this.#losingConsumers.set(consumer, watch);
+    watch.record();
+  }
+
+  #watchConsumer(peer: PeerId): LossWatch {
+    for (const [oldest, watch] of this.#losingConsumers) {
+      if (this.#losingConsumers.size < losingConsumersMax) break;
+      watch[Symbol.dispose]();
+      this.#losingConsumers.delete(oldest);
+    }
+    const facts = { stream: this.#stream, consumer: this.#context.names.of(peer) };
+    const message =
+      "data loss: the producer has disconnected a consumer that was too slow, and dropped its items";
+    return new LossWatch(this.#context, (problems) => problems.set(ConsumerLosing, facts, message));
   }
 
   /** Warns of consumers that had not confirmed the last item when the producer closed. */
