@@ -26,6 +26,7 @@ function observe(peer: Peer): ObservedNode {
     ...reportOf(peer),
     tags: tagsOf(peer),
     offers: entry?.offers ?? {},
+    hasNoAddress: entry?.addresses.length === 0,
     access: accessOf(peer),
     failure: access?.state === "failed" ? access.why : undefined,
     failureCode: access?.state === "failed" ? access.code : undefined,

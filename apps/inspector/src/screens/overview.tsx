@@ -92,18 +92,14 @@ function Problems({ problems }: { readonly problems: readonly Problem[] }) {
   return (
     <ul class="problems" aria-label="Problems, most severe first">
       {problems.map((problem) => {
-        const { id, severity, title, evidence, remedy, since, endedAt } = problem;
+        const { id, severity, title, evidence, remedy, since } = problem;
         return (
           <li key={id} data-severity={severity}>
             <span class="badge">{severity}</span>
             <p>
               <strong>{title}.</strong> {sentence(evidence)}.{" "}
               <span class="hint">{withCode(sentence(remedy))}.</span>{" "}
-              {(endedAt ?? since) !== undefined && (
-                <small>
-                  {endedAt === undefined ? "Since" : "Over at"} {formatDateTime(endedAt ?? since)}
-                </small>
-              )}
+              {since !== undefined && <small>Since {formatDateTime(since)}</small>}
             </p>
             <div class="problem-actions">
               <Dismissals of={problem} />

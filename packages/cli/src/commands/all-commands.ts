@@ -13,6 +13,7 @@ import {
 } from "@commander-js/extra-typings";
 import {
   acting,
+  assessing,
   calling,
   collect,
   inspecting,
@@ -831,7 +832,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
 
     command(
       "status",
-      inspecting,
+      assessing,
       "show the health of the network in one line; exits with 7 if it has a problem",
     )
       .option(
@@ -858,7 +859,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
 
     command(
       "doctor",
-      inspecting,
+      assessing,
       "check this machine and the network for problems; exits with 7 if there are any",
     )
       .option("--dir <path>", "also check that data can be stored in this folder")

@@ -1,6 +1,7 @@
+import { commandVerdict } from "mosaik/internal";
 import type { NetworkHealth, NodeReport } from "mosaik/operations";
 import { serveVerdict, watchNetwork } from "mosaik/operations";
-import { type InspectFlags, timeoutDefaultMs } from "../config/options.ts";
+import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { Exit, exitCodes } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
@@ -9,12 +10,6 @@ import { notice, Printer } from "../output/printer.ts";
 import { whenTerminated } from "../output/repeat.ts";
 import { stateStyles } from "../terminal/overview.ts";
 
-/**
- * The time between two reports of a node, in milliseconds. Slow consumers show up in the difference
- * between them.
- */
-const rateOverMs = 500;
-
 /** Assesses the network once, with whatever its nodes have answered within `--timeout`. */
 export async function assessOnce(
   environment: Environment,
@@ -22,8 +17,9 @@ export async function assessOnce(
   { node, signal }: NodeSession<CliNode>,
 ): Promise<NetworkHealth & { readonly reports: readonly NodeReport[] }> {
   const readKey = await readKeyOf(environment, options);
-  using watch = watchNetwork(node, { readKey, everyMs: rateOverMs });
-  const health = await watch.settle({ timeoutMs: options.timeout ?? timeoutDefaultMs, signal });
+  using watch = watchNetwork(node, { readKey, everyMs: commandVerdict.everyMs });
+  const timeoutMs = options.timeout ?? commandVerdict.timeoutMs;
+  const health = await watch.settle({ timeoutMs, signal });
   return { ...health, reports: watch.reports };
 }
 

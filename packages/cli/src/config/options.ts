@@ -92,6 +92,15 @@ export function inspecting(command: Command) {
     .optionsGroup(optionGroups.own);
 }
 
+/** Adds the options of commands that wait for a verdict on the network, which have a longer time limit. */
+export function assessing(command: Command) {
+  const result = inspecting(command);
+  for (const option of result.options) {
+    if (option.long === "--timeout") option.description = "time limit (default: 30s)";
+  }
+  return result;
+}
+
 /** Adds the options of commands that run actions on nodes. */
 export function acting(command: Command) {
   return inspecting(command).option("-y, --yes", "do not ask for confirmation");

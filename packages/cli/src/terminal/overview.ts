@@ -20,16 +20,15 @@ export function verdictLine({ state, summary, problems }: NetworkHealth, now: nu
 /** The problems of a network, each with its evidence and remedy. */
 function problemLines(problems: readonly Problem[], columns: number): Line[] {
   return problems.flatMap((problem) => {
-    const { severity, title, evidence, since, endedAt } = problem;
-    const style: Style = endedAt !== undefined ? "dim" : severityStyles[severity];
+    const { severity, title, evidence, since } = problem;
+    const style = severityStyles[severity];
     const time = since === undefined ? "" : `  since ${clockOf(since)}`;
-    const over = endedAt === undefined ? "" : `, over at ${clockOf(endedAt)}`;
     const width = Math.max(20, columns - 4);
     return [
       [
         { text: "▌ ", style },
         { text: title, style: "bold" },
-        { text: time + over, style: "dim" },
+        { text: time, style: "dim" },
       ],
       ...wrap(evidence, width).map((text): Line => [{ text: `  ${text}` }]),
       ...wrap(`→ ${formatRemedy(problem)}`, width).map(

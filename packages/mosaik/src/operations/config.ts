@@ -29,8 +29,8 @@ export const networkWatchLimits = {
   sectionAgeMs: 500,
   /** How long events are kept, in milliseconds. No check looks back further. */
   eventsMs: 120_000,
-  /** How long `settle` waits to see whether a possible problem lasts, in milliseconds. */
-  doubtMs: 3_000,
+  /** How long `settle` waits at most to see whether possible problems last, in milliseconds. It exceeds every grace period. */
+  doubtMs: 20_000,
   /** How long `whyNotStop` waits by default, in milliseconds. An idle disk is written at least every 5 s. */
   stopMs: 10_000,
   /** How often `settle` looks while it waits, in milliseconds. */
@@ -39,6 +39,14 @@ export const networkWatchLimits = {
   nodesAtOnce: 64,
   /** How often a node is read in one turn. A rate needs two reports. */
   readsPerTurn: 2,
+} as const;
+
+/** How `mosaik status` and `mosaik doctor` ask for a verdict. */
+export const commandVerdict = {
+  /** The time between two reports of a node, in milliseconds. Slow consumers show up in the difference between them. */
+  everyMs: 500,
+  /** The default time limit, in milliseconds. It leaves time for a silent node, and then for the longest grace period. */
+  timeoutMs: 30_000,
 } as const;
 
 /** How often a draining HTTP server closes the connections whose last request has ended, in milliseconds. */

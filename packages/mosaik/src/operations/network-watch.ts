@@ -11,6 +11,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
+import { resolveDoubts } from "./doubts.ts";
 import { StopCheck } from "./health/stop-check.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
@@ -138,7 +139,11 @@ export class NetworkWatch implements Disposable {
    * @throws `CLOSED` if the watch or its node is closed.
    */
   assess(): NetworkHealth {
-    this.#health = assessNetwork(this.#state(), this.#health);
+    return this.#assess();
+  }
+
+  #assess(overdue?: readonly string[]): NetworkHealth {
+    this.#health = assessNetwork(this.#state(), this.#health, overdue);
     return this.#health;
   }
 
@@ -155,6 +160,7 @@ export class NetworkWatch implements Disposable {
         ...withEarlier(report, before),
         tags: [...(watched.entry?.tags ?? report.node?.tags ?? [])],
         offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
+        hasNoAddress: watched.entry?.addresses.length === 0,
         access,
         failure,
         failureCode: watched.failureCode,
@@ -165,10 +171,12 @@ export class NetworkWatch implements Disposable {
 
   /**
    * Waits until the verdict is reliable, and returns it. By then, each node has answered twice or
-   * has failed to answer, and anything that looked like a problem has either lasted or ended. This
-   * takes about a second for every 64 healthy nodes, and several seconds if nodes do not answer.
+   * has failed to answer, and anything that looked like a problem at that point has either lasted or ended. This
+   * takes about a second for every 64 healthy nodes, and up to 20 seconds more if something is in doubt. What begins to
+   * look like a problem during that wait does not prolong it, and counts only if it has lasted by the end.
    *
-   * After `timeoutMs` (default: no limit), it returns what is known, and nodes that have not answered count as silent.
+   * After `timeoutMs` (default: no limit), it returns what is known. Nodes that have not answered then count as silent,
+   * and the doubts that it was waiting for count as problems.
    *
    * @throws `CLOSED` if the watch or its node is closed, and the reason of `signal` if it aborts.
    */
@@ -181,25 +189,23 @@ export class NetworkWatch implements Disposable {
     const endMs = this.#clock.monotonic() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
     const closed = this.#closed.signal;
     const signal = options?.signal ? AbortSignal.any([options.signal, closed]) : closed;
-    const isComplete = (): boolean =>
-      [...this.#watched.values()].every(
-        ({ goneAt, access, before }) =>
-          goneAt !== undefined || access === "refused" || access === "silent" || before,
-      );
-    while (!isComplete() && this.#clock.monotonic() < endMs)
+    // The catalog of a new node may still be filling. A third round could be followed by ever more, as clients come and go.
+    await this.#awaitReports(endMs, signal);
+    await this.#awaitReports(endMs, signal);
+    return resolveDoubts(this.#clock, (overdue) => this.#assess(overdue), endMs, signal);
+  }
+
+  /** Waits until each node that is known now has answered twice, has failed to answer, or has been forgotten. */
+  async #awaitReports(endMs: number, signal: AbortSignal): Promise<void> {
+    const peers = [...this.#watched.keys()];
+    const awaited = (): WatchedNode[] =>
+      peers
+        .flatMap((peer) => this.#watched.get(peer) ?? [])
+        .filter(({ access, before }) => access !== "refused" && access !== "silent" && !before);
+    while (awaited().length > 0 && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
-    for (const watched of this.#watched.values())
+    for (const watched of awaited())
       if (watched.goneAt === undefined && watched.access === "opening") watched.access = "silent";
-    const until = Math.min(endMs, this.#clock.monotonic() + networkWatchLimits.doubtMs);
-    let health = this.assess();
-    while (health.inDoubt && this.#clock.monotonic() < until) {
-      await sleep(this.#clock, networkWatchLimits.pollMs, signal);
-      health = this.assess();
-    }
-    // A short time limit must not hide the problems that there was no time to confirm.
-    // Nor is a network healthy while a group takes no writes, even if that may only be starting.
-    const isUnsafe = until === endMs || health.groups.some(({ canCommit }) => !canCommit);
-    return health.inDoubt && isUnsafe ? assessNetwork(this.#state()) : health;
   }
 
   /**

@@ -82,17 +82,16 @@ export const verdictMetrics = {
  */
 export function formatProblems({ problems }: Pick<NetworkHealth, "problems">): string {
   const { problem, problems: count } = verdictMetrics;
-  const current = problems.filter(({ endedAt }) => endedAt === undefined);
   const lines = [
     `# HELP ${problem} 1 for each problem of the network, as mosaik status shows it.`,
     `# TYPE ${problem} gauge`,
-    ...current.map((one) =>
+    ...problems.map((one) =>
       sample(problem, { severity: one.severity, title: one.title, remedy: formatRemedy(one) }, 1),
     ),
     `# HELP ${count} Number of problems of the network.`,
     `# TYPE ${count} gauge`,
     ...severities.map((severity) =>
-      sample(count, { severity }, current.filter((one) => one.severity === severity).length),
+      sample(count, { severity }, problems.filter((one) => one.severity === severity).length),
     ),
   ];
   return lines.map((line) => `${line}\n`).join("");

@@ -22,8 +22,7 @@ async function observe(cluster: TestCluster) {
   })().catch(() => {});
   return async (afterMs: number) => {
     await cluster.advance(afterMs);
-    const health = watch.assess();
-    return { ...health, problems: health.problems.filter(({ endedAt }) => endedAt === undefined) };
+    return watch.assess();
   };
 }
 

@@ -86,7 +86,8 @@ async function checkNetwork(
       if (problems.length === 0) findings.push(passed("network", summary));
       for (const problem of problems) {
         const { severity, title, evidence } = problem;
-        const finding = severity === "error" ? failed : warning;
+        // Whatever makes `status` exit with 7 does so here too.
+        const finding = severity === "notice" ? warning : failed;
         findings.push(finding("network", `${title}: ${evidence}`, formatRemedy(problem)));
       }
       const crowded = groups.filter(({ dependsOnOneHost }) => dependsOnOneHost);

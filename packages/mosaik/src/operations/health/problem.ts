@@ -22,10 +22,7 @@ export interface Problem {
   readonly command?: string | undefined;
   /** When it began by the reader's clock, or `undefined` if that is unknown. */
   readonly since: Date | undefined;
-  /**
-   * When it ended, or `undefined` while it lasts. A problem stays listed for ten seconds after it
-   * ends.
-   */
+  /** When it ended. Only the problems in `past` have ended. */
   readonly endedAt: Date | undefined;
   /**
    * What is affected. A queue and an event log have their name as `id`, and `jobs` is the state of the jobs that need

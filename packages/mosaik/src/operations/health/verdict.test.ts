@@ -490,7 +490,7 @@ test("a clock is wrong if it differs from the other nodes' clocks, whatever the 
   expect(titles(assess(outvoted))).toEqual(["The clock of a is wrong"]);
 });
 
-test("over time, an election does not count, and problems stay for ten seconds after their end", () => {
+test("over time, an election does not count, and a problem that has ended no longer sets the state", () => {
   const fine = members(trio);
   const electing = members(trio, [], { online: false });
   let health: NetworkHealth = assessNetwork({ at: 0, nodes: [] });
@@ -505,9 +505,15 @@ test("over time, an election does not count, and problems stay for ten seconds a
   expect(at(20_000, electing)).toEqual([]);
   const since = new Date(now + 20_000);
   expect(at(22_000, electing)).toMatchObject([{ title: "ledger has no leader", since }]);
-  expect(at(23_000, fine)).toMatchObject([{ since, endedAt: new Date(now + 23_000) }]);
-  expect(at(31_900, fine)).toHaveLength(1);
-  expect(at(32_000, fine)).toEqual([]);
+  const ended = [{ since, endedAt: new Date(now + 23_000) }];
+  expect(at(23_000, fine)).toEqual([]);
+  expect(health).toMatchObject({ state: "healthy", past: ended });
+  // A problem that returns soon gets no new grace period, and is not also in the past.
+  expect(at(24_000, electing)).toMatchObject([{ since, endedAt: undefined }]);
+  expect(health).toMatchObject({ state: "failing", past: [] });
+  at(25_000, fine);
+  expect(at(40_000, fine)).toEqual([]);
+  expect(health.past).toMatchObject([{ since, endedAt: new Date(now + 25_000) }]);
 });
 
 test("twice as many nodes take twice as many steps, also if many are silent or cannot be dialed", () => {

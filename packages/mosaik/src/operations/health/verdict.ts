@@ -70,12 +70,13 @@ interface ProblemHistory {
   readonly past: readonly SeenProblem[];
 }
 
-interface SeenProblem extends FoundProblem {
+/** A problem with the times of the first and the last assessment that found it. */
+export interface SeenProblem extends FoundProblem {
   readonly firstAt: number;
   readonly lastAt: number;
 }
 
-/** A problem stays listed for this many milliseconds after it ends, so that it is not missed. */
+/** A problem that returns within this many milliseconds is the same problem, and gets no new grace period. */
 const heldMs = 10_000;
 /**
  * If a problem appears within this many milliseconds of the first assessment, its start time is
@@ -95,22 +96,31 @@ const states = { error: "failing", warning: "degraded", notice: "healthy" } as c
  * This is a pure function for tools that collect the reports themselves, as the inspector does.
  * Programs use `watchNetwork`, which collects them and calls this function.
  *
- * @param before - The result of the previous call. With it, problems have a start time, short
- * interruptions such as elections are ignored, and a problem stays listed for ten seconds after its end.
+ * @param before - The result of the previous call. With it, problems have a start time, and short
+ * interruptions such as elections are ignored.
+ * @param overdue - The ids of problems that count even if their grace period has not passed.
  */
-export function assessNetwork(network: NetworkState, before?: NetworkHealth): NetworkHealth {
+export function assessNetwork(
+  network: NetworkState,
+  before?: NetworkHealth,
+  overdue: readonly string[] = [],
+): NetworkHealth {
   const snapshot = snapshotOf(network);
   const history = remember(findProblems(snapshot), snapshot.at, before?.history);
   const problems = history.seen
-    .filter((one) => before === undefined || hasLasted(one))
+    .filter(isCurrent)
+    .filter((one) => before === undefined || hasLasted(one) || overdue.includes(one.id))
     .map(problemOf)
     .sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity));
+  const past = [...history.seen.filter((one) => !isCurrent(one)), ...history.past]
+    .sort((a, b) => b.lastAt - a.lastAt)
+    .slice(0, pastMax);
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : states[worst.severity],
     summary: summaryOf(snapshot, problems),
     problems,
-    past: history.past.map(problemOf),
+    past: past.map(problemOf),
     groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
     missing: snapshot.gone.map(({ at, aliveAt, ...node }) => ({
       ...node,
@@ -149,7 +159,13 @@ function problemOf({ firstAt, lastAt, graceMs, explains, ...problem }: SeenProbl
   };
 }
 
-function hasLasted({ firstAt, lastAt, graceMs }: SeenProblem): boolean {
+/** False for a problem that has ended. */
+export function isCurrent({ endedAt }: SeenProblem): boolean {
+  return endedAt === undefined;
+}
+
+/** True once the grace period of a problem has passed. Until then, the problem is only a doubt. */
+export function hasLasted({ firstAt, lastAt, graceMs }: SeenProblem): boolean {
   return lastAt - firstAt >= graceMs;
 }
 

@@ -13,6 +13,8 @@ export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
    * that has had to wait for its turn is `queued` instead of `opening`.
    */
   readonly access: "queued" | "opening" | "open" | "refused" | "silent";
+  /** True if it cannot be dialled, like a page without a relay. */
+  readonly hasNoAddress?: boolean | undefined;
   /** The reason why it cannot be inspected. */
   readonly failure?: string | undefined;
   /** The error code of that failure, if it has one. */

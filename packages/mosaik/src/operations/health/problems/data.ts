@@ -18,7 +18,7 @@ import { type FoundProblem, found, symptom } from "../problem.ts";
  */
 const startMs = 5_000;
 
-/** How long the reports of two data nodes may disagree, in milliseconds. `mosaik status` waits longer than that. */
+/** How long the reports of two data nodes may disagree, in milliseconds. */
 export const disagreeMs = 1_000;
 
 /**

@@ -82,6 +82,8 @@ function isStarved({ offers, groups = {} }: Pick<ObservedNode, "offers" | "group
 export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProblem[] {
   const gone = snapshot.gone.filter(({ peer }) => !blamed.has(peer));
   const known = new Set([...blamed, ...gone.map(({ peer }) => peer)]);
+  const clients = undialledClients(snapshot, known);
+  for (const peer of clients) known.add(peer);
   const silent = silentNodes(snapshot, known);
   for (const { peer } of silent) known.add(peer);
   const missing = new Set(snapshot.groups.flatMap((group) => group.missing));
@@ -94,6 +96,7 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
     ...absent.map((peer) => absentVoter(snapshot, peer)),
     ...dark(snapshot, known),
     ...withoutDiagnostics(snapshot),
+    ...withoutAddress(snapshot, clients),
     ...unread(snapshot),
     ...unreachable(snapshot, known),
   ];
@@ -236,13 +239,8 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
     if (first === undefined) return [];
     const { failure = "no answer" } = first;
     const isRefused = kind === "refused";
-    // Without the report of a member, the margin of its group is a guess. That must not wait for longer than a command runs.
-    const isMember = failed.some(
-      (node) =>
-        spacesOffered(node).length > 0 ||
-        groups.some(({ members }) => members.some(({ peer }) => peer === node.peer)),
-    );
-    const silentMs = isMember ? 0 : noticeMs;
+    // Without the report of a member, the margin of its group is a guess.
+    const silentMs = failed.some((node) => isMember(node, groups)) ? 0 : noticeMs;
     return [
       found({
         id: `access ${kind}`,
@@ -277,6 +275,38 @@ function withoutDiagnostics({ nodes, nameOf }: NetworkSnapshot): FoundProblem[] 
       causedBy: peers,
       // A node that closes stops serving its diagnostics before it leaves.
       graceMs: answerMs,
+    }),
+  ];
+}
+
+/** True for a data node, and for a member of any other group. */
+function isMember(node: ObservedNode, groups: NetworkSnapshot["groups"]): boolean {
+  return (
+    spacesOffered(node).length > 0 ||
+    groups.some(({ members }) => members.some(({ peer }) => peer === node.peer))
+  );
+}
+
+/** Finds the clients that the reader cannot read because they only dial, which is no fault. */
+function undialledClients({ nodes, groups }: NetworkSnapshot, known: Peers): string[] {
+  return nodes
+    .filter(
+      ({ peer, access, hasNoAddress }) => access === "silent" && hasNoAddress && !known.has(peer),
+    )
+    .filter((node) => !isMember(node, groups))
+    .map(({ peer }) => peer);
+}
+
+function withoutAddress({ nameOf }: NetworkSnapshot, peers: readonly string[]): FoundProblem[] {
+  if (peers.length === 0) return [];
+  return [
+    found({
+      id: "access no address",
+      severity: "notice",
+      subject: { kind: "node", id: "" },
+      title: "Clients without an address cannot be inspected",
+      evidence: `the problems of ${listOf(peers.map(nameOf).sort())} are unknown`,
+      remedy: "let them listen or use a relay if you want to monitor them",
     }),
   ];
 }
