@@ -120,7 +120,9 @@ test("a consumer that was disconnected for lag is reported for five minutes", sl
   const [feed, tool] = [await cluster.addNode(), await addTool(cluster)];
   const [fast, idle] = [await cluster.addNode(), await cluster.addNode({ tags: ["name=idle"] })];
   const producer = feed.streams.produce(Quotes, { lag: { maxItems: 16 } });
-  void Array.fromAsync(fast.streams.consume(Quotes)).catch(() => {});
+  void (async () => {
+    for await (const _ of fast.streams.consume(Quotes));
+  })().catch(() => {});
   const lagging = idle.streams.consume(Quotes);
   await pass(cluster, 1_000);
   const isReported = () => feed.status.value.problems.length > 0;
