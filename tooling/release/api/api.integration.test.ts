@@ -11,9 +11,9 @@ import { apiReports } from "./reports.ts";
 
 const timeout = 300_000;
 
-test("the reports show the public API as it is", { timeout }, async () => {
+test("the reports show the public API and `/internal` as they are", { timeout }, async () => {
   for (const [file, text] of await apiReports()) {
-    const advice = "The public API has changed. Run `pnpm api`, and commit the reports";
+    const advice = "The API has changed. Run `pnpm api`, and commit the reports";
     expect.soft(text, advice).toBe(await readFile(file, "utf8"));
   }
 });

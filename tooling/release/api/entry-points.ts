@@ -6,6 +6,8 @@ import { publishedPackages } from "../src/workspace.ts";
 export interface EntryPoint {
   /** What a program imports, such as `mosaik/advanced`. */
   readonly name: string;
+  /** The name of its package. */
+  readonly owner: string;
   /** The path of its JavaScript. */
   readonly code: string;
   /** The path of its declarations. */
@@ -25,6 +27,7 @@ export async function entryPoints(): Promise<EntryPoint[]> {
       if (typeof target === "string") continue; // the manifest itself
       entries.push({
         name: posix.join(name, path),
+        owner: name,
         code: join(folder, target.default),
         types: join(folder, target.types),
       });

@@ -1,32 +1,53 @@
-// Adds a changeset that passes breaking changes on to the packages above. `pnpm run version` runs it before
-// `changeset version`, in the root of the workspace.
+// Prepares `changeset version`. `pnpm run version` runs this program first, in the root of the workspace.
 //
-// Changesets gives a package only a patch when a dependency breaks. But `mosaik` re-exports the packages below it, and
-// the others take their types and services, so an ordinary update would bring the break into an application.
-import { writeFile } from "node:fs/promises";
+// It refuses changes behind `/internal` that could break an older dependent, adds the changesets that release the
+// packages above, and keeps the reports of `/internal` for the next release to compare with.
+import { existsSync } from "node:fs";
+import { cp, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
 import { readChangesets } from "@changesets/read";
-import { publishedPackages, withNeeds } from "../src/workspace.ts";
+import { internalReports, releasedReports, reportFile } from "../api/internal-reports.ts";
+import { publishedPackages } from "../src/workspace.ts";
+import { brokenPackages, inheritedChangesets } from "./inherited.ts";
+import { unexplainedChanges } from "./internal-changes.ts";
 
 const packages = await publishedPackages(process.cwd());
-const releases = (await readChangesets(process.cwd())).flatMap(({ releases }) => releases);
+const changesets = await readChangesets(process.cwd());
+const inherited = inheritedChangesets(packages, changesets);
+const broken = brokenPackages(packages, [...changesets, ...inherited.values()]);
 
-/** The smallest bump that takes a package out of the range `^version`. */
-function breakingBump(name: string): "major" | "minor" {
-  return packages.get(name)?.version.startsWith("0.") ? "minor" : "major";
+/** A package has no report if it has no `/internal`, and no released report before its first release. */
+async function readReport(folder: string, name: string): Promise<string> {
+  const file = join(folder, reportFile(name));
+  return existsSync(file) ? readFile(file, "utf8") : "";
 }
 
-const broken = new Set(
-  releases
-    .filter(({ name, type }) => type === "major" || type === breakingBump(name))
-    .map(({ name }) => name),
-);
-
+const refusals: string[] = [];
 for (const name of packages.keys()) {
-  const causes = [...withNeeds(packages, name)].filter((need) => broken.has(need));
-  if (broken.has(name) || causes.length === 0) continue;
-  const summary = `This release includes the breaking changes of ${causes.join(", ")}.`;
-  await writeFile(
-    `.changeset/inherited-by-${name.replace("@mosaik/", "")}.md`,
-    `---\n"${name}": ${breakingBump(name)}\n---\n\n${summary}\n`,
+  if (broken.has(name)) continue;
+  const released = await readReport(releasedReports, name);
+  const present = await readReport(internalReports, name);
+  const lost = unexplainedChanges(name, { released, present }, changesets);
+  if (lost.length === 0) continue;
+  const declarations = new Set(lost.map(({ declaration }) => `\`${declaration}\``));
+  refusals.push(
+    `These lines of ${name}/internal were removed or changed since the last release:`,
+    ...lost.map(({ text }) => `  ${text}`),
+    `Restore them, give ${name} a breaking changeset, or write in one of its changesets:`,
+    `  Older dependents still work despite ${[...declarations].join(", ")}, because …\n`,
   );
 }
+if (refusals.length > 0) {
+  process.stderr.write(`${refusals.join("\n")}\nNo version was changed.\n`);
+  process.exit(1);
+}
+
+for (const [name, { releases, summary }] of inherited) {
+  const bumps = releases.map((one) => `"${one.name}": ${one.type}\n`).join("");
+  await writeFile(
+    `.changeset/inherited-by-${name.replace("@mosaik/", "")}.md`,
+    `---\n${bumps}---\n\n${summary}\n`,
+  );
+}
+await rm(releasedReports, { recursive: true, force: true });
+await cp(internalReports, releasedReports, { recursive: true });
