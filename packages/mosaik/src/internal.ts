@@ -1,5 +1,5 @@
 /**
- * The parts from which the command line and the inspector are built. They can change in any release,
+ * The parts from which the command line and the inspector are built. They are not part of the public API,
  * so applications should import `mosaik/operations` instead.
  *
  * @module

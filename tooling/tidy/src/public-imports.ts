@@ -15,7 +15,7 @@ export const publicImports: Rule = ({ files }) => {
         rule: "public-imports",
         file,
         line: index + 1,
-        problem: `'${specifier}' can change in any release`,
+        problem: `'${specifier}' is not part of the public API`,
         fix: "use a public name, or make this name public if users need it",
       });
     }

@@ -1,5 +1,5 @@
 /**
- * What `mosaik` and the command line need to know about the libp2p transport. It can change in any release.
+ * What `mosaik` and the command line need to know about the libp2p transport. Applications must not import it.
  *
  * @module
  */
