@@ -57,7 +57,9 @@ export interface WebRtcCertificate {
  * They then use a relay only for signalling. It also lets a browser reach a process that listens on
  * `/ip4/…/udp/…/webrtc-direct`, which needs no domain name or TLS certificate.
  *
- * You must install the package `@libp2p/webrtc`. It is loaded on first use.
+ * You must install the package `@libp2p/webrtc`. It is loaded on first use. It brings React Native with it, unless
+ * you first add an override: `"overrides": { "react-native-webrtc": "npm:ms@2" }` in `package.json` for npm and Bun,
+ * or `overrides: { react-native-webrtc: "-" }` in `pnpm-workspace.yaml`. Yarn needs none.
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
@@ -99,7 +101,8 @@ export function webrtc(options: WebRtcOptions = {}): WebRtc {
 
 /**
  * Creates a certificate for `webrtc({ certificate })`. Store it as JSON, **in a file that no other
- * user can read**. It works only in Node.js, and needs the package `@libp2p/webrtc`.
+ * user can read**. It works only in Node.js, and needs the package `@libp2p/webrtc`, which
+ * you install as {@link webrtc} describes.
  *
  * @example
  * ```ts
