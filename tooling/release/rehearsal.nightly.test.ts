@@ -1,6 +1,7 @@
 // A rehearsed release: `pnpm release:rehearse`. It versions a copy of the repository, and publishes it through
 // changesets to a registry on loopback. On each change, `installed.integration.test.ts` checks what users get.
-import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { globSync } from "node:fs";
+import { cp, mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -8,12 +9,14 @@ import { checkBinary, saveRecipe } from "./src/binary.ts";
 import { publishCopy, publishPatch } from "./src/publish.ts";
 import { type Registry, startRegistry } from "./src/registry.ts";
 import { run } from "./src/run.ts";
+import { saveOverride } from "./src/webrtc-override.ts";
 import { publishedPackages } from "./src/workspace.ts";
 
 // These limits only end a step that hangs.
 const publishMs = 1_500_000;
 const installMs = 300_000;
 
+const managers = ["npm", "pnpm"] as const;
 const packages = await publishedPackages();
 let folder = "";
 let registry: Registry;
@@ -48,13 +51,10 @@ describe("the release", () => {
     expect(changelog).toContain(`## ${versions.get(name)}\n`);
   });
 
-  it.each(["npm", "pnpm"])(
-    "is rehearsed where %s cannot reach the public registry",
-    async (manager) => {
-      const view = `${manager} view zod --registry=https://registry.npmjs.org/`;
-      await expect(asUser(view, folder)).rejects.toThrow(/ECONNREFUSED|refused/i);
-    },
-  );
+  it.each(managers)("is rehearsed where %s cannot reach the public registry", async (manager) => {
+    const view = `${manager} view zod --registry=https://registry.npmjs.org/`;
+    await expect(asUser(view, folder)).rejects.toThrow(/ECONNREFUSED|refused/i);
+  });
 
   it("can be installed, with its new version and no library twice", {
     timeout: installMs,
@@ -82,60 +82,130 @@ describe("the release", () => {
     await rm(project, { recursive: true }); // the binary may know the paths of its sources
     await checkBinary(binary);
   });
+
+  it.each(managers)(
+    "has WebRTC without React Native, with the override of the guide: %s",
+    { timeout: installMs },
+    async (manager) => {
+      const project = await mkdtemp(join(folder, "webrtc-"));
+      await writeFile(join(project, "package.json"), "{}");
+      await saveOverride(project, manager);
+      await asUser(`${manager} add mosaik @libp2p/webrtc`, project);
+      const installed = (name: string) =>
+        globSync(`node_modules/{,.pnpm/*/node_modules/}${name}/package.json`, { cwd: project });
+      expect(installed("node-datachannel")).not.toEqual([]);
+      expect(installed("react-native")).toEqual([]);
+      await writeFile(
+        join(project, "main.mjs"),
+        'import { createWebRtcCertificate } from "mosaik/webrtc"; await createWebRtcCertificate();',
+      );
+      await asUser("node main.mjs", project);
+    },
+  );
 });
 
-describe("a patch of @mosaik/groups", { timeout: installMs }, () => {
-  const managers = ["npm", "pnpm"];
-  let patched: ReadonlyMap<string, string>;
+describe("after the release", { timeout: installMs }, () => {
+  const parts = "@mosaik/streams @mosaik/discovery @mosaik/transport";
+  /** What each project installs before the first patch. */
+  const firstDay = {
+    "adds-groups": parts,
+    "takes-fix": parts,
+    "adds-groups-later": parts,
+    "with-cli": "mosaik @mosaik/adapters @mosaik/cli",
+    "adds-adapters": "mosaik",
+  };
+
+  /** One of those projects, in the hands of a user of npm or pnpm. */
+  function projectOf(manager: string, name: keyof typeof firstDay) {
+    const home = join(folder, manager, name);
+    return {
+      add: (wanted: string) => asUser(`${manager} add ${wanted}`, home),
+      /** Runs a program, which must load each package once, and returns the loaded versions by name. */
+      async run(program: string): Promise<ReadonlyMap<string, string | undefined>> {
+        const output = await asUser(`node --import ./loaded.mjs ${program}`, home);
+        const copies = Object.entries<readonly string[]>(JSON.parse(output));
+        expect(copies.filter(([, loaded]) => loaded.length > 1)).toEqual([]);
+        return new Map(copies.map(([owner, [version]]) => [owner, version]));
+      },
+    };
+  }
 
   beforeAll(async () => {
     for (const manager of managers) {
-      const home = join(folder, manager);
-      await mkdir(home);
-      await writeFile(join(home, "package.json"), "{}");
-      await writeFile(
-        join(home, "both.mjs"),
-        'import "mosaik"; import "@mosaik/adapters/postgres";',
-      );
-      await writeFile(
-        join(home, "groups.cjs"),
-        `const ofMosaik = require("node:module").createRequire(require.resolve("mosaik"));
-        require("mosaik");
-        process.stdout.write(ofMosaik("@mosaik/groups/package.json").version);`,
-      );
-      await asUser(`${manager} add mosaik @mosaik/adapters`, home);
+      for (const [name, wanted] of Object.entries(firstDay)) {
+        const home = join(folder, manager, name);
+        await cp(join(import.meta.dirname, "projects/patches"), home, { recursive: true });
+        await writeFile(join(home, "package.json"), "{}");
+        await asUser(`${manager} add ${wanted}`, home);
+      }
     }
-    patched = await publishPatch(join(folder, "repository"), registry, "@mosaik/groups");
   }, publishMs);
 
-  it("releases the packages that depend on it, and no others", () => {
-    const released = [...packages.keys()].filter(
-      (name) => patched.get(name) !== versions.get(name),
-    );
-    expect(released.sort()).toEqual([
-      "@mosaik/adapters",
-      "@mosaik/cli",
-      "@mosaik/groups",
-      "@mosaik/store",
-      "mosaik",
-    ]);
+  describe("a patch of @mosaik/transport", () => {
+    const transport = "@mosaik/transport";
+    let patched: ReadonlyMap<string, string>;
+
+    beforeAll(async () => {
+      patched = await publishPatch(join(folder, "repository"), registry, transport);
+    }, publishMs);
+
+    it("releases the packages that depend on it, and no others", () => {
+      const kept = [...packages.keys()].filter((name) => patched.get(name) === versions.get(name));
+      expect(kept.sort()).toEqual(["@mosaik/primitives", "@mosaik/testing"]);
+    });
+
+    describe.each(managers)("with %s", (manager) => {
+      it("lets a user of streams add groups", async () => {
+        const project = projectOf(manager, "adds-groups");
+        await project.add("@mosaik/groups");
+        const loaded = await project.run("parts.mjs --groups");
+        expect(loaded.get("@mosaik/groups")).toBe(patched.get("@mosaik/groups"));
+      });
+
+      it("can be taken alone by a user of streams", async () => {
+        const project = projectOf(manager, "takes-fix");
+        await project.add(`${transport}@latest`);
+        const loaded = await project.run("parts.mjs");
+        expect(loaded.get(transport)).toBe(patched.get(transport));
+        expect(loaded.get("@mosaik/streams")).toBe(versions.get("@mosaik/streams"));
+      });
+
+      it("comes with mosaik beside an older CLI, stays when that is updated, and goes with both", async () => {
+        const project = projectOf(manager, "with-cli");
+        const application = "whole.mjs @mosaik/adapters/postgres";
+        const withInspector = `${application} @mosaik/cli/inspector`;
+        await project.add("mosaik@latest");
+        expect((await project.run(application)).get(transport)).toBe(patched.get(transport));
+
+        await project.add("@mosaik/cli@latest");
+        expect((await project.run(withInspector)).get(transport)).toBe(patched.get(transport));
+
+        const earlier = ["mosaik", "@mosaik/cli"].map((name) => `${name}@${versions.get(name)}`);
+        await project.add(earlier.join(" "));
+        expect((await project.run(withInspector)).get(transport)).toBe(versions.get(transport));
+      });
+    });
   });
 
-  it.each(managers)(
-    "comes and goes with mosaik, and never runs beside the old version: %s",
-    async (manager) => {
-      const inProject = (line: string) => asUser(line, join(folder, manager));
-      await inProject(`${manager} add mosaik@latest`);
-      expect(await inProject("node groups.cjs")).toBe(patched.get("@mosaik/groups"));
+  describe("a second patch, of @mosaik/primitives", () => {
+    beforeAll(async () => {
+      await publishPatch(join(folder, "repository"), registry, "@mosaik/primitives");
+    }, publishMs);
 
-      await expect(inProject("node both.mjs")).rejects.toThrow(
-        /two versions of @mosaik\/(store|groups)/,
-      );
-      await inProject(`${manager} add mosaik@latest @mosaik/adapters@latest`);
-      await inProject("node both.mjs");
+    describe.each(managers)("with %s", (manager) => {
+      it("lets a user of mosaik add the adapters", async () => {
+        const project = projectOf(manager, "adds-adapters");
+        await project.add("@mosaik/adapters");
+        const loaded = await project.run("whole.mjs @mosaik/adapters/postgres");
+        expect([...loaded.keys()]).toContain("@mosaik/adapters");
+      });
 
-      await inProject(`${manager} add mosaik@${versions.get("mosaik")}`);
-      expect(await inProject("node groups.cjs")).toBe(versions.get("@mosaik/groups"));
-    },
-  );
+      it("lets a user of streams add groups", async () => {
+        const project = projectOf(manager, "adds-groups-later");
+        await project.add("@mosaik/groups");
+        const loaded = await project.run("parts.mjs --groups");
+        expect([...loaded.keys()]).toContain("@mosaik/groups");
+      });
+    });
+  });
 });
