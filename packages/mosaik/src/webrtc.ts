@@ -1,6 +1,6 @@
 /**
- * Direct connections to and between browsers. Install `@libp2p/webrtc`, and pass the result of
- * {@link webrtc} to `createNode` at both ends.
+ * Direct connections to and between browsers. Install `@libp2p/webrtc` as {@link webrtc} describes, and pass
+ * the result of that function to `createNode` at both ends.
  *
  * @module
  */

@@ -1,6 +1,6 @@
 /**
  * Direct connections between browsers, and between other nodes that cannot be dialled. Pass {@link webrtc} as the
- * `webrtc` option of the transport, and install the package `@libp2p/webrtc`.
+ * `webrtc` option of the transport, and install `@libp2p/webrtc` as {@link webrtc} describes.
  *
  * @module
  */
