@@ -25,6 +25,7 @@ export const publicImports: Rule = ({ files }) => {
 
 /** The tests of a template are copied with it, but the tests of the examples are our own. */
 function isCopied(file: string): boolean {
+  if (file.endsWith(".api.md")) return false; // a generated report
   if (file.endsWith(".md") || file.includes("/templates/")) return true;
   return file.startsWith("examples/") && !/\.test\.ts$|\/test\//.test(file);
 }
