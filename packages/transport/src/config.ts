@@ -90,6 +90,12 @@ export const waitingChannelsMax = 16;
 export const spareMs = 1_000;
 
 /**
+ * How long after the end of a link its channel may still be taken, in milliseconds. It must exceed a round trip, or a
+ * connection whose links have all ended can be reported as full.
+ */
+export const channelReleaseMs = 1_000;
+
+/**
  * How many connections of tools, such as `mosaik status`, do not count towards `maxConnections`, so that an operator can
  * still look at a full node. Any admitted peer can call itself a tool, so further tools count like other peers.
  */

@@ -15,6 +15,7 @@ import type { NodeGate } from "../access/gate.ts";
 import type { TicketClock } from "../access/ticket-clock.ts";
 import {
   type ConnectionTuning,
+  channelReleaseMs,
   congestionLimits,
   linkCloseTimeoutMs,
   revocationsAtOnce,
@@ -88,6 +89,8 @@ export class ManagedConnection implements LinkOwner {
   readonly #opening = new Set<AbortController>();
   /** True from when a channel is refused for lack of room, until there is a sign of room. */
   #isFull = false;
+  /** When a link last ended, in milliseconds of the monotonic clock. */
+  #freedAt = Number.NEGATIVE_INFINITY;
   #problems: ProblemReporter | undefined;
   readonly #traffic = new Traffic();
   readonly #scheduler: SendScheduler;
@@ -247,7 +250,9 @@ export class ManagedConnection implements LinkOwner {
       if (wasFull) this.#isFull = false;
       return this.link(protocol, channel, "outbound");
     } catch (error) {
-      if (isMosaikError(error, "OVERLOADED")) this.#isFull = true;
+      // A link that has just ended keeps its channel until the peer has closed it too.
+      const isFreeing = this.#environment.clock.monotonic() < this.#freedAt + channelReleaseMs;
+      if (isMosaikError(error, "OVERLOADED") && !isFreeing) this.#isFull = true;
       throw error;
     } finally {
       this.#opening.delete(opening);
@@ -280,7 +285,8 @@ export class ManagedConnection implements LinkOwner {
     this.#traffic.closed(link);
     if (!this.#links.delete(link)) return;
     this.#isFull = false;
-    this.#emptySince = this.#environment.clock.monotonic();
+    this.#freedAt = this.#environment.clock.monotonic();
+    this.#emptySince = this.#freedAt;
     if (this.#lingering !== undefined && this.#links.size === 0) this.#stopLingering();
   }
 

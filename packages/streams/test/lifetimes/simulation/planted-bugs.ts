@@ -29,7 +29,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "full-connection-unreported",
     bug: "a connection without free channels is not reported",
-    patches: [{ from: 'if (isMosaikError(error, "OVERLOADED")) this.#isFull = true;', to: "" }],
+    patches: [
+      {
+        from: 'if (isMosaikError(error, "OVERLOADED") && !isFreeing) this.#isFull = true;',
+        to: "",
+      },
+    ],
     violation: /reports connection.full/,
     needs: ({ rounds }) => rounds.some(({ kind }) => kind === "channels"),
     seed: 3,
