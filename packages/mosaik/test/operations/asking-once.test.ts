@@ -104,6 +104,23 @@ test("a command learns that the only data node died before it started", slow, as
   });
 });
 
+test(
+  "a command learns that the data nodes were stopped, although all clients are idle",
+  slow,
+  async () => {
+    await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+    const [web, tool] = [await cluster.addNode(), await addTool(cluster)];
+    await (await web.open(Carts)).set("ann", 1);
+    await cluster.advance(300_000);
+    await cluster.advanceUntil(Promise.all(cluster.dataNodes.map((node) => node.close())));
+    await cluster.advance(300_000);
+    expect(await cluster.advanceUntil(status(tool))).toMatchObject({
+      state: "failing",
+      problems: [{ title: "The network has no data node" }],
+    });
+  },
+);
+
 test("a command learns of a node that has just frozen", slow, async () => {
   await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
   const [web, tool] = [await cluster.addNode(), await addTool(cluster)];

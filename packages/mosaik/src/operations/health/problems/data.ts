@@ -72,7 +72,7 @@ function namesOf(
 /** The clients that are in a state, by the space in which they are. */
 function clientsIn(
   { nodes }: NetworkSnapshot,
-  wanted: "waiting" | "data-lost",
+  wanted: "served" | "waiting" | "data-lost",
 ): [space: string, clients: ObservedNode[]][] {
   const clients = new Map<string, ObservedNode[]>();
   for (const node of nodes) {
@@ -128,9 +128,22 @@ function unheld(snapshot: NetworkSnapshot): FoundProblem {
   };
 }
 
+/**
+ * The clients that lack a data node, by space. An idle client does not notice that the data nodes have stopped, so it
+ * counts too. That holds only for the default space, because any other may have been retired.
+ */
+function clientsInNeed(snapshot: NetworkSnapshot): [space: string, clients: ObservedNode[]][] {
+  const clients = new Map(clientsIn(snapshot, "waiting"));
+  const isOffered = snapshot.nodes.some((node) => spacesOffered(node).includes(defaultSpace));
+  const idle = isOffered ? undefined : new Map(clientsIn(snapshot, "served")).get(defaultSpace);
+  if (idle !== undefined)
+    clients.set(defaultSpace, [...(clients.get(defaultSpace) ?? []), ...idle]);
+  return [...clients];
+}
+
 function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
   const served = snapshot.spaces.map(({ name }) => name);
-  return clientsIn(snapshot, "waiting").flatMap(([space, waiting]) => {
+  return clientsInNeed(snapshot).flatMap(([space, waiting]) => {
     if (served.includes(space) || snapshot.missingSpaces.includes(space)) return [];
     if (space === defaultSpace && isDefaultUnheld(snapshot)) return [];
     const gone = snapshot.gone.filter((node) => spacesOffered(node).includes(space));
