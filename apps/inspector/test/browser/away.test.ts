@@ -18,7 +18,7 @@ beforeEach(async () => {
   };
 });
 
-/** Until a page shows the network so; what it knew before may be shown in between. */
+/** Waits until a page's verdict contains this text. The page may show older verdicts until then. */
 const shows = (where: Page, verdict: string): Promise<void> =>
   expect
     .poll(() => where.getByTestId("verdict").textContent(), { timeout: 120_000, interval: 200 })
@@ -28,8 +28,8 @@ const state = (where: Page, text: string): Promise<void> =>
 
 const lost = "This page has lost its server.";
 
-describe("a page that looks into a network", () => {
-  it("that is cut off says so, and keeps what it knew; in another network it catches up, as one does that was frozen", async () => {
+describe("the inspector", () => {
+  it("says when it is cut off, keeps its last data, and catches up after a change of network or a frozen tab", async () => {
     const frozen = await network.join("?s=overview");
     await shows(frozen.page, "9 nodes");
     const thaw = await freeze(frozen.page);
@@ -50,7 +50,7 @@ describe("a page that looks into a network", () => {
     await visit("o");
     await cdp.send("Network.enable");
     await cdp.send("Network.emulateNetworkConditions", { ...fast, offline: true });
-    await page.getByText(lost).waitFor({ timeout: 120_000 }); // after five seconds without a word
+    await page.getByText(lost).waitFor({ timeout: 120_000 }); // after five seconds without a message from the server
     await state(page, "server lost");
     await network.tell("close sensor-3");
     await shows(page, "unknown");
@@ -79,14 +79,16 @@ describe("a page that looks into a network", () => {
   });
 
   // `mounted.test.ts` and `queues.test.ts` also reload their pages.
-  it("is there again after a reload", { tags: "nightly" }, async () => {
+  it("shows the network again after a reload", { tags: "nightly" }, async () => {
     await page.reload();
     await shows(page, "9 nodes");
     await page.locator("main").getByText("aggregator").first().waitFor();
   });
 
   // The CLI's `inspector.integration.test.ts` checks that pages share a server, and `network.test.ts` that a departure is shown.
-  it("works beside a duplicate tab, and after that has closed", { tags: "nightly" }, async () => {
+  it("works beside a duplicate tab, and after that tab has closed", {
+    tags: "nightly",
+  }, async () => {
     const twin = await page.context().newPage();
     await twin.goto(page.url());
     await shows(twin, "9 nodes, 1 group healthy");

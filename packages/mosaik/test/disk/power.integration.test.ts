@@ -22,7 +22,7 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
   });
   afterAll(() => rmSync(folder, { recursive: true }));
 
-  /** Runs a program on a new disk until it kills itself, and takes back all that it has not synced. */
+  /** Runs a program on a new disk until it kills itself, and then discards all writes that it has not synced. */
   async function losePowerAfter(program: string, argument: readonly Patch[] | string = []) {
     const dir = join(mkdtempSync(join(folder, "run-")), "disk");
     const disk = new Disk(dir, library);
@@ -46,7 +46,7 @@ describe.runIf(process.platform === "linux")("a power failure", () => {
     return { dir, stdout };
   }
 
-  test("takes no acknowledged write from a data node, before or after its checkpoint", async () => {
+  test("loses no write that a data node has acknowledged, before or after its checkpoint", async () => {
     const { dir, stdout } = await losePowerAfter("checkpoint-writer.ts");
     expect(Number(stdout)).toBeGreaterThan(2);
     expect(await lostKeys(dir, Number(stdout))).toEqual([]);

@@ -23,7 +23,7 @@ import {
   StallDetector,
 } from "./requests.ts";
 
-/** Writes that have their sequence numbers. They keep them however often they are sent. */
+/** Writes that are sent together. They keep their sequence numbers however often the frame is sent. */
 interface PendingFrame {
   /** The number of the first write. */
   sequence: number;
@@ -37,7 +37,7 @@ interface PendingFrame {
   sentAfterVersion: number;
 }
 
-/** Takes the routed writes that a move holds up. See `WriteRerouter`. */
+/** Takes over the writes that have to wait because their collection is moving. See `WriteRerouter`. */
 interface HeldWrites {
   holdsUp(write: RoutedWrite): boolean;
   add(write: RoutedWrite, refusal?: MoveNotice): void;
@@ -67,7 +67,10 @@ export class WriteSession {
   #waiting: PendingRequest[] = [];
   /** In the order of their sequence numbers. */
   #frames: PendingFrame[] = [];
-  /** The positions of the series that have begun and not ended. The writes of later calls wait behind them. */
+  /**
+   * The positions of the series that have begun and not ended. A series is a call that may need several writes, one
+   * after the other. The writes of later calls wait until it has ended.
+   */
   readonly #series = new Set<number>();
   /** The highest position of a write that was added. */
   #lastPosition = 0;
@@ -114,7 +117,8 @@ export class WriteSession {
   /** @throws `OVERLOADED` if too many bytes are pending. */
   add(write: PendingRequest): void {
     const position = write.routed?.position;
-    // Later writes may be waiting for the call that this write continues, so they must not take its place or its room.
+    // A further write of an earlier call goes ahead of later calls, even if they have used up the budget, because they
+    // may be waiting for that call to end.
     const isContinued = position !== undefined && position <= this.#lastPosition;
     this.#budget.take(write, isContinued);
     if (isContinued) {
@@ -155,7 +159,7 @@ export class WriteSession {
     await this.#draining?.promise;
   }
 
-  /** Passes the unsent writes that the rerouter holds up to it, in order. */
+  /** Hands the unsent writes that a move holds up to the rerouter, in order. */
   divertWaiting(): void {
     this.#waiting = this.#waiting.filter((write) => !this.#divertIfHeldUp(write));
     this.resume();
@@ -192,7 +196,7 @@ export class WriteSession {
     }
     this.#deliver(answers);
     if (frame.writes.length === 0) return this.#finish(frame);
-    // The data node keeps the rest, and answers it under the same id.
+    // The data node keeps the remaining writes of the frame, and answers them under the same id.
     frame.sequence += outcomes.length;
     this.resume();
   }
@@ -266,7 +270,8 @@ export class WriteSession {
   }
 
   #divert(write: RoutedWrite, notice?: MoveNotice): void {
-    // The series goes on where this write goes, and the writes to other collections need not wait for that.
+    // If this write belongs to a series, the rest of that series follows it through the rerouter. This session stops
+    // waiting for the series, so that writes to other collections are not delayed by the move.
     this.#series.delete(write.position);
     this.#rerouter.add(write, notice);
   }
@@ -280,7 +285,7 @@ export class WriteSession {
   }
 
   #failWaiting(isOver: (write: PendingRequest) => boolean, explain: () => MosaikError): void {
-    // A write that continues a call stands before writes with earlier deadlines.
+    // The list is not sorted by deadline, because a further write of an earlier call goes ahead of later calls.
     const over = this.#waiting.filter(isOver);
     if (over.length === 0) return;
     this.#waiting = this.#waiting.filter((write) => !isOver(write));
@@ -316,7 +321,7 @@ export class WriteSession {
     for (const frame of this.#frames) if (frame.id === undefined) this.#transmit(frame, link);
   }
 
-  /** The number up to which all writes have ended. */
+  /** The sequence number up to which all writes have ended. */
   get #settled(): number {
     const oldest = this.#frames[0];
     return oldest === undefined ? this.#sequence : oldest.sequence - 1;

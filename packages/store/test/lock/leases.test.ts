@@ -71,7 +71,7 @@ describe("the leases of a node", () => {
     }));
 
   test(
-    "each keep their own duration, and a release that has failed is repeated",
+    "keep their own durations, and are released again if a release has failed",
     { tags: "slow" },
     () =>
       inCluster(async (cluster) => {
@@ -91,7 +91,7 @@ describe("the leases of a node", () => {
   );
 
   test(
-    "all end when the node restarts, although one write cannot end so many",
+    "all end when the node restarts, even if they are too many to end in one write",
     { tags: "slow" },
     () =>
       inCluster(async (cluster) => {
@@ -104,16 +104,19 @@ describe("the leases of a node", () => {
       }),
   );
 
-  test("do not keep the node from a lock whose release has failed", { tags: "slow" }, () =>
-    inCluster(async (cluster) => {
-      const { node, cutOff } = await start(cluster);
-      const lock = await node.lock("invoice", { leaseMs: 600_000 });
-      const cut = cutOff();
-      await cluster.sleep(20_000);
-      await lock.release();
-      cut[Symbol.dispose]();
-      await node.lock("invoice", { waitMs: 0 });
-    }),
+  test(
+    "do not stop the node from taking a lock again after its release has failed",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { node, cutOff } = await start(cluster);
+        const lock = await node.lock("invoice", { leaseMs: 600_000 });
+        const cut = cutOff();
+        await cluster.sleep(20_000);
+        await lock.release();
+        cut[Symbol.dispose]();
+        await node.lock("invoice", { waitMs: 0 });
+      }),
   );
 
   test("run out in time while schedules fill every entry of the log", { tags: "slow" }, () =>
@@ -168,7 +171,7 @@ describe("the leases of a node", () => {
 describe("a lease that an operator ends", () => {
   const invoice = { kind: "lock", name: "invoice" } as const;
 
-  test("passes on once its holder has been told, who keeps its other locks and can take more", () =>
+  test("frees its lock once the holder has been told, and the holder keeps its other locks and can take more", () =>
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       const [lock, other] = [await node.lock("invoice"), await node.lock("other")];
@@ -193,7 +196,7 @@ describe("a lease that an operator ends", () => {
       await cluster.within(10_100, server.lock("invoice"));
     }));
 
-  test("is given back by a renewal only if an earlier answer has named it", () =>
+  test("is given back by a renewal only if the answer to an earlier renewal has reported it as lost", () =>
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       const locks = await takeMany(node, 3, () => 600_000);
@@ -222,24 +225,27 @@ describe("a lease that an operator ends", () => {
       }),
   );
 
-  test("may be one of more than fit into one answer", { tags: "slow" }, () =>
-    inCluster(async (cluster) => {
-      const { server, node } = await start(cluster);
-      await server.lock("invoice");
-      const queue = await node.open(defineQueue("emails", { schema: z.string() }));
-      for (let at = 0; at < 260; at++) {
-        node.lock("invoice").catch(() => {});
-        queue.work(() => {});
-      }
-      await cluster.sleep(1_000);
-      const waiters = { ...invoice, peer: node.peer };
-      expect(await countLeases(server.data, { kind: "worker", name: "emails" })).toBe(260);
-      expect(await countLeases(server.data, waiters)).toBe(260);
-      expect(await endLeases(server.data, waiters)).toBe(260);
-    }),
+  test(
+    "is found and ended even if more leases match than fit into one answer",
+    { tags: "slow" },
+    () =>
+      inCluster(async (cluster) => {
+        const { server, node } = await start(cluster);
+        await server.lock("invoice");
+        const queue = await node.open(defineQueue("emails", { schema: z.string() }));
+        for (let at = 0; at < 260; at++) {
+          node.lock("invoice").catch(() => {});
+          queue.work(() => {});
+        }
+        await cluster.sleep(1_000);
+        const waiters = { ...invoice, peer: node.peer };
+        expect(await countLeases(server.data, { kind: "worker", name: "emails" })).toBe(260);
+        expect(await countLeases(server.data, waiters)).toBe(260);
+        expect(await endLeases(server.data, waiters)).toBe(260);
+      }),
   );
 
-  test("takes the jobs from a worker", () =>
+  test("takes a worker's jobs away if it is that worker's lease", () =>
     inCluster(async (cluster) => {
       const { server, node } = await start(cluster);
       const queue = await node.open(defineQueue("emails", { schema: z.string() }));

@@ -5,21 +5,23 @@ import { topicsMetrics } from "../../src/internal.ts";
 import { defineTopic } from "../../src/topics/index.ts";
 import { collect, inCluster, Numbers, range } from "./cluster.ts";
 
-describe("on one node", () => {
-  it.each(["a", "*"])("gives a subscription to %s a value that no other has changed", (pattern) =>
-    inCluster(async (cluster) => {
-      const { topics } = await cluster.node();
-      const Bytes = defineTopic("bytes", { codec: rawCodec });
-      const seen: unknown[] = [];
-      const onMessage = ({ value }: { value: Uint8Array }): void => {
-        seen.push(value[0]);
-        value.fill(9);
-      };
-      await topics.subscribe(Bytes, "a", { onMessage });
-      await topics.subscribe(Bytes, pattern, { onMessage });
-      await topics.publish(Bytes, "a", Uint8Array.of(1));
-      expect(seen).toEqual([1, 1]);
-    }),
+describe("a topic on one node", () => {
+  it.each(["a", "*"])(
+    "gives a subscription to %s a value that no other subscription has changed",
+    (pattern) =>
+      inCluster(async (cluster) => {
+        const { topics } = await cluster.node();
+        const Bytes = defineTopic("bytes", { codec: rawCodec });
+        const seen: unknown[] = [];
+        const onMessage = ({ value }: { value: Uint8Array }): void => {
+          seen.push(value[0]);
+          value.fill(9);
+        };
+        await topics.subscribe(Bytes, "a", { onMessage });
+        await topics.subscribe(Bytes, pattern, { onMessage });
+        await topics.publish(Bytes, "a", Uint8Array.of(1));
+        expect(seen).toEqual([1, 1]);
+      }),
   );
 
   it("delivers to the subscriptions whose patterns match", () =>
@@ -71,7 +73,7 @@ describe("on one node", () => {
       expect(second.values).toEqual([1, 2]);
     }));
 
-  it("keeps the error of a handler from the publisher and from other subscriptions", () =>
+  it("lets a handler's error affect neither the publisher nor other subscriptions", () =>
     inCluster(async (cluster) => {
       const node = await cluster.node();
       await node.topics.subscribe(Numbers, "a", { onMessage: () => JSON.parse("{") });
@@ -105,7 +107,7 @@ describe("on one node", () => {
     }));
 });
 
-describe("between nodes", () => {
+describe("a topic between nodes", () => {
   it.each(range(8))(
     "delivers the first publish after the first subscribe (seed %i)",
     { tags: "slow" },
@@ -184,7 +186,7 @@ describe("between nodes", () => {
       expect(got.values).toEqual([2]);
     }));
 
-  it("delivers everything of a node that publishes and closes at once, without a notice", () =>
+  it("delivers all messages of a node that closes right after publishing, and reports no loss", () =>
     inCluster(async (cluster) => {
       const [subscriber, publisher] = [await cluster.node(), await cluster.node()];
       const got = await collect(subscriber, "a");
@@ -196,7 +198,7 @@ describe("between nodes", () => {
     }));
 });
 
-// The answer comes before the services exist, soon after, or so late that the nodes meet after the shortest search.
+// The peer is discovered before the node's services exist, soon after that, or only after the shortest search for peers.
 describe.each([0, 50, 295])(
   "a new node that discovers its peer after %i ms",
   (discoversAfterMs) => {

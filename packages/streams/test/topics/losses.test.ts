@@ -22,7 +22,7 @@ async function next<Value>(subscription: TopicSubscription<Value>) {
   return (await subscription[Symbol.asyncIterator]().next()).value;
 }
 
-it("loses nothing of a loop at full speed, on other nodes or on its own", () =>
+it("a loop that publishes at full speed loses no message, for remote or local subscribers", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2_000_000 } });
     const readers = [publisher, await cluster.node()].map(async (node) => {
@@ -52,7 +52,7 @@ it.each([
   { count: 200, bytes: 50_000, isFirst: false },
   { count: 30_000, bytes: 4, isFirst: false },
 ])(
-  "loses nothing of a burst, on other nodes or on its own: %o",
+  "a burst loses no message, for remote or local subscribers: %o",
   { tags: "slow" },
   ({ count, bytes, isFirst }) =>
     inCluster(async (cluster) => {
@@ -86,7 +86,7 @@ it.each([
 );
 
 it.each(["another node", "its own loop"])(
-  "refuses the part of a burst that cannot wait for %s, and delivers the rest",
+  "a publisher refuses the messages of a burst that overflow its buffer for %s, and delivers the rest",
   (reader) =>
     inCluster(async (cluster) => {
       const publisher = await cluster.node({ topics: { queueBytes: 1e6, burstBytes: 2e6 } });
@@ -112,7 +112,7 @@ it.each(["another node", "its own loop"])(
 );
 
 it.each(["pause", "kill"] as const)(
-  "a burst is not delayed for a healthy node by the %s of another, and frees its room",
+  "the %s of one subscriber neither delays a burst for the others nor keeps the publisher's buffer full",
   { tags: "slow" },
   (fault) =>
     inCluster(async (cluster) => {
@@ -180,7 +180,7 @@ it("a burst waits for all nodes that follow its subject, and for no other", { ta
   ),
 );
 
-it("rejects the part of a burst that a closing node has no time to send", () =>
+it("a closing node rejects the messages of a burst that it has no time to send", () =>
   inCluster(
     async (cluster) => {
       const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
@@ -194,7 +194,7 @@ it("rejects the part of a burst that a closing node has no time to send", () =>
     { bytesPerSecond: 2e6 },
   ));
 
-it("does not take a node for slow because the publisher itself was blocked", () =>
+it("a publisher that was blocked itself does not treat a subscriber as slow", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
     const counts = await countBlocks(await cluster.node(), "a");
@@ -209,7 +209,7 @@ it("does not take a node for slow because the publisher itself was blocked", () 
     expect(counts).toEqual({ received: 200, missed: 0 });
   }));
 
-it("rejects what still waits if a burst blocks the publisher until its links break", () =>
+it("unsent messages are rejected if a burst blocks the publisher until its links break", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2e6 } });
     await countBlocks(await cluster.node(), "a");
@@ -225,7 +225,7 @@ it("rejects what still waits if a burst blocks the publisher until its links bre
   }));
 
 it(
-  "drops the oldest messages of a subscription that is not read, and of no other",
+  "a subscription that is not read loses its oldest messages, and other subscriptions lose none",
   { tags: "slow" },
   () =>
     inCluster(async (cluster) => {
@@ -246,7 +246,7 @@ it(
     }),
 );
 
-it("bounds the buffers of a node together, at the expense of the largest", () =>
+it("the buffers of a node share one limit, and the largest buffer loses messages first", () =>
   inCluster(async (cluster) => {
     const { topics } = await cluster.node({ topics: { totalBufferBytes: 1_000_000 } });
     const losses: TopicGap[] = [];
@@ -260,7 +260,7 @@ it("bounds the buffers of a node together, at the expense of the largest", () =>
     expect(losses.reduce((sum, { count = 0 }) => sum + count, 0)).toBe(large.missed);
   }));
 
-it("waits three seconds for a paused node, and tells it exactly what each pattern missed at the end", () =>
+it("a publisher waits three seconds for a paused node, which later learns exactly how much each pattern has missed", () =>
   inCluster(async (cluster) => {
     const publisher = await cluster.node({ topics: { queueBytes: 2_000_000 } });
     const [healthy, paused] = [await cluster.node(), await cluster.node()];
@@ -280,7 +280,7 @@ it("waits three seconds for a paused node, and tells it exactly what each patter
     expect([even.received + even.missed, both.received + both.missed]).toEqual([100, 200]);
   }));
 
-it("waits for a paused publisher only once, and tells what that has cost", () =>
+it("only the first subscribe() waits for a paused publisher, and the subscription reports its loss", () =>
   inCluster(async (cluster) => {
     const [subscriber, publisher] = [await cluster.node(), await cluster.node()];
     await publisher.topics.publish(Numbers, "other", 0);
@@ -300,7 +300,7 @@ it("waits for a paused publisher only once, and tells what that has cost", () =>
     ]);
   }));
 
-it("tells of a publisher that was killed, and hears its next run from the first message", () =>
+it("a subscription reports a killed publisher, and gets every message after that publisher restarts", () =>
   inCluster(async (cluster) => {
     const secretKey = new Uint8Array(32).fill(7);
     const [subscriber, first] = [await cluster.node(), await cluster.node({ secretKey })];
@@ -314,7 +314,7 @@ it("tells of a publisher that was killed, and hears its next run from the first 
     await cluster.until(() => got.values.length === 2);
   }));
 
-it("counts a message that does not fit the subscriber's schema as missed", () =>
+it("a message that does not fit the subscriber's schema counts as missed", () =>
   inCluster(async (cluster) => {
     const Texts = defineTopic("numbers", { schema: z.string() });
     const [publisher, node] = [await cluster.node(), await cluster.node()];
@@ -325,7 +325,7 @@ it("counts a message that does not fit the subscriber's schema as missed", () =>
     expect(node.logged).toEqual([expect.stringContaining("does not fit")]);
   }));
 
-it("warns of a publisher with another codec, and does not wait for it", () =>
+it("a subscriber warns of a publisher with another codec, and does not wait for it", () =>
   inCluster(async (cluster) => {
     const [publisher, node] = [await cluster.node(), await cluster.node()];
     await publisher.topics.publish(defineTopic("numbers", { codec: jsonCodec }), "a", 1);
@@ -333,7 +333,7 @@ it("warns of a publisher with another codec, and does not wait for it", () =>
     expect(node.logged).toEqual([expect.stringContaining("another codec")]);
   }));
 
-it("tells each subscription once of a publisher to which no link comes about", () =>
+it("each subscription reports one loss for a publisher that never answers", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node();
     const early = await collect(node, "a");
@@ -347,14 +347,14 @@ it("tells each subscription once of a publisher to which no link comes about", (
     expect(all.map(({ losses }) => losses)).toEqual([once, once, once]);
   }));
 
-it("warns if it gives up looking for the other users of a topic", () =>
+it("a node warns if it gives up looking for the other users of a topic", () =>
   inCluster(async (cluster) => {
     const node = await cluster.node({ seeds: ["/memory/99"] });
     await cluster.within(2_100, collect(node, "a"));
     expect(node.logged).toEqual([expect.stringContaining("who else uses a topic")]);
   }));
 
-it("warns if a node that only publishes closes without having discovered another", () =>
+it("a node that only publishes warns if it closes before it has discovered a peer", () =>
   inCluster(async (cluster) => {
     const script = await cluster.node({ discoversAfterMs: 60_000 });
     await script.topics.publish(Numbers, "a", 1);

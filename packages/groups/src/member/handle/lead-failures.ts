@@ -7,7 +7,10 @@ const advice =
   "a throw from lead() means that this member cannot lead, so catch the errors that every member " +
   "would get, and give requests a timeout, because a task that hangs never hands over";
 
-/** The throws of one call of `lead`. They count within a term, but their problem outlasts the hand-over. */
+/**
+ * Counts how often the task that was passed to `lead()` throws, and decides when this member hands leadership over. The
+ * count starts again with each term, but the problem that reports the failures stays after the hand-over.
+ */
 export class LeadFailures implements Disposable {
   readonly #clock: Clock;
   readonly #problems: Disposable;

@@ -13,8 +13,9 @@ import { type RelayedVoters, relayedVotersOf } from "./relayed-voters.ts";
 const idDigitsMin = 8;
 
 /**
- * Decides whether writes would go on without a data node. Only the other voters count, so a sick data node may be
- * stopped while its healthy peers may not. Their connections count only if they do not depend on it as their relay.
+ * Decides whether writes would go on if a data node were stopped. That takes a majority of other voters that are
+ * healthy and connected to each other, without this node as their relay. The health of the node itself does not count:
+ * if one of three data nodes is sick, it may be stopped, but the two healthy nodes may not.
  */
 export class StopCheck {
   readonly #name: string;
@@ -25,7 +26,7 @@ export class StopCheck {
     this.#name = name;
   }
 
-  /** Says what speaks against the stop, if anything does. Call it again with each new snapshot. */
+  /** Returns the reason why the node must not be stopped yet, if there is one. Call it again with each new snapshot. */
   obstacle(snapshot: NetworkSnapshot): string | undefined {
     const isIt = ({ peer }: { readonly peer: string }): boolean => this.#is(snapshot, peer);
     const all = snapshot.groups.filter(isKeyspace);
@@ -37,10 +38,11 @@ export class StopCheck {
     if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
     if (!all.some(({ members }) => members.some(isIt))) {
       if (!known.some(isDataNode)) return "no data node of that name is known";
-      // It seems to hold nothing. If it can answer, it has to confirm that, because it may just have been given a copy.
+      // No group lists the node as a member. A running node has to confirm that, because it may just have got a replica.
       if (running.some(isAwaited)) return "it has not said yet what it holds";
     }
-    // A member whose disk hangs confirms no write anyway. If two disks hang, one has to be replaced first.
+    // Stopping a member whose disk hangs takes nothing from its group, because it confirms no write anyway. If it were
+    // refused, a group with two such disks could never have either of them replaced.
     const groups = all.filter(
       (group) =>
         group.members.filter(isIt).some(({ own }) => own === undefined || !hasHungDisk(own)) ||
@@ -52,7 +54,7 @@ export class StopCheck {
       this.#writes.clear();
       return unready;
     }
-    // A node stays ready for the first seconds in which its disk hangs, so each has to show that it still writes.
+    // A node stays ready for the first seconds in which its disk hangs, so each voter has to show that it still writes.
     const [unproven] = groups.flatMap((group) => {
       const whyNot = (voter: ObservedMember) =>
         whyNotReady(voter) ?? this.#whyUnproven(group, voter);
@@ -60,7 +62,7 @@ export class StopCheck {
     });
     if (unproven !== undefined) return unproven;
 
-    // It may relay for the voters of a space that it does not hold, and that nobody has reported yet.
+    // The node may be the relay between the voters of another space, so wait until all data nodes have reported.
     const mayRelay = running.some((node) => isAwaited(node) || (node.relay?.circuits ?? 0) > 0);
     const awaited = snapshot.nodes.find(
       (node) =>
@@ -82,7 +84,7 @@ export class StopCheck {
     return nameOf(peer) === name || (name.length >= idDigitsMin && peer.startsWith(name));
   }
 
-  /** Says why the other voters of a group are no working majority, unless they are one. */
+  /** Returns why the other voters of a group do not form a working majority, or `undefined` if they do. */
   #shortage(
     snapshot: NetworkSnapshot,
     group: ObservedGroup,
@@ -131,7 +133,7 @@ function isAwaited({ access, groups }: ObservedNode): boolean {
   return (access === "opening" || access === "open") && groups === undefined;
 }
 
-/** Such a node goes on writing to the files that it has open, but they end with its process. */
+/** True if a member's files were deleted. It can still write to those that are open, but loses them when it exits. */
 function hasLostFiles({ nodes }: NetworkSnapshot, { peer }: ObservedMember): boolean {
   const { problems } = nodes.find((node) => node.peer === peer) ?? {};
   return problems?.listed.some(({ name }) => name === FilesRemoved.name) ?? false;

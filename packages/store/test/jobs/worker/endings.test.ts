@@ -28,7 +28,7 @@ describe("a transaction that nobody awaits", () => {
       return tx.open(Sums).increment("all", 1);
     });
 
-  it("commits before its job completes, and so does one that follows it", () =>
+  it("commits before its job completes, and so does a second transaction that is chained to it", () =>
     withSums(async (queue, _cluster, sum) => {
       queue.work((_, run) => void count(run).then(() => count(run)));
       await queue.waitFor(await queue.add(0));
@@ -46,7 +46,7 @@ describe("a transaction that nobody awaits", () => {
     }),
   );
 
-  it("differs from one whose failure the handler has caught", () =>
+  it("does not fail the attempt if the handler has caught its error", () =>
     withSums(async (queue) => {
       queue.work((_, run) => count(run, true).catch(() => run.attempt));
       expect(await queue.waitFor(await queue.add(0))).toBe(1);
@@ -63,13 +63,13 @@ describe("a transaction that nobody awaits", () => {
       expect([(await queue.counts()).sleeping, await sum()]).toEqual([1, 1]);
     }));
 
-  it("completes its step, or fails the attempt of that step", () =>
+  it("commits before its step completes, and fails the attempt of that step if it fails", () =>
     withSums(async (queue, _cluster, sum) => {
       queue.work((_, run) => run.step("count", (step) => void count(step, step.attempt === 1)));
       expect([await queue.waitFor(await queue.add(0)), await sum()]).toEqual([1, 1]);
     }));
 
-  it("counts or is refused, however soon after the return of its handler it begins", () =>
+  it("either decides the outcome of the job or is refused, if it begins just after its handler has returned", () =>
     withSums(async (queue) => {
       const outcomes: Promise<string>[] = [];
       const countAfter = async (ticks: number, run: JobRun) => {
@@ -187,7 +187,7 @@ describe("the key of an aborted handler", () => {
         let starts = 0;
         queue.work(() => void starts++);
         await cluster.sleep(17_000);
-        // The node of the worker stands still, so another delivers the report.
+        // The worker's node is paused, so another client delivers its report.
         await (await cluster.client()).data.client.run(report ?? expect.unreachable());
         await cluster.sleep(1_000);
         const early = starts;
@@ -210,7 +210,7 @@ describe("the key of an aborted handler", () => {
   );
 });
 
-it("a removal says what has gone with each job", () =>
+it("removeMany() reports the successor, signals and steps to undo that were removed with each job", () =>
   withQueue({}, async (queue, cluster) => {
     queue.work(async (_, run) => {
       await run.step("charge", () => {}, { compensate: () => {} });
@@ -228,7 +228,7 @@ it("a removal says what has gone with each job", () =>
     ]);
   }));
 
-it("a drop says what it has discarded", () =>
+it("drop() reports how many entries and dead letters it has discarded", () =>
   inCluster(async (cluster) => {
     await cluster.dataNodes(1);
     const node = await cluster.client();

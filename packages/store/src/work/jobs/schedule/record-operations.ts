@@ -1,13 +1,13 @@
 /**
- * How schedules are stored. A schedule is identified by its queue and its name, and the queue of a
- * schedule of `node.schedule` is empty. Such a schedule has only a record.
+ * How schedules are stored. A schedule is identified by its queue and its name, and a schedule
+ * that was made with `node.schedule` has "" as its queue. Such a schedule has a record, but no job.
  *
  * | key | value |
  * |---|---|
  * | `r` queue, name | the {@link ScheduleRecord} |
  * | `a` queue, name | the {@link ScheduledJob}, apart from the record so that a run does not rewrite it |
  * | `n` `nextMs`, queue, name | nothing: the index in which the leader finds what is due |
- * | `d` `doneMs`, queue, name | nothing: the index in which it finds what ran by a clock that was ahead |
+ * | `d` `doneMs`, queue, name | nothing: the index in which it finds schedules that ran early because the clock was ahead |
  * | `x` queue | the {@link Sweep} of a dropped queue whose schedules are still being removed |
  *
  * @module
@@ -68,20 +68,20 @@ export interface ScheduleProgress {
   readonly attempts: number;
 }
 
-/** The next time of a new or changed schedule. It is always due, so the real time is soon worked out. */
+/** The `nextMs` of a new or changed schedule. It makes the schedule due at once, so its real next time is soon computed. */
 export const unplannedMs = 0;
-/** The next time of a schedule that has none. It is the last time that a `Date` can hold. */
+/** The `nextMs` of a schedule that will never run again. It is the last time that a `Date` can hold. */
 export const noNextMs = 8.64e15;
 
 /** The record of a schedule. */
 export interface ScheduleRecord extends ScheduleTerms, ScheduleProgress {
-  /** The queue to which the data nodes add its jobs. It is empty if an elected node runs a function. */
+  /** The queue to which the data nodes add its jobs, or "" for `node.schedule`, whose function an elected node runs. */
   readonly queue: string;
   /** The peer that stored it last. */
   readonly author: string;
-  /** The quota that the author's ticket had then, against which the jobs count. */
+  /** The quota in the author's ticket when it stored the schedule. The schedule's jobs count against this quota. */
   readonly quotaBytes?: number | undefined;
-  /** The size of its job's value, by which a batch is cut without reading the values. */
+  /** The size of its job's value. It lets the leader limit the size of a batch of jobs without reading their values. */
   readonly valueBytes: number;
 }
 
@@ -161,7 +161,7 @@ export function scheduleId(queue: string, name = ""): Key {
   return encodeKey(queue) + String.fromCharCode(...encodeUtf8(name));
 }
 
-/** What a schedule moves with: its queue, or the election that decides which node runs its function. */
+/** The queue of a schedule, or the election that picks the node to run its function. They move between spaces together. */
 export function ownerOfSchedule(queue: string, name: string): Subject {
   return queue === "" ? { sort: "schedule", name } : { sort: "collection", name: queue };
 }
