@@ -53,7 +53,7 @@ async function readAll(items: AsyncIterable<string>): Promise<string[]> {
 const never = () => new Promise<never>(() => {});
 
 describe("an idempotent call", () => {
-  it("that crashes its handlers goes to no third, and its error suspects its input or a deploy", () =>
+  it("goes to no third handler after it has crashed two, and its error names its input or a deploy as the likely cause", () =>
     inCluster(async (cluster) => {
       const { begun, call } = await fleetOf(cluster, (node) => cluster.kill(node));
       await expect(cluster.within(1_000, call())).rejects.toMatchObject({
@@ -63,7 +63,7 @@ describe("an idempotent call", () => {
       expect(begun).toHaveLength(2);
     }));
 
-  it("that blocks its handlers goes to no third, and takes the answer of either", () =>
+  it("goes to no third handler after it has blocked two, and takes the answer of either", () =>
     inCluster(async (cluster) => {
       const { begun, call } = await fleetOf(cluster, async (node) => {
         cluster.pause(node);
@@ -75,7 +75,7 @@ describe("an idempotent call", () => {
       await cluster.sleep(10_000);
     }));
 
-  it("passes any number of handlers that close gracefully", { tags: "slow" }, () =>
+  it("moves on from any number of handlers that close gracefully", { tags: "slow" }, () =>
     inCluster(async (cluster) => {
       const { begun, call } = await fleetOf(cluster, (node) =>
         begun.length < 4 ? node.close({ timeoutMs: 200 }) : undefined,
@@ -85,7 +85,7 @@ describe("an idempotent call", () => {
     }),
   );
 
-  it("does not count a handler that closes gracefully as one of the two", () =>
+  it("does not count a handler that closes gracefully towards its limit of two lost handlers", () =>
     inCluster(async (cluster) => {
       const [caller, closing, crashing, last] = await nodesOf(cluster);
       const served = closing.functions.serve(Embed, async (text, { signal }) => {
@@ -97,7 +97,7 @@ describe("an idempotent call", () => {
       expect(await caller.functions.call(Embed, "book")).toBe("book");
     }));
 
-  it("does not count a silent handler as one of the two if it then refuses the call", () =>
+  it("does not count a silent handler as lost if that handler then refuses the call", () =>
     inCluster(async (cluster) => {
       const [caller, silent, crashing, last] = await nodesOf(cluster);
       const served = silent.functions.serve(Embed, (text) => text);
@@ -153,7 +153,7 @@ describe("an idempotent call", () => {
     }),
   );
 
-  it("does not spend its last chance on a handler that has stopped answering pings", () =>
+  it("does not send its last attempt to a handler that has stopped answering pings", () =>
     inCluster(async (cluster) => {
       const { nodes, call } = await fleetOf(cluster, async (first) => {
         cluster.pause(first);
@@ -271,7 +271,7 @@ describe("subscriptions that have lasted for ten seconds", () => {
     }),
   );
 
-  it("do not hide a handler that has broken since, by ending well", () =>
+  it("do not clear the problem of a handler that has since begun to fail, even when they end normally", () =>
     inCluster(async (cluster) => {
       const [caller, node] = [await cluster.node(), await cluster.node()];
       node.functions.serve(Chat, async function* (lifeMs) {

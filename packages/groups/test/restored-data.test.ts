@@ -15,7 +15,7 @@ class Members {
 
   readonly #founders: number | undefined;
 
-  /** `founders`: as many as there are members by default. */
+  /** By default, `founders` is the number of members. */
   constructor(cluster: Cluster, tuning: GroupTuning = {}, founders?: number) {
     this.#founders = founders;
     this.cluster = cluster;
@@ -38,7 +38,7 @@ class Members {
     at(this.disks, place).kill();
   }
 
-  /** Starts a member again. Without seeds, nothing but its data keeps it from beginning the group anew. */
+  /** Starts a member again. Without seeds, only its data keeps it from bootstrapping the group again. */
   async start(place: number, seeds?: readonly string[]): Promise<void> {
     const secretKey = at(this.keys, place);
     const node = await this.cluster.node({ secretKey, ...(seeds && { seeds }) });
@@ -56,7 +56,10 @@ class Members {
     await this.cluster.until(isSettled, 60_000);
   }
 
-  /** A restored member that is back in time for the election may keep its data instead of giving it up (R19). */
+  /**
+   * Waits until the other members have a leader. Call it before a restored member starts again, because a member that is
+   * back in time for the election may keep its data instead of giving it up (R19).
+   */
   async electedWithout(place: number): Promise<void> {
     await at(this.handles, (place + 1) % 3).execute("add", 0);
   }
@@ -151,7 +154,7 @@ describe("a member whose folder was restored to an older state", () => {
       await members.begin();
       await members.write(3);
       const backup = at(members.disks, 1).fork();
-      members.kill(2); // only the first two have what follows
+      members.kill(2); // only the first two members get the following commands
       await cluster.until(() =>
         members.handles.slice(0, 2).some(({ status }) => status.value.online),
       );
@@ -243,7 +246,7 @@ it(
       await members.settled();
       expect(await members.totals()).toEqual([14, 14, 14]);
       for (const place of [0, 1, 2]) members.kill(place);
-      await Promise.all([0, 1].map((place) => members.start(place))); // accepted: no copies any more
+      await Promise.all([0, 1].map((place) => members.start(place))); // their folders have been accepted, and no longer count as copies
       await cluster.until(() => at(members.handles, 0).status.value.online, 20_000);
     }),
 );

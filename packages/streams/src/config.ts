@@ -82,14 +82,14 @@ export const closeTimeoutMsDefault = 2_000;
 
 /**
  * How long a producer that closes without its node waits for its required groups to finish their next
- * item, in milliseconds. It equals a node's default deadline, and outlasts the hold
- * on the keys of a worker that has crashed.
+ * item, in milliseconds. It equals the default deadline of `node.close()`, and is longer than the time
+ * for which the keys of a crashed worker are held.
  */
 export const requiredGroupsCloseMs = 25_000;
 
 /**
  * The share of a closing node's remaining time for which it waits for required groups. It needs the
- * rest to tell its peers what was lost, and that it leaves.
+ * rest to tell its peers what was lost, and that it is leaving.
  */
 export const requiredGroupsCloseShare = 0.95;
 
@@ -221,8 +221,8 @@ export const fullLinkStallMs = 2_000;
  */
 export const fullLinkSlackBytes = 256 * 1024;
 /**
- * How long any other producer waits for such a consumer before it logs a warning. It then keeps
- * waiting.
+ * How long a producer that has to keep waiting for a stalled consumer (see {@link stallMs}) waits
+ * before it logs a warning, in milliseconds. It continues to wait after the warning.
  */
 export const stallWarningMs = 10_000;
 
@@ -252,13 +252,13 @@ export const idleGroupMs = 600_000;
 export const groupsMax = 128;
 
 /**
- * How many of those groups one peer may have started, so that it cannot crowd out the other peers.
+ * How many of a stream's consumer groups one peer may have started, so that it cannot crowd out the other peers.
  */
 export const groupsPerPeerMax = 32;
 
 /**
  * The number of items at which an `assign` message is full, so that it stays within its size limit.
- * Its last parcel may still complete a batch.
+ * The message may exceed this number, so that its last parcel ends with a whole batch.
  */
 export const assignedItemsMax = 2_048;
 
@@ -304,12 +304,12 @@ export const abortedHandlerMs = 4_000;
  */
 export const lostKeysHoldMs: number = 7_000 + abortedHandlerMs;
 
-/** How often handlers may throw on one item, or members be lost with it, until its producer reports that as a problem. */
+/** A producer reports a problem once handlers have thrown on one item, or members were lost with it, this many times. */
 export const failuresBeforeProblem = 5;
 
 /**
- * From how many lost members on an item shares no batch with the items of other producers. Two crashes may be
- * unrelated, and must not cost a call of the handler for each producer.
+ * Once this many members were lost while they held an item, it shares no batch with the items of other producers.
+ * Two crashes may be unrelated, and should not yet force a separate call of the handler for each producer.
  */
 export const lossesBeforeOwnBatch = 3;
 
@@ -321,7 +321,8 @@ export const fatalItemPauseMs = 60_000;
 
 /**
  * How long a member begins batches without letting the event loop turn, in milliseconds. Handlers that
- * compute would otherwise delay its reports, and also its pings, which would earn it even more items.
+ * compute would otherwise delay its reports, and also its pings. The longer round trip would then
+ * make it ask for even more items.
  */
 export const handlerTurnMs = 10;
 
@@ -333,14 +334,14 @@ export const handlerTurnMs = 10;
 export const prefetchWaitMs = 1_000;
 
 /**
- * How many times as long a producer's items may wait at a member, each time that they have gone back without a turn.
- * With a smaller factor, large items cross their link more often before they outlast a slow call.
+ * Each time that a member gives a producer's items back unhandled, their next wait may be longer by this factor.
+ * With a smaller factor, large items cross their link more often before they may wait long enough for a slow call to end.
  */
 export const passedOverWaitFactor = 4;
 
 /**
- * How long a handler must be idle before its member forgets whose items have gone back, in milliseconds. A handler
- * is also idle for a moment between two items of a backlog, and that must not cost a distant producer its turn.
+ * How long a handler must be idle before its member forgets whose items it has given back, in milliseconds.
+ * A handler is also idle for a moment between two items of a backlog, and that must not cost a distant producer its turn.
  */
 export const passedOverIdleMs = 1_000;
 
@@ -412,7 +413,7 @@ export const loadIntervalMs = 20_000;
 
 /** How many producers one consumer deals with. */
 export const consumerLimits = {
-  /** The most that it subscribes to. The others wait, and the node reports a problem. */
+  /** The most producers that it subscribes to. The others wait, and the node reports a problem. */
   producersMax: 1_024,
   /** With more producers, {@link loadIntervalMs} grows in proportion, so that measuring costs no more. */
   loadsPerInterval: 32,

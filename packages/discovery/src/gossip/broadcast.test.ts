@@ -33,7 +33,7 @@ test("a new entry goes to all neighbours but its sender", () => {
   ]);
 });
 
-test("who sends what we have is left out of the tree, and told of ids only", () => {
+test("a neighbour that sends a duplicate is pruned from the tree, and then gets only ids", () => {
   const broadcast = between(a, b);
   expect(broadcast.received(id(1), a, "duplicate", 0)).toEqual([{ kind: "prune", to: a }]);
   expect(broadcast.published(id(2), "new", 0)).toEqual([{ kind: "push", to: b, peer: author }]);
@@ -44,7 +44,7 @@ test("who sends what we have is left out of the tree, and told of ids only", () 
   expect(broadcast.dueAtMs).toBeUndefined();
 });
 
-test("ids of entries that say nothing new are collected for longer, but not held back by them", () => {
+test("ids of unchanged entries are collected for longer, but do not delay the ids of new entries", () => {
   const broadcast = between(a, b);
   broadcast.pruned(a);
   expect(broadcast.received(id(1), b, "repeated", 0)).toEqual([]);
@@ -67,14 +67,14 @@ test("ids of repeated entries wait long, except while a suspicion may be refuted
   expect(broadcast.dueAtMs).toBe(refutationMs + 9_000);
 });
 
-test("of several versions only the newest is told", () => {
+test("only the id of an entry's newest version is sent", () => {
   const broadcast = between(a);
   broadcast.pruned(a);
   for (const sequence of [1, 2, 3]) broadcast.published(id(sequence), "new", 0);
   expect(broadcast.tick(1_000, always)).toEqual([{ kind: "have", to: a, ids: [id(3)] }]);
 });
 
-test("an entry that does not come is asked for, first of who told us first", () => {
+test("a missing entry is requested, first from the neighbour that sent its id first", () => {
   const broadcast = between(a, b);
   broadcast.advertised([id(1)], a, false, 0);
   broadcast.advertised([id(1)], b, false, 10);
@@ -98,14 +98,14 @@ test("the entry of an unknown peer is requested soon", () => {
   ]);
 });
 
-test("an entry that comes in time is not asked for", () => {
+test("an entry that arrives in time is not requested", () => {
   const broadcast = between(a, b);
   broadcast.advertised([id(1)], a, false, 0);
   broadcast.received(id(2), b, "new", 1);
   expect(broadcast.tick(gossipLimits.graftAfterMs, always)).toEqual([]);
 });
 
-test("an author that announces ever newer versions does not put off the asking", () => {
+test("an author that announces ever newer versions does not postpone the request for its entry", () => {
   const broadcast = between(a);
   broadcast.advertised([id(1)], a, false, 0);
   broadcast.advertised([id(2)], a, false, gossipLimits.graftAfterMs - 1);
@@ -114,21 +114,21 @@ test("an author that announces ever newer versions does not put off the asking",
   ]);
 });
 
-test("who asks for an entry gets it, and those that follow", () => {
+test("a neighbour that requests an entry gets it, and also gets later entries", () => {
   const broadcast = between(a);
   broadcast.pruned(a);
   expect(broadcast.grafted([id(1)], a)).toEqual([{ kind: "push", to: a, peer: author }]);
   expect(broadcast.published(id(2), "new", 0)).toEqual([{ kind: "push", to: a, peer: author }]);
 });
 
-test("the id of an entry that came in another way goes to all neighbours but its sender", () => {
+test("the id of an entry that did not arrive by gossip goes to all neighbours but its sender", () => {
   const broadcast = between(a, b);
   broadcast.synced(id(1), a, 0);
   expect(broadcast.dueAtMs).toBe(gossipLimits.syncedDelayMs);
   expect(broadcast.tick(1_000, always)).toEqual([{ kind: "have", to: b, ids: [id(1)] }]);
 });
 
-test("a neighbour without room is told later", () => {
+test("a neighbour whose link is full gets its ids later", () => {
   const broadcast = between(a);
   broadcast.defer(a, id(1), 0);
   expect(broadcast.tick(1_000, () => false)).toEqual([]);
@@ -136,7 +136,7 @@ test("a neighbour without room is told later", () => {
   expect(broadcast.tick(2_000, always)).toEqual([{ kind: "have", to: a, ids: [id(1)] }]);
 });
 
-test("ids are told in parts that fit a message", () => {
+test("a long list of ids is split into parts that each fit into a message", () => {
   const broadcast = between(a);
   const all = Array.from({ length: 600 }, (_, n) => id(1, testPeer(n + 100)));
   for (const each of all) broadcast.defer(a, each, 0);
@@ -145,7 +145,7 @@ test("ids are told in parts that fit a message", () => {
   expect(told.flat()).toEqual(all);
 });
 
-test("a neighbour that went is asked and told no more", () => {
+test("a neighbour that has left gets no further requests or ids", () => {
   const broadcast = between(a);
   broadcast.advertised([id(1)], a, false, 0);
   broadcast.defer(a, id(2), 0);
@@ -175,7 +175,7 @@ interface Flight {
   readonly sequence: number;
 }
 
-/** A network of broadcasts whose messages each take their time, and lose nothing. */
+/** A network of broadcasts in which each message has its own delay, and no message is lost. */
 class Mesh {
   readonly #nodes: { readonly broadcast: Broadcast; held: number; pushes: number }[];
   readonly #random;
@@ -202,7 +202,7 @@ class Mesh {
     this.#send(at, node.broadcast.published(id(sequence), "new", this.nowMs));
   }
 
-  /** Runs until nothing is on its way or due. Returns how many got the last entry, and the pushes. */
+  /** Runs until nothing is on its way or due. Returns how many nodes got the last entry, and the number of pushes. */
   settle(): { reached: number; pushes: number } {
     const newest = Math.max(...this.#nodes.map(({ held }) => held));
     for (const node of this.#nodes) node.pushes = 0;

@@ -5,7 +5,7 @@ function quick(pace: BlockingWrites, count: number): void {
   for (let at = 0; at < count; at++) pace.record(0.3);
 }
 
-test("writes are made in place once the disk has been quick for a while", () => {
+test("small writes run on the main thread once the disk has been quick for a while", () => {
   const pace = new BlockingWrites(true);
   quick(pace, 15);
   expect(pace.isInPlace(100)).toBe(false);
@@ -14,7 +14,7 @@ test("writes are made in place once the disk has been quick for a while", () => 
   expect(pace.isInPlace(1_000_000)).toBe(false);
 });
 
-test("a slow disk holds up one write, and none until it has been quick again", () => {
+test("after one slow write, no write blocks the process until the disk has been quick again", () => {
   const pace = new BlockingWrites(true);
   quick(pace, 100);
   pace.record(2_000);
@@ -27,7 +27,7 @@ test("a slow disk holds up one write, and none until it has been quick again", (
   expect(pace.isInPlace(100)).toBe(true);
 });
 
-test("no write is made in place where none may hold up the process", () => {
+test("no write runs on the main thread if blocking is not allowed", () => {
   const pace = new BlockingWrites(false);
   quick(pace, 100);
   expect(pace.isInPlace(100)).toBe(false);

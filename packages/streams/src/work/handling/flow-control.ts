@@ -24,9 +24,9 @@ export class FlowControl {
   readonly #producers = new Map<RawSource, ProducerAccount>();
   readonly #ledger = new CreditLedger<ProducerAccount>();
   readonly #endOfTurn: OncePerTurn;
-  /** Starts a review that no message and no handler may start. */
+  /** Starts the next review on time, in case no message arrives and no handler ends before then. */
   #alarm: { readonly atMs: number; readonly timer: Timer } | undefined;
-  /** When waiting items were last due to go back, in milliseconds of the monotonic clock. */
+  /** When this member last tried to give waiting items back to their producers, in milliseconds of the monotonic clock. */
   #gaveBackAtMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
@@ -84,8 +84,8 @@ export class FlowControl {
   }
 
   /**
-   * True if the rest of a parcel should go back. It was sized for a handler that has since become slow, and
-   * would keep the other producers from their turns.
+   * True if the rest of a parcel should go back to its producer. The parcel was sized for a handler that has since
+   * become slow, and would keep the other producers from their turns.
    */
   holdsUpOthers({ account, arrivedAtMs, length, failedBatch }: Parcel, now: number): boolean {
     if (now < arrivedAtMs + prefetchWaitMs || failedBatch !== undefined) return false;
@@ -130,7 +130,7 @@ export class FlowControl {
     const load = this.#load();
     for (const producer of this.#ledger.share(room, load, now)) producer.report(room.parcelMax);
 
-    // While all handlers are busy, the next that ends will notice a frozen producer in time.
+    // While all handlers are busy, a frozen producer needs no alarm, because the next handler to end starts a review.
     const frozenAtMs = load.idle > 0 ? this.#ledger.nextDueAtMs(now) : Number.POSITIVE_INFINITY;
     this.#reviewAt(Math.min(frozenAtMs, this.#giveBackAtMs(room)), now);
   }
@@ -144,8 +144,9 @@ export class FlowControl {
   }
 
   /**
-   * When the waiting items go back, because another member may be idle. If they fit into the room, it is
-   * ordinary that they wait for those in front of them. Items that have stayed count as if they had just arrived.
+   * When the waiting items are given back to their producers, because another member may be idle. Items that fit into
+   * the room get more time, because they are expected to wait for the items in front of them. Items that were kept
+   * the last time count as if they had arrived then.
    */
   #giveBackAtMs(room: Room): number {
     const sinceMs = this.#queue.waitingSinceMs;
@@ -163,7 +164,8 @@ export class FlowControl {
       this.#ledger.passOver(account);
     for (const parcel of this.#queue.waiting()) parcel.stay();
     this.#gaveBackAtMs = now;
-    // The test kit would take the repeated alarm for a heartbeat, and a skip brings no item nearer to its limit.
+    // The test kit would mistake this repeated alarm for idle time and skip it. A skip does not move the monotonic
+    // clock, so the waiting items would never reach their time limit.
     if (this.#queue.waitingSinceMs !== undefined) this.#clock.preventSkips?.(2 * prefetchWaitMs);
   }
 
@@ -177,7 +179,7 @@ export class FlowControl {
     return count > 0 && now < arrivedAtMs + waitMs;
   }
 
-  /** An alarm that is too early does no harm, so a busy member need not move it in each turn. */
+  /** Only moves the alarm to an earlier time. An early alarm does no harm, and a busy member saves a timer per turn. */
   #reviewAt(atMs: number, now: number): void {
     if (this.#isClosed || atMs >= (this.#alarm?.atMs ?? Number.POSITIVE_INFINITY)) return;
     this.#alarm?.timer.cancel();
