@@ -154,7 +154,7 @@ export const peerLimits = {
 };
 
 /** How the clients of a data node take turns. Costs are in the units of {@link costs}, and times in milliseconds. */
-export const turnLimits = {
+export const fairnessLimits = {
   /** A peer that asks for more than this at a time is busy, and stays so for `busyMs`. */
   politeCost: 4_000,
   busyMs: 500,

@@ -352,7 +352,7 @@ describe("a queue", () => {
         stuck: 0,
         longStuck: 0,
         startWithinMs: 0,
-        turnJobs: 1,
+        quantumJobs: 1,
         receivedToken: 0,
       };
       const reports = [{ kind: "completed", ...run, output: null }] as const;

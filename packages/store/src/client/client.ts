@@ -61,13 +61,13 @@ export interface OrderOptions extends WaitOptions {
    */
   readonly isInternal?: boolean | undefined;
   /** Set if the request is one step of a call that takes several. A read is then unordered. */
-  readonly turn?: Turn | undefined;
+  readonly order?: WriteOrder | undefined;
   /** The end of the call's own timeout. A write that a move holds up then fails with `UNAVAILABLE`, and is not applied. */
   readonly deadline?: AbortSignal | undefined;
 }
 
 /** The place of a call among the writes of its client, which all its requests share. */
-export type Turn = Pick<RoutedWrite, "position" | "isSeries" | "isHeld">;
+export type WriteOrder = Pick<RoutedWrite, "position" | "isSeries" | "isHeld">;
 
 /** The check of a write whose collections seem to be in different spaces. */
 interface SpaceCheck {
@@ -245,11 +245,11 @@ export class KeyspaceClient implements Executor {
   ): Promise<void> {
     const [first] = calls;
     if (first === undefined) return;
-    const writeAll = async (turn?: Turn): Promise<void> => {
+    const writeAll = async (order?: WriteOrder): Promise<void> => {
       let done = 0;
       try {
         for (const call of calls) {
-          const output = await this.run(call, { signal: options?.signal, turn });
+          const output = await this.run(call, { signal: options?.signal, order });
           done++;
           take(output);
         }
@@ -266,7 +266,7 @@ export class KeyspaceClient implements Executor {
   }
 
   /**
-   * Carries out a call that takes several requests, one at a time, each of which must be given the `turn`. Later writes
+   * Carries out a call that takes several requests, one at a time, each of which must be given the `order`. Later writes
    * to its keys wait until it has ended, and so do the writes behind those. A call waits only for earlier calls, and
    * its requests pass those of later calls, so there is no deadlock.
    *
@@ -276,7 +276,7 @@ export class KeyspaceClient implements Executor {
     kind: StepsKind,
     collection: CollectionRef,
     keys: readonly Key[] | undefined,
-    steps: (turn: Turn) => Promise<Result>,
+    steps: (order: WriteOrder) => Promise<Result>,
   ): Promise<Result> {
     this.#gatherer.flush();
     const position = ++this.#lastPosition;
@@ -314,7 +314,7 @@ export class KeyspaceClient implements Executor {
       });
     if (options?.isUnordered) return client.read(call, options, refused);
     // A read that is a step of a plain write, as in `compareAndSet`, waits as long as the other steps.
-    if (options?.turn) return client.read(call, options, refused, undefined, this.writeTimeoutMs);
+    if (options?.order) return client.read(call, options, refused, undefined, this.writeTimeoutMs);
     this.#gatherer.flushFor(call.collection);
     return client.read(call, options, refused, this.#unfinished.before(call));
   }
@@ -328,13 +328,13 @@ export class KeyspaceClient implements Executor {
    * `REJECTED` if their collections are in different spaces.
    */
   async write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
-    const { signal, deadline, turn, isUnordered, isInternal } = options ?? {};
+    const { signal, deadline, order, isUnordered, isInternal } = options ?? {};
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
     const outcome = new Promise<Uint8Array>((answered, failed) => {
-      const { isSeries = false, position = ++this.#lastPosition } = turn ?? {};
-      const isHeld = turn ? turn.isHeld : this.#unfinished.holdOnCalls(calls);
+      const { isSeries = false, position = ++this.#lastPosition } = order ?? {};
+      const isHeld = order ? order.isHeld : this.#unfinished.holdOnCalls(calls);
       this.#submit({
         calls,
         bytes,

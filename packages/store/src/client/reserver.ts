@@ -58,7 +58,7 @@ export class Reserver {
       this.#freePlace();
     };
     try {
-      await this.#awaitTurn(id, keys, signal);
+      await this.#awaitGrant(id, keys, signal);
     } catch (error) {
       end();
       signal.throwIfAborted();
@@ -86,8 +86,8 @@ export class Reserver {
     this.#requested.get(id)?.();
   }
 
-  async #awaitTurn(id: number, keys: readonly CollectionKeys[], signal: AbortSignal) {
-    const turn = new Promise<void>((resolve) => this.#requested.set(id, resolve));
+  async #awaitGrant(id: number, keys: readonly CollectionKeys[], signal: AbortSignal) {
+    const granted = new Promise<void>((resolve) => this.#requested.set(id, resolve));
     let collections = keys.map(({ name, spans }) => ({
       name,
       spans: spans.map(({ start, end }) => [start, end === afterAllKeys ? null : end] as const),
@@ -106,7 +106,7 @@ export class Reserver {
         collections = allowed;
         continue;
       }
-      if (await waitAtMost(this.#context.clock, reservationMs, abortable(turn, signal))) return;
+      if (await waitAtMost(this.#context.clock, reservationMs, abortable(granted, signal))) return;
     }
   }
 

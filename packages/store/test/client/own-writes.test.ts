@@ -260,9 +260,9 @@ describe("a write does not overtake a call that takes several requests", () => {
       const { client } = node.data;
       if (server !== undefined) cluster.kill(server);
       await cluster.sleep(5_000);
-      const steps = client.runSteps("start", Stock, undefined, async (turn) => {
+      const steps = client.runSteps("start", Stock, undefined, async (order) => {
         await cluster.sleep(requestTimeoutMs - 1_000);
-        await client.run(call(Stock, createCollection, null), { turn }).catch(() => {});
+        await client.run(call(Stock, createCollection, null), { order }).catch(() => {});
       });
       let failure: unknown;
       stock.set("a", 1).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/collections/map/map.ts";
-import { turnLimits } from "../../src/config.ts";
+import { fairnessLimits } from "../../src/config.ts";
 import { joinParts, type WriteFrame } from "../../src/engine/frames.ts";
 import { FairScheduler } from "../../src/server/data-node/fair-scheduler.ts";
 import { PeerLoad } from "../../src/server/data-node/peer-loads.ts";
@@ -66,7 +66,7 @@ test(
       const [importer, polite] = [await cluster.client(), await cluster.client()];
       await importer.open(Rows);
       const timeImport = async (readEveryMs?: number): Promise<number> => {
-        await cluster.sleep(turnLimits.politeMsMax);
+        await cluster.sleep(fairnessLimits.politeMsMax);
         await using _reading =
           readEveryMs === undefined ? undefined : await keepReading(cluster, polite, readEveryMs);
         // The import begins between two reads of the rare reader.
@@ -175,7 +175,7 @@ test.each([
         writeScheduler.serve(peer);
       };
       send(1, bytes);
-      await cluster.sleep(2 * turnLimits.busyMs);
+      await cluster.sleep(2 * fairnessLimits.busyMs);
       send(2, 60_000);
       expect(scheduler.isBusy(peer)).toBe(isBusy);
     }),

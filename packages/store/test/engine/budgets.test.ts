@@ -394,7 +394,7 @@ test.each<Call>([
       stuck: 0,
       longStuck: 0,
       startWithinMs: 1_000,
-      turnJobs: 1,
+      quantumJobs: 1,
       receivedToken: 0,
     },
     reports: ids.map((id) => ({ kind: "completed" as const, id, token: 1, output: null })),

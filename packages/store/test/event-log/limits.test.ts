@@ -174,7 +174,7 @@ describe("the limits of a group", () => {
         stuck: 0,
         longStuck: 0,
         startWithinMs: 0,
-        turnJobs: 1,
+        quantumJobs: 1,
         receivedToken: 0,
       };
       await node.data.client

@@ -4,7 +4,7 @@ import { memoryStorage } from "@mosaik/groups/memory";
 import { MemoryDisk } from "@mosaik/primitives/storage/memory";
 import { diagnostics } from "@mosaik/transport";
 import { describe, expect, test } from "vitest";
-import { queueForLock, waitForTurn } from "../../src/client/lock/acquire.ts";
+import { queueForLock, waitForLock } from "../../src/client/lock/acquire.ts";
 import { leasesCollection } from "../../src/engine/lock/lease-operations.ts";
 import { claimLock, locksCollection } from "../../src/engine/lock/operations.ts";
 import { dataNode, keyspaceClient, type Lock } from "../../src/index.ts";
@@ -149,8 +149,8 @@ describe("node.lock", () => {
       const claim = () => queueForLock(client, request, { mayWait: true, signal });
       const [granted, waiting] = [await claim(), await claim()];
       cluster.memory.partition([node.peer], [server.peer]);
-      expect(await cluster.within(1_000, waitForTurn(client, waiting, signal))).toBeUndefined();
-      expect(await waitForTurn(client, granted, signal)).toBeUndefined();
+      expect(await cluster.within(1_000, waitForLock(client, waiting, signal))).toBeUndefined();
+      expect(await waitForLock(client, granted, signal)).toBeUndefined();
     }));
 
   test("fences a holder whose process was paused", () =>

@@ -83,7 +83,7 @@ export async function queueForLock(
  * @throws the signal's reason, `NOT_ALLOWED`, `CLOSED` or `DATA_LOST`. The lease is released unless
  * a token is returned.
  */
-export async function waitForTurn(
+export async function waitForLock(
   client: KeyspaceClient,
   place: QueuedClaim,
   signal: AbortSignal,

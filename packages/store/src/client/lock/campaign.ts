@@ -5,7 +5,7 @@ import { dialBackoff, electionBackoff, failingElection } from "../../config.ts";
 import type { Standing } from "../../engine/lock/operations.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { ElectionBlocked } from "../problems.ts";
-import { type LockRequest, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
+import { type LockRequest, type QueuedClaim, queueForLock, waitForLock } from "./acquire.ts";
 import type { Leadership } from "./lock.ts";
 import { Readiness, whenOutranked } from "./spreading.ts";
 import { Term } from "./term.ts";
@@ -118,7 +118,7 @@ export class Campaign {
     standing: Standing | undefined,
   ): Promise<number | undefined> {
     using _declaring = this.#readiness?.stand(place, standing);
-    return await waitForTurn(this.#init.client, place, this.#init.stopped);
+    return await waitForLock(this.#init.client, place, this.#init.stopped);
   }
 
   /** Runs the function once, and then gives the lock up. */

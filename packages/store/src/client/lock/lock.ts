@@ -14,7 +14,7 @@ import type { KeyspaceClient } from "../client.ts";
 import type { Keyspace } from "../keyspace.ts";
 import type { Lease } from "../leases.ts";
 import { currentCaller } from "../run-scope.ts";
-import { checkLeaseMs, type QueuedClaim, queueForLock, waitForTurn } from "./acquire.ts";
+import { checkLeaseMs, type QueuedClaim, queueForLock, waitForLock } from "./acquire.ts";
 import { lockRef, nameKey } from "./names.ts";
 
 /**
@@ -204,7 +204,7 @@ async function takeLock(
     isMoving = false;
     using deadline = place.token === null ? new Deadline(clock, leftMs(), { signal }) : undefined;
     try {
-      const token = await waitForTurn(client, place, deadline?.signal ?? signal);
+      const token = await waitForLock(client, place, deadline?.signal ?? signal);
       if (token !== undefined) return heldLock(place.lease, token);
     } catch (error) {
       if (signal.aborted || deadline?.signal.aborted !== true) throw error;

@@ -10,7 +10,7 @@ import { waitOutOutage } from "../patience.ts";
 import { collectionsOf } from "../requests.ts";
 import type { HeldReservation } from "../reserver.ts";
 import type { Attempt } from "./attempt.ts";
-import type { AttemptTurn } from "./line.ts";
+import type { ScheduledAttempt } from "./line.ts";
 import { behindOthers } from "./round.ts";
 
 /** The calls that go first in a commit, or a function that makes them from the result of the callback. */
@@ -50,11 +50,11 @@ export function checkCanGoOn({ deadline, lease }: CommitTerms<never>): void {
 /** Commits an attempt, or validates one that writes nothing. Its result or error stands unless a loss is returned. */
 export async function commitAttempt<Value>(
   terms: CommitTerms<Value>,
-  turn: AttemptTurn,
+  scheduled: ScheduledAttempt,
   result: Result<Value, unknown>,
 ): Promise<LostAttempt | undefined> {
   const { client, signal, deadline } = terms;
-  const { attempt } = turn;
+  const { attempt } = scheduled;
   if (!result.ok && !attempt.isDependent) return undefined;
   checkCanGoOn(terms);
   let isSent = false;
@@ -73,8 +73,8 @@ export async function commitAttempt<Value>(
       );
     if (following) await following;
     // A reservation is of no use in the space that the collections have left.
-    const reservation = used.every((one) => client.at(one) === turn.home)
-      ? turn.reservation
+    const reservation = used.every((one) => client.at(one) === scheduled.home)
+      ? scheduled.reservation
       : undefined;
     const writes = result.ok ? attempt.writes() : [];
     const { inheritedFrom } = attempt;

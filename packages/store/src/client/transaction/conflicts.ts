@@ -16,7 +16,7 @@ import { allKeys } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient } from "../client.ts";
 import type { Attempt } from "./attempt.ts";
 import type { LostAttempt } from "./commit.ts";
-import type { AttemptTurn, Retry } from "./line.ts";
+import type { Retry, ScheduledAttempt } from "./line.ts";
 
 /** The conflicts of a transaction so far, from which follows how it tries again. */
 export class Conflicts {
@@ -39,7 +39,7 @@ export class Conflicts {
   }
 
   /** Counts a lost attempt whose callback had ended after `ranMs`, and plans the next one. */
-  add({ attempt, startedMs, round }: AttemptTurn, loss: LostAttempt, ranMs: number): Retry {
+  add({ attempt, startedMs, round }: ScheduledAttempt, loss: LostAttempt, ranMs: number): Retry {
     const { clock, random } = this.#client.context;
     this.count++;
     if (loss.isOfCommit) this.#lostCommits++;

@@ -32,7 +32,7 @@ export interface Retry {
 }
 
 /** An attempt that may begin, in a round or alone. */
-export interface AttemptTurn {
+export interface ScheduledAttempt {
   readonly attempt: Attempt;
   readonly reservation: HeldReservation | undefined;
   /** The space in which the reservation is held. */
@@ -55,8 +55,8 @@ interface RoundSignals {
 /** A transaction that waits for its turn. */
 interface Waiter extends Retry {
   readonly place: Place;
-  /** Without a turn, the transaction makes its next attempt alone. */
-  start(turn: AttemptTurn | undefined): void;
+  /** Without a scheduled attempt, the transaction makes its next attempt alone. */
+  start(scheduled: ScheduledAttempt | undefined): void;
 }
 
 /** The lines of one client, by their entries. */
@@ -74,7 +74,7 @@ export class Place implements Disposable {
   readonly #client: KeyspaceClient;
   readonly #lines: Lines;
   #line: Line | undefined;
-  #turn: AttemptTurn | undefined;
+  #scheduled: ScheduledAttempt | undefined;
   #hasLeft = false;
 
   constructor(client: KeyspaceClient, signal: AbortSignal, earlier: EarlierWrites | undefined) {
@@ -86,29 +86,34 @@ export class Place implements Disposable {
   }
 
   /** Begins an attempt outside the lines. Its reservation ends with it. */
-  turnAlone(reservation?: HeldReservation, home?: SpaceClient): AttemptTurn {
+  beginAlone(reservation?: HeldReservation, home?: SpaceClient): ScheduledAttempt {
     const attempt = new Attempt(this.#client, this.signal, this.earlier);
-    this.#turn = { attempt, reservation, home, startedMs: this.#client.context.clock.monotonic() };
-    return this.#turn;
+    this.#scheduled = {
+      attempt,
+      reservation,
+      home,
+      startedMs: this.#client.context.clock.monotonic(),
+    };
+    return this.#scheduled;
   }
 
   /** A conflict for an attempt from outside that has changed a key with a line. It would lose, or defeat a whole round. */
-  giveWay({ attempt, reservation }: AttemptTurn): MosaikError | undefined {
+  giveWay({ attempt, reservation }: ScheduledAttempt): MosaikError | undefined {
     const busy = reservation === undefined ? this.#busyEntryOf(attempt) : undefined;
     return busy && behindOthers(busy[0].name);
   }
 
   /** Waits after a conflict: in a line if there is one to join or to begin, or else for a reservation or a pause. */
-  async nextTurn(lost: Attempt, conflict: MosaikError, retry: Retry): Promise<AttemptTurn> {
-    this.#endTurn(true);
+  async nextAttempt(lost: Attempt, conflict: MosaikError, retry: Retry): Promise<ScheduledAttempt> {
+    this.#endAttempt(true);
     const line = this.#lineAfter(lost, conflict);
-    const turn = line && (await this.#waitIn(line, retry));
-    if (turn !== undefined) return turn;
+    const scheduled = line && (await this.#waitIn(line, retry));
+    if (scheduled !== undefined) return scheduled;
     const { wanted, home, pauseMs } = retry;
     const reservation =
       wanted.length > 0 ? await home.reserver.reserve(wanted, this.signal) : undefined;
     if (reservation === undefined) await sleep(this.#client.context.clock, pauseMs, this.signal);
-    return this.turnAlone(reservation, home);
+    return this.beginAlone(reservation, home);
   }
 
   /** Leaves for good. An attempt that is running goes on. */
@@ -119,15 +124,15 @@ export class Place implements Disposable {
 
   [Symbol.dispose](): void {
     this.leave();
-    this.#endTurn(false);
+    this.#endAttempt(false);
   }
 
-  #endTurn(hasLost: boolean): void {
-    const round = this.#turn?.round;
-    if (round === undefined) this.#turn?.reservation?.[Symbol.dispose]();
+  #endAttempt(hasLost: boolean): void {
+    const round = this.#scheduled?.round;
+    if (round === undefined) this.#scheduled?.reservation?.[Symbol.dispose]();
     round?.ran.resolve(false);
     round?.ended.resolve(hasLost);
-    this.#turn = undefined;
+    this.#scheduled = undefined;
   }
 
   #moveTo(line: Line | undefined): void {
@@ -135,12 +140,12 @@ export class Place implements Disposable {
     this.#line = line;
   }
 
-  #waitIn(line: Line, retry: Retry): Promise<AttemptTurn | undefined> {
-    const { promise, resolve } = Promise.withResolvers<AttemptTurn | undefined>();
-    const start = (turn: AttemptTurn | undefined): void => {
-      this.#turn = turn;
-      if (turn === undefined) this.#moveTo(undefined);
-      resolve(turn);
+  #waitIn(line: Line, retry: Retry): Promise<ScheduledAttempt | undefined> {
+    const { promise, resolve } = Promise.withResolvers<ScheduledAttempt | undefined>();
+    const start = (scheduled: ScheduledAttempt | undefined): void => {
+      this.#scheduled = scheduled;
+      if (scheduled === undefined) this.#moveTo(undefined);
+      resolve(scheduled);
     };
     this.#moveTo(line);
     line.add({ ...retry, place: this, start });

@@ -187,25 +187,29 @@ export async function runAttempts<Value>(
   using deadline = new Deadline(clock, timeoutMs, { signal, reason: () => conflicts.timedOut() });
   const terms = { client, fences, lease: lock?.lease, signal, deadline: deadline.signal };
   using place = new Place(client, deadline.signal, client.earlierWrites());
-  for (let turn = place.turnAlone(); ; ) {
-    const { attempt, round } = turn;
+  for (let scheduled = place.beginAlone(); ; ) {
+    const { attempt, round } = scheduled;
     checkCanGoOn(terms);
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
     const result = await runCallback(client, attempt, callback, deadline.signal);
-    const ranMs = clock.monotonic() - turn.startedMs;
+    const ranMs = clock.monotonic() - scheduled.startedMs;
     if (round !== undefined) {
       round.ran.resolve(result.ok);
       await abortable(round.closed, deadline.signal);
     }
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
-    const conflict = attempt.conflict ?? (result.ok ? place.giveWay(turn) : undefined);
-    const loss = conflict ? { conflict } : await commitAttempt(terms, turn, result);
+    const conflict = attempt.conflict ?? (result.ok ? place.giveWay(scheduled) : undefined);
+    const loss = conflict ? { conflict } : await commitAttempt(terms, scheduled, result);
     if (loss === undefined) {
       if (result.ok) return result.value;
       throw result.error;
     }
     conflicted?.();
-    turn = await place.nextTurn(attempt, loss.conflict, conflicts.add(turn, loss, ranMs));
+    scheduled = await place.nextAttempt(
+      attempt,
+      loss.conflict,
+      conflicts.add(scheduled, loss, ranMs),
+    );
   }
 }
 

@@ -4,11 +4,11 @@ import type { ServiceContext } from "@mosaik/transport";
 import {
   bookkeepingBytes,
   encodedKeyBytesMax,
+  fairnessLimits,
   messageBytesTarget,
   peerLimits,
   pingIntervalMs,
   readBytesMax,
-  turnLimits,
 } from "../../config.ts";
 import type { CommandResult, Stamp } from "../../engine/commands.ts";
 import { unlessEngineFails } from "../../engine/engine.ts";
@@ -280,7 +280,7 @@ export class ClientLink implements FrameSource {
     const { readSlices, watches, context } = this.#server;
     for (const watch of this.#behind) {
       // A watch that is only a little behind need not wait because its peer also writes a lot.
-      if (this.#link.full || !this.#admit(this.#backlogCost > turnLimits.politeCost)) return;
+      if (this.#link.full || !this.#admit(this.#backlogCost > fairnessLimits.politeCost)) return;
       const startMs = context.clock.monotonic();
       readSlices.run(() => watches.catchUp(watch));
       // No budget counts this work, but a unit of cost is about a microsecond.

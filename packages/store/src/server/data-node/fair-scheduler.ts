@@ -1,5 +1,5 @@
 import type { Clock, Timer } from "@mosaik/primitives";
-import { turnLimits } from "../../config.ts";
+import { fairnessLimits } from "../../config.ts";
 
 /** What {@link FairScheduler} notes about a peer. The times are monotonic. */
 export interface PeerActivity {
@@ -15,7 +15,7 @@ export interface PeerActivity {
 /**
  * Keeps a data node free for its polite clients.
  *
- * A peer is **busy** while it asks for more than `turnLimits.politeCost` at a time, and **polite**
+ * A peer is **busy** while it asks for more than `fairnessLimits.politeCost` at a time, and **polite**
  * otherwise. Serving polite peers first is not enough, because a request cannot be interrupted:
  * they would always arrive in the middle of a costly one. So while a polite peer is active, the busy
  * peers rest for as long as their work has taken, and most polite requests find the data node idle.
@@ -55,7 +55,7 @@ export class FairScheduler {
   arrived(peer: PeerActivity): void {
     const nowMs = this.#clock.monotonic();
     if (nowMs < peer.busyUntilMs) return;
-    const { pauseMsMax, politeMsMin, politeMsMax } = turnLimits;
+    const { pauseMsMax, politeMsMin, politeMsMax } = fairnessLimits;
     if (nowMs - peer.activeAtMs > pauseMsMax) peer.activeSinceMs = nowMs;
     peer.activeAtMs = nowMs;
     const politeMs = Math.min(politeMsMin + nowMs - peer.activeSinceMs, politeMsMax);
@@ -68,9 +68,9 @@ export class FairScheduler {
   demanded(peer: PeerActivity, cost: number): void {
     // The wait for an answer is not a pause, or a peer that the busy ones hold up would never count as steady.
     peer.activeAtMs = this.#clock.monotonic();
-    if (cost > turnLimits.smallCost) peer.asksLittle = false;
-    if (cost <= turnLimits.politeCost) return;
-    peer.busyUntilMs = this.#clock.monotonic() + turnLimits.busyMs;
+    if (cost > fairnessLimits.smallCost) peer.asksLittle = false;
+    if (cost <= fairnessLimits.politeCost) return;
+    peer.busyUntilMs = this.#clock.monotonic() + fairnessLimits.busyMs;
     this.#polite.delete(peer);
   }
 
@@ -89,8 +89,8 @@ export class FairScheduler {
   worked(ms: number): void {
     if (!this.#expectsSmallRequests()) return;
     this.#owedMs += ms;
-    if (this.#rest !== undefined || this.#owedMs < turnLimits.restMsMin) return;
-    const restMs = Math.min(Math.ceil(this.#owedMs), turnLimits.restMsMax);
+    if (this.#rest !== undefined || this.#owedMs < fairnessLimits.restMsMin) return;
+    const restMs = Math.min(Math.ceil(this.#owedMs), fairnessLimits.restMsMax);
     this.#owedMs = 0;
     this.#rest = this.#clock.after(restMs, () => this.#resume());
   }

@@ -1,5 +1,5 @@
 import type { Clock } from "@mosaik/primitives";
-import { budgets, turnLimits } from "../../config.ts";
+import { budgets, fairnessLimits } from "../../config.ts";
 import type { FairScheduler } from "./fair-scheduler.ts";
 import type { PeerLoad } from "./peer-loads.ts";
 import type { Piece } from "./write-queue.ts";
@@ -56,7 +56,7 @@ export class WriteScheduler {
       return;
     if (this.#window.size === 0)
       this.#round = { startMs: this.#clock.monotonic(), cost: 0, isSmall: true };
-    let room = hasPolitePeers ? turnLimits.smallWindowCost : turnLimits.windowCost;
+    let room = hasPolitePeers ? fairnessLimits.smallWindowCost : fairnessLimits.windowCost;
     for (const { expectedCost } of this.#window) room -= expectedCost;
     while (room > 0 && this.#waiting.size > 0) {
       const peer = [...this.#waiting].reduce((a, b) => (b.servedCost < a.servedCost ? b : a));
@@ -90,7 +90,7 @@ export class WriteScheduler {
       if (this.#window.size === 0 && this.#round.isSmall) {
         // The time beyond what the cost can explain was spent waiting for disks and other data nodes.
         const tookMs = this.#clock.monotonic() - this.#round.startMs;
-        this.#scheduler.worked(Math.min(tookMs, this.#round.cost * turnLimits.msPerCostMax));
+        this.#scheduler.worked(Math.min(tookMs, this.#round.cost * fairnessLimits.msPerCostMax));
       }
     }
     this.serve(peer);

@@ -103,11 +103,11 @@ function createAtLatest(
   { log, queue }: GroupNames,
   ended: AbortSignal,
 ): Promise<void> {
-  return client.runSteps("start", { ...queue, name: log }, undefined, async (turn) => {
+  return client.runSteps("start", { ...queue, name: log }, undefined, async (order) => {
     for (;;) {
       try {
         return await client.run(call(queue, createGroup, { kind: "latest" }), {
-          turn,
+          order,
           isInternal: true,
         });
       } catch (error) {

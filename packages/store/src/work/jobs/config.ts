@@ -29,10 +29,10 @@ export const longLeaseLingerMs = 5_000;
 export const startWithinMsDefault = 1_000;
 /**
  * How long the jobs that a worker is given in a row should keep it busy, in milliseconds. Slow jobs
- * are dealt out one by one. Quick jobs go out in larger turns, because a message to each worker
+ * are dealt out one by one. Quick jobs go out in larger quanta, because a message to each worker
  * would cost more than running the jobs.
  */
-export const turnMs = 20;
+export const quantumMs = 20;
 /**
  * The most work that a distant worker of a consumer group holds, in milliseconds. The last of those events must still
  * start in time after its journey.
@@ -48,7 +48,7 @@ export const prefetchMax = 512;
 export const prefetchStallMs = 250;
 /** An event that has waited behind others in a batch of its key for this long, or at most twice as long, is given back, in milliseconds. */
 export const keyBatchMs = 250;
-/** The weight of the latest handler in the average duration from which a worker computes its turn. */
+/** The weight of the latest handler in the average duration from which a worker computes its quantum. */
 export const latestRunWeight = 1 / 16;
 /** The shortest time between two warnings of a worker about the jobs that it declines, in milliseconds. */
 export const declineLogMs = 60_000;

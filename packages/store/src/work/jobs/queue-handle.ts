@@ -325,10 +325,10 @@ export class Queue<Value, Result = unknown, Input = Value, Returned = Result> ex
       capacity: this.#format.capacity,
     };
     const discarded: RestartPage["discarded"][number][] = [];
-    const exists = await this.#client.runSteps("write", this.#queue, [input.id], async (turn) => {
+    const exists = await this.#client.runSteps("write", this.#queue, [input.id], async (order) => {
       for (let start: Key | undefined = ""; start !== undefined; ) {
         const step: Call<RestartPage | null> = call(this.#queue, restartJob, { ...input, start });
-        const page = await this.#client.run(step, { signal: options?.signal, turn });
+        const page = await this.#client.run(step, { signal: options?.signal, order });
         if (page === null) return false;
         discarded.push(...page.discarded);
         start = page.next;

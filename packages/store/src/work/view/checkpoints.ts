@@ -48,7 +48,7 @@ export interface Checkpoint<Value> {
 }
 
 interface CheckpointHead extends ViewProgress {
-  /** The version of the write with which its writer took the turn, so later checkpoints have higher ids. */
+  /** The version of the write with which its writer acquired the writer lease, so later checkpoints have higher ids. */
   readonly id: number;
   readonly chunks: number;
   readonly bytes: number;
@@ -68,7 +68,8 @@ const chunkLayout = layout.struct({ continues: layout.flag, bytes: layout.bytes(
 const batchLayout = layout.list(layout.tuple(layout.latin1(), layout.bytes()));
 
 const headKey = "h";
-const turnKey = "t";
+/** An entry with a TTL. Only the node that has created it may write a checkpoint. */
+const writerLeaseKey = "t";
 const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKey(at)}`;
 
 /** Loads and saves the checkpoint of one version of a view. */
@@ -111,7 +112,7 @@ export class ViewCheckpoints<Value> {
     }
   }
 
-  /** Replaces the checkpoint, unless that is at least as good. Returns false if it is not this node's turn. */
+  /** Replaces the checkpoint, unless that is at least as good. Returns false if the writer lease is taken. */
   async save(progress: ViewProgress, entries: Iterable<[string, Value]>): Promise<boolean> {
     const { stored, head, first } = await this.#readHead();
     if (head !== undefined && first !== undefined && !isBetter(progress, head, first)) return true;
@@ -119,12 +120,17 @@ export class ViewCheckpoints<Value> {
       checkpointIntervalMs,
       Math.ceil((head?.bytes ?? 0) / checkpointBytesPerMs),
     );
-    const turn = await this.#client.write(
-      [call(this.collection, addEntries, { entries: [[turnKey, new Uint8Array()]], lifetime })],
+    const acquired = await this.#client.write(
+      [
+        call(this.collection, addEntries, {
+          entries: [[writerLeaseKey, new Uint8Array()]],
+          lifetime,
+        }),
+      ],
       this.#wait,
     );
-    if (turn.outputs[0] === 0) return false;
-    const id = turn.version;
+    if (acquired.outputs[0] === 0) return false;
+    const id = acquired.version;
     const deleteOwn = () => this.#delete({ start: chunkKey(id, 0), end: chunkKey(id + 1, 0) });
     const size = await this.#writeEntries(id, entries).catch(async (error: unknown) => {
       await deleteOwn(); // half a checkpoint must not fill the key space

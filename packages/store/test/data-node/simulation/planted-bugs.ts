@@ -22,7 +22,7 @@ export const greedyBugs: readonly PlantedBug[] = [
   {
     name: "no-turns",
     bug: "The writes of all clients enter the log in the order in which they arrive.",
-    patches: [{ from: "if (cost <= turnLimits.politeCost) return;", to: "return;" }],
+    patches: [{ from: "if (cost <= fairnessLimits.politeCost) return;", to: "return;" }],
     violation: /has waited behind \d+ bulk writes/,
     needs: (_, conditions) => conditions.faults.length === 0,
     seed: 1,

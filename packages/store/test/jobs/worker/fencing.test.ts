@@ -27,7 +27,7 @@ const state = {
   stuck: 0,
   longStuck: 0,
   startWithinMs: 1_000,
-  turnJobs: 1,
+  quantumJobs: 1,
   receivedToken: 0,
 };
 

@@ -108,14 +108,14 @@ export function waitsForRoom(
   const { feed } = head;
   if (feed === null || !needsRoom(head)) return false;
   const log = readLogHead(context.table(feed.log));
-  if (feed.cursors.turns > 0) return !fits(room, feed.heldBytes, log);
+  if (feed.cursors.ready > 0) return !fits(room, feed.heldBytes, log);
   return feed.cursor < log.next && !fits(room, bytesToTake(feed), log);
 }
 
 /** Whether a queue is a consumer group that would dispatch another event, given a free slot and enough room. */
 export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
   if (feed === null || feed.heldBytes >= logLimits.heldBytes) return false;
-  if (feed.cursors.turns > 0) return true;
+  if (feed.cursors.ready > 0) return true;
   return !isAtCursorLimit(feed.cursors) && feed.cursor < readLogHead(context.table(feed.log)).next;
 }
 
@@ -123,7 +123,7 @@ export function hasEventsToTake({ feed }: QueueHead, context: Pick<ReadContext, 
 export function isHeldAtLimit({ feed }: QueueHead, context: Pick<ReadContext, "table">): boolean {
   if (feed === null || feed.cursor >= readLogHead(context.table(feed.log)).next) return false;
   if (feed.heldBytes >= logLimits.heldBytes) return true;
-  return isAtCursorLimit(feed.cursors) && feed.cursors.turns === 0;
+  return isAtCursorLimit(feed.cursors) && feed.cursors.ready === 0;
 }
 
 /** Whether a cursor waits for the key of a running event. */
@@ -180,8 +180,8 @@ export function attachGroup(queue: QueueWrite, { name, codec }: CollectionRef, s
     waitingGaps: 0,
     closedBefore: 0,
     inFlight: [],
-    cursors: { events: 0, keys: 0, overflows: 0, turns: 0 },
-    logTurn: 0,
+    cursors: { events: 0, keys: 0, overflows: 0, ready: 0 },
+    logOrder: 0,
     seek: null,
   };
 }
@@ -271,14 +271,14 @@ export class GroupFeed {
   }
 
   /**
-   * Dispatches a batch of a cursor's events to a worker, and ends the cursor's turn. The batch is empty if the key is
+   * Dispatches a batch of a cursor's events to a worker, and clears its ready mark. The batch is empty if the key is
    * in use, or if the scan has found no event yet. If the group has no room, the result is `undefined` and the cursor
-   * keeps its turn.
+   * stays ready.
    */
   takeBatch(cursor: KeyCursor, worker: number): JobAssignment[] | undefined {
     const { heldBytes } = this.#record;
     if (!this.#admits(worker, heldBytes, heldBytes)) return undefined;
-    this.cursors.endTurn(cursor);
+    this.cursors.clearReady(cursor);
     if (this.#awaitKey(cursor.key)) return [];
     cursor.gap = null;
     const events = this.#shiftBatch(cursor, worker);
@@ -287,7 +287,7 @@ export class GroupFeed {
     const batch = events.length > 1 ? this.#queue.context.nextToken() + 1 : 0;
     const assignments = events.map((found) => this.#dispatch(found, worker, batch));
     this.#limitInFlight(Math.max(0, ...events.map(({ event }) => event.value.length)));
-    if (sizeOf(cursor) > 0 && !this.#awaitKey(cursor.key)) this.cursors.giveTurn(cursor.key);
+    if (sizeOf(cursor) > 0 && !this.#awaitKey(cursor.key)) this.cursors.markReady(cursor.key);
     return assignments;
   }
 
@@ -298,7 +298,7 @@ export class GroupFeed {
     if (at < 0) return false;
     for (const run of inFlight.splice(at, 1)) {
       this.#count(run, -1);
-      if (run.isAwaited) this.cursors.giveTurn(this.#keyOf(run));
+      if (run.isAwaited) this.cursors.markReady(this.#keyOf(run));
     }
     this.#queue.head.totals.completed++;
     this.#queue.head.failing = null;
@@ -396,7 +396,7 @@ export class GroupFeed {
     return false;
   }
 
-  /** Returns whether a key is in use. If it is, its cursor will get a turn when the key is released. */
+  /** Returns whether a key is in use. If it is, its cursor will become ready when the key is released. */
   #awaitKey(key: Key): boolean {
     const { keys } = this.#queue;
     const { inFlight } = this.#record;
@@ -418,7 +418,7 @@ export class GroupFeed {
   /** Removes as many events from a cursor as the limits of a batch, the slots of a worker and the room allow. */
   #shiftBatch(cursor: KeyCursor, worker: number): FoundEvent[] {
     const { context, workers } = this.#queue;
-    const limit = Math.min(workers.jobsInTurn(worker), workers.get(worker).keyBatchSize ?? 1);
+    const limit = Math.min(workers.quantumOf(worker), workers.get(worker).keyBatchSize ?? 1);
     const events: FoundEvent[] = [];
     let { heldBytes } = this.#record;
     for (let valueBytes = 0; events.length < limit && valueBytes < logLimits.keyBatchBytes; ) {

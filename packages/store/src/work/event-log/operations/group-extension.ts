@@ -53,7 +53,7 @@ export class GroupExtension implements QueueExtension {
     if (before !== undefined) count(feed, before, -1);
     count(feed, after, 1);
     if (after.key === null || !hasEnded(after.state)) return;
-    this.feed?.cursors.giveTurn(after.key);
+    this.feed?.cursors.markReady(after.key);
     const gap = this.feed?.cursors.find(after.key)?.gap;
     if (gap && after.state === "completed") gap.isCatchingUp = true;
   }
@@ -62,11 +62,11 @@ export class GroupExtension implements QueueExtension {
     const { feed } = this.#queue.head;
     if (feed === null || how !== "removed") return;
     count(feed, job, -1);
-    if (job.key !== null && !hasEnded(job.state)) this.feed?.cursors.giveTurn(job.key);
+    if (job.key !== null && !hasEnded(job.state)) this.feed?.cursors.markReady(job.key);
   }
 
   holdEnded(key: Key): void {
-    this.feed?.cursors.giveTurn(key);
+    this.feed?.cursors.markReady(key);
   }
 
   retrying({ key }: JobRecord): void {
@@ -163,8 +163,8 @@ function dispatchEvents(
 
   /** Returns false if this write can take nothing more from the log. */
   function dispatchFromLog(worker: number): boolean {
-    if (record.cursors.turns > 0) record.logTurn = context.nextToken();
-    for (let left = workers.jobsInTurn(worker); left > 0 && workers.isFree(worker); ) {
+    if (record.cursors.ready > 0) record.logOrder = context.nextToken();
+    for (let left = workers.quantumOf(worker); left > 0 && workers.isFree(worker); ) {
       if (!feed.hasNext) return true;
       if (!feed.admitsMore(worker) || !slots.mayStartAnother()) return false;
       const assignment = feed.takeNext(worker);
@@ -180,11 +180,11 @@ function dispatchEvents(
   }
 
   for (let isLogOpen = true; ; ) {
-    const cursor = feed.cursors.nextInTurn();
+    const cursor = feed.cursors.firstReady();
     const hasNext = isLogOpen && feed.hasNext;
     const free = hasNext || cursor !== undefined ? slots.nextWorker(hasQuota) : undefined;
     if (free === undefined) return;
-    if (cursor === undefined || (hasNext && record.logTurn < cursor.turn)) {
+    if (cursor === undefined || (hasNext && record.logOrder < cursor.readyOrder)) {
       isLogOpen = dispatchFromLog(free);
       continue;
     }

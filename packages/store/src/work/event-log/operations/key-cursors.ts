@@ -4,7 +4,7 @@
  *
  * 1. A cursor lists the offsets of its first events. For further events it stores only an overflow range of the log,
  *    which is scanned for the key later. Only a few cursors may overflow, so no event is scanned more than a few times.
- * 2. When its key may have become free, a cursor gets a turn: a place in the line of cursors that are ready to
+ * 2. When its key may have become free, a cursor gets a place in the line of cursors that are ready to
  *    dispatch. Dispatching therefore never has to search through blocked keys.
  * 3. The log has all events of a cursor. The retention finds the affected cursors in the index of their first offsets.
  *
@@ -12,7 +12,7 @@
  * |---|---|
  * | `p` key | the {@link CursorRecord} |
  * | `q` offset, key | nothing: the index of the offsets at which the cursors start |
- * | `O` turn, key | nothing: the index of the cursors that have a turn |
+ * | `O` order, key | nothing: the index of the cursors that are ready |
  * | `N` offset | nothing: marks a discarded event in an overflow range |
  *
  * @module
@@ -47,8 +47,8 @@ interface CursorRecord {
   /** In rising order. */
   offsets: readonly number[];
   overflow: OverflowRange | null;
-  /** Its place in the index of turns; 0 if it has none. */
-  turn: number;
+  /** Its place in the ready index; 0 if it has none. */
+  readyOrder: number;
   /**
    * The gap that ends just before the cursor's events, and that the retention may extend. `isCatchingUp` is set once a
    * job of the key has completed, which shows that the key is making progress towards the gap.
@@ -69,7 +69,7 @@ const cursorLayout: Layout<CursorRecord> = layout.struct({
   overflow: layout.nullable(
     layout.struct({ from: counterLayout, to: counterLayout, count: counterLayout }),
   ),
-  turn: counterLayout,
+  readyOrder: counterLayout,
   gap: layout.nullable(layout.struct({ from: counterLayout, isCatchingUp: layout.flag })),
 });
 
@@ -212,27 +212,27 @@ export class KeyCursors {
     return true;
   }
 
-  /** Gives the cursor of a key a turn after all others, unless there is no such cursor or it has a turn. */
-  giveTurn(key: Key): void {
+  /** Puts the cursor of a key at the end of the ready index, unless there is no such cursor or it is ready. */
+  markReady(key: Key): void {
     const cursor = this.find(key);
-    if (cursor === undefined || cursor.turn !== 0) return;
-    cursor.turn = this.#context.nextToken();
-    this.#table.put(turnKey(cursor), noValue);
-    this.#counts.turns++;
+    if (cursor === undefined || cursor.readyOrder !== 0) return;
+    cursor.readyOrder = this.#context.nextToken();
+    this.#table.put(readyEntryOf(cursor), noValue);
+    this.#counts.ready++;
   }
 
-  /** The cursor whose turn is the first. */
-  nextInTurn(): KeyCursor | undefined {
-    if (this.#counts.turns === 0) return undefined;
-    const [first] = take(this.#table, prefixRange(queueKeys.cursorTurn), 1);
+  /** The first cursor of the ready index. */
+  firstReady(): KeyCursor | undefined {
+    if (this.#counts.ready === 0) return undefined;
+    const [first] = take(this.#table, prefixRange(queueKeys.readyCursor), 1);
     return first && this.get(first[0].slice(1 + counterKeyBytes));
   }
 
-  endTurn(cursor: KeyCursor): void {
-    if (cursor.turn === 0) return;
-    this.#table.delete(turnKey(cursor));
-    cursor.turn = 0;
-    this.#counts.turns--;
+  clearReady(cursor: KeyCursor): void {
+    if (cursor.readyOrder === 0) return;
+    this.#table.delete(readyEntryOf(cursor));
+    cursor.readyOrder = 0;
+    this.#counts.ready--;
   }
 
   store(): void {
@@ -248,7 +248,7 @@ export class KeyCursors {
         table.put(queueKeys.cursor + key, layout.encode(cursorLayout, cursor));
         continue;
       }
-      this.endTurn(cursor);
+      this.clearReady(cursor);
       table.delete(queueKeys.cursor + key);
       this.#counts.keys--;
     }
@@ -257,7 +257,14 @@ export class KeyCursors {
   #open(key: Key): KeyCursor {
     const found = this.find(key);
     if (found !== undefined) return found;
-    const cursor = { key, offsets: [], overflow: null, turn: 0, gap: null, storedStart: undefined };
+    const cursor = {
+      key,
+      offsets: [],
+      overflow: null,
+      readyOrder: 0,
+      gap: null,
+      storedStart: undefined,
+    };
     this.#used.set(key, cursor);
     this.#counts.keys++;
     return cursor;
@@ -282,8 +289,8 @@ function startKey(key: Key, cursor: CursorRecord): Key | undefined {
   return queueKeys.cursorStart + counterKey(startOf(cursor)) + key;
 }
 
-function turnKey({ turn, key }: KeyCursor): Key {
-  return queueKeys.cursorTurn + counterKey(turn) + key;
+function readyEntryOf({ readyOrder, key }: KeyCursor): Key {
+  return queueKeys.readyCursor + counterKey(readyOrder) + key;
 }
 
 function discardedKey(offset: number): Key {

@@ -158,7 +158,7 @@ export class Dispatcher<Value> {
       this.#host.isWorking() && this.#parked.lockHolders < queueLimits.cachedHandlers;
     // Such a worker takes no events in advance, because their starts would be confirmed without a slot.
     const confirmsStarts = this.#wasAskedToConfirm || interrupted === "fail";
-    const { slots, turnJobs } = this.#pace.demand({
+    const { slots, quantumJobs } = this.#pace.demand({
       concurrency: this.#init.concurrency,
       usableSlots: takesJobs ? Math.max(0, this.#slots - stuck) : 0,
       prefetches: this.#prefetch !== undefined && !confirmsStarts && !this.#circuit.isOpen,
@@ -170,7 +170,7 @@ export class Dispatcher<Value> {
       stuck,
       longStuck: this.#host.stuck.longStuck,
       startWithinMs: this.#host.startDeadline.withinMs,
-      turnJobs,
+      quantumJobs,
       keyBatchSize: confirmsStarts ? 1 : this.#init.keyBatchSize,
       receivedToken: this.#receivedToken,
     };
@@ -251,12 +251,13 @@ export class Dispatcher<Value> {
     }
     // A change in the same batch may revoke an assignment, so the handlers start after the whole batch.
     microtasks.soon(() => {
-      for (const assignment of assignments) this.#awaitTurn({ assignment, delivery, listener });
+      for (const assignment of assignments)
+        this.#awaitPrerequisites({ assignment, delivery, listener });
     });
   }
 
   /** A job may have to wait for the previous event of its key or for a longer lease, and then behind prefetched events. */
-  #awaitTurn(arrival: Arrival<Value>): void {
+  #awaitPrerequisites(arrival: Arrival<Value>): void {
     const { token, leaseMs, settings } = arrival.assignment;
     this.#wasAskedToConfirm = this.#prefetch !== undefined && mustConfirmStart(settings);
     const proceed = (): void => this.#confirmStart(arrival);

@@ -4,8 +4,8 @@ import { Pace } from "./pace.ts";
 
 const capacity = { concurrency: 4, usableSlots: 4, prefetches: true };
 
-it("a new worker takes one job in each turn, and none in advance", () => {
-  expect(new Pace().demand(capacity)).toEqual({ slots: 4, turnJobs: 1 });
+it("a new worker takes one job in each quantum, and none in advance", () => {
+  expect(new Pace().demand(capacity)).toEqual({ slots: 4, quantumJobs: 1 });
 });
 
 /** A worker with handlers of 5 ms whose requests have taken these times. */
@@ -16,14 +16,14 @@ function paceAfter(...requestsMs: number[]): Pace {
   return pace;
 }
 
-it("a worker holds the work of two round trips and a turn, up to half a second", () => {
+it("a worker holds the work of two round trips and a quantum, up to half a second", () => {
   expect(paceAfter(170, 150, 180).demand(capacity).slots).toBe((4 * 320) / 5);
   expect(paceAfter(900, 900).demand(capacity).slots).toBe((4 * 500) / 5);
 });
 
 it("distance changes nothing for a worker that does not prefetch", () => {
   const jobs = { concurrency: 50, usableSlots: 50, prefetches: false };
-  expect(paceAfter(150, 150).demand(jobs)).toEqual({ slots: 50, turnJobs: 4 });
+  expect(paceAfter(150, 150).demand(jobs)).toEqual({ slots: 50, quantumJobs: 4 });
 });
 
 it("a worker learns its round trip anew from another data node", () => {
@@ -35,13 +35,13 @@ it("a worker learns its round trip anew from another data node", () => {
 it("a distant worker whose handlers have stalled takes nothing in advance", () => {
   const pace = paceAfter(150, 150);
   pace.reset();
-  expect(pace.demand(capacity)).toEqual({ slots: 4, turnJobs: 1 });
+  expect(pace.demand(capacity)).toEqual({ slots: 4, quantumJobs: 1 });
 });
 
 it("quick handlers get jobs in advance only if the worker prefetches and has a slot", () => {
   const pace = new Pace();
   for (let run = 0; run < 200; run++) pace.observe(0);
   expect(pace.demand(capacity).slots).toBe(4 + prefetchMax);
-  expect(pace.demand({ ...capacity, prefetches: false })).toEqual({ slots: 4, turnJobs: 4 });
+  expect(pace.demand({ ...capacity, prefetches: false })).toEqual({ slots: 4, quantumJobs: 4 });
   expect(pace.demand({ ...capacity, usableSlots: 0 }).slots).toBe(0);
 });

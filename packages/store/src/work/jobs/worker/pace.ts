@@ -4,7 +4,7 @@ import {
   prefetchDelayMs,
   prefetchMax,
   prefetchMsMax,
-  turnMs,
+  quantumMs,
 } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { WorkerState } from "../queue/operations/records/workers.ts";
@@ -28,12 +28,12 @@ export interface AnsweredRequest {
 /**
  * Measures how quick the handlers of a worker are, and decides from that how many jobs it asks for.
  *
- * A worker that prefetches holds the work of a turn and two round trips. A report may wait one round trip for the request
+ * A worker that prefetches holds the work of a quantum and two round trips. A report may wait one round trip for the request
  * before it, and takes another to bring the next event.
  */
 export class Pace {
   /** The average duration of recent handlers. A new worker assumes that its handlers are slow. */
-  #averageRunMs = turnMs;
+  #averageRunMs = quantumMs;
   /** The quickest request to the data node in use. Unlike a ping, it includes the commit, which may cross regions too. */
   #roundTripMs = 0;
   /** How much longer than that the slowest recent request has taken. */
@@ -63,20 +63,20 @@ export class Pace {
     this.#averageRunMs = this.#heldMs;
   }
 
-  demand(capacity: Capacity): Pick<WorkerState, "slots" | "turnJobs"> {
+  demand(capacity: Capacity): Pick<WorkerState, "slots" | "quantumJobs"> {
     const { concurrency, usableSlots, prefetches } = capacity;
-    const heldMs = prefetches ? this.#heldMs : turnMs;
+    const heldMs = prefetches ? this.#heldMs : quantumMs;
     const aheadFor = (ms: number): number => usableSlots * (this.#runsIn(ms) - 1);
-    const wanted = Math.max(aheadFor(turnMs), Math.min(aheadFor(heldMs), this.#window));
+    const wanted = Math.max(aheadFor(quantumMs), Math.min(aheadFor(heldMs), this.#window));
     const ahead = prefetches ? Math.min(wanted, prefetchMax) : 0;
     const slots = Math.min(usableSlots + ahead, queueLimits.concurrency);
-    // A turn is also the longest batch of one key, which has to fit into `keyBatchMs`.
-    const runsInTurn = this.#runsIn(Math.max(turnMs, heldMs / 2));
-    return { slots, turnJobs: Math.min(runsInTurn, Math.max(slots, concurrency)) };
+    // A quantum is also the longest batch of one key, which has to fit into `keyBatchMs`.
+    const runsInQuantum = this.#runsIn(Math.max(quantumMs, heldMs / 2));
+    return { slots, quantumJobs: Math.min(runsInQuantum, Math.max(slots, concurrency)) };
   }
 
   get #heldMs(): number {
-    return Math.min(turnMs + 2 * this.#roundTripMs, prefetchMsMax);
+    return Math.min(quantumMs + 2 * this.#roundTripMs, prefetchMsMax);
   }
 
   #runsIn(ms: number): number {

@@ -47,7 +47,7 @@ export class PendingReports {
   /** Starts are sent only once. If they get lost, the rate limit assumes the latest possible starts. */
   readonly #started: StartedRun[] = [];
   /** Which reports were sent the last time that there was no room for both kinds. */
-  #lastTurn: "runs" | "steps" = "runs";
+  #lastPreferred: "runs" | "steps" = "runs";
 
   /** The number of runs that have an unconfirmed report. */
   get runCount(): number {
@@ -107,8 +107,8 @@ export class PendingReports {
     let steps = firstBatch(allSteps, bytesOfStep);
     // The largest job result and the largest step result do not fit into one write together, so they take turns.
     if (runs[0] && steps[0] && bytesOfStep(steps[0]) > jobBatchBytes) {
-      this.#lastTurn = this.#lastTurn === "runs" ? "steps" : "runs";
-      if (this.#lastTurn === "steps") runs = [];
+      this.#lastPreferred = this.#lastPreferred === "runs" ? "steps" : "runs";
+      if (this.#lastPreferred === "steps") runs = [];
       else steps = [];
     }
     for (const run of runs) run.sends++;

@@ -99,7 +99,7 @@ function startsNothing(table: ReadonlyTable, head: QueueHead, now: number): bool
 
 /** Whether a job is waiting that no key holds back. */
 function hasReadyJobs({ counts, keys }: QueueHead): boolean {
-  return counts.waiting > keys.waiting || keys.turns > 0;
+  return counts.waiting > keys.waiting || keys.ready > 0;
 }
 
 function isKeyAwaited(table: ReadonlyTable, id: Key): boolean {

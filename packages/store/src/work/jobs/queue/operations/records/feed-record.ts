@@ -26,8 +26,8 @@ export interface FeedRecord {
   /** In the order of their tokens. */
   inFlight: InFlightEvent[];
   readonly cursors: CursorCounts;
-  /** The log's place in the line of cursors that are ready to dispatch. The lowest turn goes first. */
-  logTurn: number;
+  /** The log's place in the line of cursors that are ready to dispatch. The lowest order goes first. */
+  logOrder: number;
   /** It is set while a seek is still removing jobs; see event-log/operations/group-seek.ts. */
   seek: PendingSeek | null;
 }
@@ -36,10 +36,10 @@ export interface FeedRecord {
 export interface CursorCounts {
   /** The number of those events. */
   events: number;
-  /** The number of all cursors, of the cursors with an overflow range, and of the cursors that have a turn. */
+  /** The number of all cursors, of the cursors with an overflow range, and of the cursors that are ready. */
   keys: number;
   overflows: number;
-  turns: number;
+  ready: number;
 }
 
 /** The jobs and the waiting events that a seek of a group has yet to remove. */
@@ -65,7 +65,7 @@ export interface InFlightEvent {
   readonly bytes: number;
   /** The first token of the batch in which it was dispatched; 0 if it was dispatched alone. */
   readonly batch: number;
-  /** Whether the cursor of its key gets a turn when it completes. */
+  /** Whether the cursor of its key becomes ready when it completes. */
   isAwaited: boolean;
 }
 
@@ -102,9 +102,9 @@ export const feedLayout: Layout<FeedRecord> = layout.struct({
     events: counterLayout,
     keys: counterLayout,
     overflows: counterLayout,
-    turns: counterLayout,
+    ready: counterLayout,
   }),
-  logTurn: counterLayout,
+  logOrder: counterLayout,
   seek: layout.nullable(
     layout.struct({
       fromOffset: counterLayout,

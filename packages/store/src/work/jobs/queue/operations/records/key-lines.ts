@@ -30,9 +30,9 @@ interface KeyLine extends KeyRecord {
   readonly wasStored: boolean;
   /** The sorted places that this write has added. If the workers keep up, they are gone before they have to be stored. */
   readonly newPlaces: (PlaceInLine & { readonly sinceMs: number })[];
-  /** Its key in the index of turns, and the one that the table has; `undefined` if there is none. */
-  turnEntry: Key | undefined;
-  storedTurnEntry: Key | undefined;
+  /** Its key in the ready index, and the one that the table has; `undefined` if there is none. */
+  readyEntry: Key | undefined;
+  storedReadyEntry: Key | undefined;
 }
 
 /** What {@link KeyLines} shares with the write that it is a part of. */
@@ -53,22 +53,22 @@ interface LinesInit {
  *    adding. Parked jobs go before all of them. Only the first job of a line can start.
  * 2. A job holds its key from its first start until it ends. No more jobs take a key than its concurrency allows.
  *    An aborted run counts like one more holder until its handler has returned; see key-holds.ts.
- * 3. A key whose first job may start has one entry in the index of turns, so keys that must wait are never searched.
- *    Each start sends the key to the end of that index. The jobs without a key together have one turn too.
+ * 3. A key whose first job may start has one entry in the ready index, so keys that must wait are never searched.
+ *    Each start sends the key to the end of that index. The jobs without a key together take part like one key.
  * 4. A key without a waiting job, a holder, a hold or a start that counts against its rate limit has no entry at all.
  */
 export class KeyLines {
   readonly #init: LinesInit;
   readonly #lines = new Map<Key, KeyLine>();
-  /** The lines whose turns may be out of date. */
+  /** The lines whose entries in the ready index may be out of date. */
   readonly #unsettled = new Set<KeyLine>();
-  /** The sorted turns that this write has given out, and the next turns in the table. Both may have been used since. */
-  readonly #newTurns: Key[] = [];
-  #storedTurns: Key[] = [];
-  /** The number of stored turns that had to be taken back, because the limits have been lowered. */
-  #withdrawnTurns = 0;
+  /** The sorted ready entries that this write has made, and the next ones in the table. Both may have been used since. */
+  readonly #newEntries: Key[] = [];
+  #storedEntries: Key[] = [];
+  /** The number of stored ready entries that had to be taken back, because the limits have been lowered. */
+  #withdrawnEntries = 0;
   /** Whether a key has had to let the job without a key go first that is about to start. */
-  #isPlainTurn = false;
+  #isPlainNext = false;
 
   constructor(init: LinesInit) {
     this.#init = init;
@@ -109,17 +109,17 @@ export class KeyLines {
    *
    * @param plain - the first `limit` keys of the index of waiting jobs from `start` on.
    */
-  *inTurns(plain: readonly Key[], start: Key, limit: number): Generator<Key> {
-    const from = queueKeys.turn + start.slice(1);
+  *roundRobin(plain: readonly Key[], start: Key, limit: number): Generator<Key> {
+    const from = queueKeys.readyKey + start.slice(1);
     let at = 0;
     for (let left = limit; left > 0; left--) {
       const line = this.#nextLine(from, left);
       const next = plain[at];
       const rank = next === undefined ? Number.POSITIVE_INFINITY : readCounter(next, 1);
-      this.#isPlainTurn = rank === line?.rank && this.#init.head.keys.plainTurn < line.turn;
-      if (line !== undefined && line.rank <= rank && !this.#isPlainTurn) {
+      this.#isPlainNext = rank === line?.rank && this.#init.head.keys.plainOrder < line.readyOrder;
+      if (line !== undefined && line.rank <= rank && !this.#isPlainNext) {
         const place = this.#firstPlace(line);
-        invariant(place !== undefined, "a key that has a turn has a waiting job");
+        invariant(place !== undefined, "a ready key has a waiting job");
         yield indexPrefixes.waiting +
           counterKey(line.rank) +
           counterKey(0) +
@@ -141,7 +141,7 @@ export class KeyLines {
 
   /** The rank of the first job with a key that may start; `Infinity` if there is none. */
   firstRank(): number {
-    return this.#nextLine(queueKeys.turn, 1)?.rank ?? Number.POSITIVE_INFINITY;
+    return this.#nextLine(queueKeys.readyKey, 1)?.rank ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether a job that holds its key may start from outside its line, without overtaking or exceeding the rate limit. */
@@ -154,15 +154,15 @@ export class KeyLines {
     return first === undefined || lineKey(line, id, job) < first.entry;
   }
 
-  /** Uses up the turn of a job that is being assigned. Returns whether its run counts against the rate limit of a key. */
-  takeTurn({ key }: JobRecord, token: number, startBy: number): boolean {
+  /** Records the start of a job that is being assigned. Returns whether its run counts against the rate limit of a key. */
+  recordStart({ key }: JobRecord, token: number, startBy: number): boolean {
     const { table, head } = this.#init;
     if (key === null) {
-      if (this.#isPlainTurn) head.keys.plainTurn = token;
+      if (this.#isPlainNext) head.keys.plainOrder = token;
       return false;
     }
     const line = this.#line(key);
-    this.#dropTurn(line);
+    this.#clearReady(line);
     const { keyRateJobs, keyRateMs } = this.#init.rules;
     if (keyRateJobs === 0) return false;
     table.put(startKey(startBy, token), layout.encode(keyLayout, key));
@@ -243,9 +243,9 @@ export class KeyLines {
         table.put(entry, layout.encode(counterLayout, rank));
         ages.add(sinceMs);
       }
-      if (line.turnEntry !== line.storedTurnEntry && line.turnEntry !== undefined) {
-        table.put(line.turnEntry, noValue);
-        head.keys.turns++;
+      if (line.readyEntry !== line.storedReadyEntry && line.readyEntry !== undefined) {
+        table.put(line.readyEntry, noValue);
+        head.keys.ready++;
       }
       const entry = queueKeys.keyRecord + line.key;
       if (line.waiting + line.holders + line.holds + line.recentStarts > 0)
@@ -273,7 +273,7 @@ export class KeyLines {
     if (known !== undefined) return known;
     const stored = this.#init.table.get(queueKeys.keyRecord + key);
     const record = stored && layout.decode(keyRecordLayout, stored.value);
-    const turnEntry = record && record.turn > 0 ? turnKey(record, key) : undefined;
+    const readyEntry = record && record.readyOrder > 0 ? readyEntryOf(record, key) : undefined;
     const line: KeyLine = {
       number: record?.number ?? this.#init.context.nextToken(),
       waiting: record?.waiting ?? 0,
@@ -281,13 +281,13 @@ export class KeyLines {
       holds: record?.holds ?? 0,
       recentStarts: record?.recentStarts ?? 0,
       rank: record?.rank ?? 0,
-      turn: record?.turn ?? 0,
+      readyOrder: record?.readyOrder ?? 0,
       key,
       wasStored: record !== undefined,
       newPlaces: [],
       firstStored: record?.firstStored,
-      turnEntry,
-      storedTurnEntry: turnEntry,
+      readyEntry,
+      storedReadyEntry: readyEntry,
     };
     this.#lines.set(key, line);
     return line;
@@ -327,62 +327,62 @@ export class KeyLines {
     this.#unsettled.clear();
   }
 
-  /** Gives a key a turn if its first job may start, and takes it back if not. A key keeps the turn that it has. */
+  /** Marks a key as ready if its first job may start, and clears that if not. A ready key keeps its order. */
   #settle(line: KeyLine): void {
     const first = this.#startable(line);
-    if (first === undefined) return this.#dropTurn(line);
-    if (line.turn > 0 && line.rank === first.rank) return;
-    const turn = line.turn > 0 ? line.turn : this.#init.context.nextToken();
-    this.#dropTurn(line);
-    line.turn = turn;
+    if (first === undefined) return this.#clearReady(line);
+    if (line.readyOrder > 0 && line.rank === first.rank) return;
+    const readyOrder = line.readyOrder > 0 ? line.readyOrder : this.#init.context.nextToken();
+    this.#clearReady(line);
+    line.readyOrder = readyOrder;
     line.rank = first.rank;
-    const entry = turnKey(line, line.key);
-    line.turnEntry = entry;
-    this.#newTurns.splice(this.#newTurns.findLastIndex((other) => other < entry) + 1, 0, entry);
+    const entry = readyEntryOf(line, line.key);
+    line.readyEntry = entry;
+    this.#newEntries.splice(this.#newEntries.findLastIndex((other) => other < entry) + 1, 0, entry);
   }
 
-  #dropTurn(line: KeyLine): void {
-    if (line.storedTurnEntry !== undefined) {
-      this.#init.table.delete(line.storedTurnEntry);
-      this.#init.head.keys.turns--;
+  #clearReady(line: KeyLine): void {
+    if (line.storedReadyEntry !== undefined) {
+      this.#init.table.delete(line.storedReadyEntry);
+      this.#init.head.keys.ready--;
     }
-    line.turn = 0;
+    line.readyOrder = 0;
     line.rank = 0;
-    line.turnEntry = undefined;
-    line.storedTurnEntry = undefined;
+    line.readyEntry = undefined;
+    line.storedReadyEntry = undefined;
   }
 
-  /** The key whose turn is the first from an entry on. Up to `expected` turns are read from the table at a time. */
+  /** The first ready key from an entry on. Up to `expected` entries are read from the table at a time. */
   #nextLine(from: Key, expected: number): KeyLine | undefined {
     const { table, head, context } = this.#init;
     this.#settleAll();
-    while (this.#withdrawnTurns < queueLimits.batchJobs) {
-      let stored = this.#firstUnused(this.#storedTurns, from);
-      if (stored === undefined && head.keys.turns > 0) {
-        const range = { ...prefixRange(queueKeys.turn), start: from };
-        this.#storedTurns = take(table, range, expected).map(([entry]) => entry);
-        [stored] = this.#storedTurns;
+    while (this.#withdrawnEntries < queueLimits.batchJobs) {
+      let stored = this.#firstUnused(this.#storedEntries, from);
+      if (stored === undefined && head.keys.ready > 0) {
+        const range = { ...prefixRange(queueKeys.readyKey), start: from };
+        this.#storedEntries = take(table, range, expected).map(([entry]) => entry);
+        [stored] = this.#storedEntries;
       }
-      const fresh = this.#firstUnused(this.#newTurns, from);
+      const fresh = this.#firstUnused(this.#newEntries, from);
       const entry =
         fresh === undefined || (stored !== undefined && stored < fresh) ? stored : fresh;
       if (entry === undefined) return undefined;
-      const line = this.#line(keyInTurn(entry));
+      const line = this.#line(keyOfReadyEntry(entry));
       if (this.#startable(line) !== undefined) return line;
-      // The turn was given under higher limits.
-      this.#dropTurn(line);
-      this.#withdrawnTurns++;
+      // The key became ready under higher limits.
+      this.#clearReady(line);
+      this.#withdrawnEntries++;
     }
     this.#init.wakeBy(context.now);
     return undefined;
   }
 
-  /** Removes the turns that are used or passed over from the front of a list, and returns the first that is left. */
-  #firstUnused(turns: Key[], from: Key): Key | undefined {
-    for (let [entry] = turns; entry !== undefined; [entry] = turns) {
-      const line = this.#lines.get(keyInTurn(entry));
-      if (entry >= from && (line === undefined || line.turnEntry === entry)) return entry;
-      turns.shift();
+  /** Removes the entries that are used or passed over from the front of a list, and returns the first that is left. */
+  #firstUnused(entries: Key[], from: Key): Key | undefined {
+    for (let [entry] = entries; entry !== undefined; [entry] = entries) {
+      const line = this.#lines.get(keyOfReadyEntry(entry));
+      if (entry >= from && (line === undefined || line.readyEntry === entry)) return entry;
+      entries.shift();
     }
     return undefined;
   }
@@ -396,11 +396,11 @@ export class KeyLines {
   }
 }
 
-function turnKey({ rank, turn }: KeyRecord, key: Key): Key {
-  return queueKeys.turn + counterKey(rank) + counterKey(turn) + key;
+function readyEntryOf({ rank, readyOrder }: KeyRecord, key: Key): Key {
+  return queueKeys.readyKey + counterKey(rank) + counterKey(readyOrder) + key;
 }
 
-function keyInTurn(entry: Key): Key {
+function keyOfReadyEntry(entry: Key): Key {
   return entry.slice(1 + 2 * counterKeyBytes);
 }
 

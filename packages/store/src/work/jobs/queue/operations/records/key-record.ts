@@ -25,7 +25,7 @@ export interface KeyRecord {
   recentStarts: number;
   /** The rank of its first job, and its place among the keys of that rank. Both are 0 if that job may not start. */
   rank: number;
-  turn: number;
+  readyOrder: number;
   /** The first of its stored waiting jobs. It is needed three times for each job, and a scan costs far more than a read. */
   firstStored?: PlaceInLine | undefined;
 }
@@ -38,7 +38,7 @@ export const keyRecordLayout: Layout<KeyRecord> = layout.struct({
   holds: counterLayout,
   recentStarts: counterLayout,
   rank: counterLayout,
-  turn: counterLayout,
+  readyOrder: counterLayout,
   firstStored: layout.optional(layout.struct({ entry: keyLayout, rank: counterLayout })),
 });
 

@@ -134,10 +134,10 @@ interface FailureSeries {
 interface KeyCounters {
   /** The number of waiting jobs that have a key. */
   waiting: number;
-  /** The number of entries in the index of turns. */
-  turns: number;
-  /** The turn of the jobs without a key. */
-  plainTurn: number;
+  /** The number of entries in the ready index. */
+  ready: number;
+  /** The `readyOrder` that the jobs without a key share. */
+  plainOrder: number;
   /** The number of aborted runs that hold a key. */
   holds: number;
   /** The number of runs that count against the rate limits of their keys. */
@@ -198,8 +198,8 @@ export const queueHeadLayout: Layout<QueueHead> = layout.struct({
   ),
   keys: layout.struct({
     waiting: counterLayout,
-    turns: counterLayout,
-    plainTurn: counterLayout,
+    ready: counterLayout,
+    plainOrder: counterLayout,
     holds: counterLayout,
     recentStarts: counterLayout,
   }),
@@ -249,7 +249,7 @@ export function readQueueHead(table: ReadonlyTable): QueueHead {
     pausedUntil: 0,
     assignedAt: 0,
     failing: null,
-    keys: { waiting: 0, turns: 0, plainTurn: 0, holds: 0, recentStarts: 0 },
+    keys: { waiting: 0, ready: 0, plainOrder: 0, holds: 0, recentStarts: 0 },
     rules: null,
     feed: null,
   };

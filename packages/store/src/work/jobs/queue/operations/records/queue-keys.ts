@@ -31,7 +31,7 @@
  * | `K` key | the `KeyRecord` of a key that is in use |
  * | `j` key, part, order | the id of a job with that key; see key-index.ts |
  * | `A` worker, token | the key that the handler of an aborted run still holds; see key-holds.ts |
- * | `T` rank, turn, key | nothing: the index of the keys whose first job may start |
+ * | `T` rank, order, key | nothing: the index of the keys whose first job may start |
  * | `R` time, token | the key of a run that has started by then, while it counts against the rate limit of that key |
  * | `L` | the next key to which changed limits have to be applied |
  * | `g` second | the `AgeRecord` of the jobs that have been waiting since that second |
@@ -94,13 +94,13 @@ export const queueKeys = {
   keyRecord: "K",
   byKey: "j",
   hold: "A",
-  turn: "T",
+  readyKey: "T",
   keyStarts: "R",
   review: "L",
   rewindMarker: "B",
   cursor: "p",
   cursorStart: "q",
-  cursorTurn: "O",
+  readyCursor: "O",
   discardedEvent: "N",
   timer: "t",
   stepLog: "J",

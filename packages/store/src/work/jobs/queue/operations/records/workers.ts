@@ -46,7 +46,7 @@ export interface WorkerState {
   /** How long after an assignment it may still start the handler, in milliseconds. */
   readonly startWithinMs: number;
   /** The most jobs that it is given in a row before the next worker has its turn. */
-  readonly turnJobs: number;
+  readonly quantumJobs: number;
   /** In a consumer group, the most events of one key that it is given together. Default: 1. */
   readonly keyBatchSize?: number | undefined;
   /** The token of the latest assignment that has asked it for a receipt; 0 if there was none. */
@@ -98,7 +98,7 @@ export interface WorkerRecord {
   stuck: number;
   longStuck: number;
   startWithinMs: number;
-  turnJobs: number;
+  quantumJobs: number;
   keyBatchSize?: number | undefined;
 }
 
@@ -125,7 +125,7 @@ export const workerStateLayout: Layout<WorkerState> = layout.struct({
   stuck: layout.uint(0, queueLimits.concurrency),
   longStuck: layout.uint(0, queueLimits.concurrency),
   startWithinMs: durationLayout,
-  turnJobs: layout.uint(1, queueLimits.concurrency),
+  quantumJobs: layout.uint(1, queueLimits.concurrency),
   keyBatchSize: layout.optional(layout.uint(1, queueLimits.batchJobs)),
   receivedToken: counterLayout,
 });
@@ -150,7 +150,7 @@ const workerLayout: Layout<WorkerRecord> = layout.struct({
   stuck: counterLayout,
   longStuck: counterLayout,
   startWithinMs: counterLayout,
-  turnJobs: counterLayout,
+  quantumJobs: counterLayout,
   keyBatchSize: layout.optional(counterLayout),
   interrupted: layout.optional(layout.oneOf(["retry", "fail"])),
 });
@@ -222,7 +222,7 @@ export class QueueWorkers {
       stuck: 0,
       longStuck: 0,
       startWithinMs: 0,
-      turnJobs: 1,
+      quantumJobs: 1,
     });
     this.#head.workers++;
   }
@@ -370,9 +370,9 @@ export class QueueWorkers {
   }
 
   /** How many jobs a free worker is given in a row when it is its turn. */
-  jobsInTurn(number: number): number {
-    const { slots, assigned, turnJobs } = this.get(number);
-    return Math.min(this.isAvoided(number) ? 1 : turnJobs, slots - assigned);
+  quantumOf(number: number): number {
+    const { slots, assigned, quantumJobs } = this.get(number);
+    return Math.min(this.isAvoided(number) ? 1 : quantumJobs, slots - assigned);
   }
 
   /** The first healthy workers. One that has used up the quota in its ticket takes no jobs, and is left out. */

@@ -53,7 +53,7 @@ export function assignJobs(queue: QueueWrite): void {
   offers?.beforeWaitingJobs();
   const supplies = queue.isSupplied ? suppliesOf(queue, handedOut) : [];
   for (const supply of supplies) supply.beforeWaitingJobs();
-  dealInTurns(queue, handedOut);
+  dealRoundRobin(queue, handedOut);
   for (const supply of supplies) supply.afterWaitingJobs();
   offers?.afterWaitingJobs();
   const assignedAt = queue.context.now;
@@ -75,7 +75,7 @@ function suppliesOf(queue: QueueWrite, handedOut: HandedOut): Supply[] {
   return queue.extensions.flatMap((extension) => extension.supply?.(slots) ?? []);
 }
 
-function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
+function dealRoundRobin(queue: QueueWrite, handedOut: HandedOut): void {
   const { head, workers } = queue;
   const openBacklog = () => queue.backlog.reader(head.counts.waiting - head.keys.waiting);
   let readBacklog = openBacklog();
@@ -85,11 +85,13 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
   while (head.counts.waiting > 0) {
     const free = nextWorker(queue);
     if (free === undefined && head.woken === 0) return;
-    const limit = free === undefined ? 1 : workers.jobsInTurn(free);
+    const limit = free === undefined ? 1 : workers.quantumOf(free);
     if (plainStart < start) plainStart = start;
     const plain = readBacklog(plainStart, limit);
     let hasFound = false;
-    for (const key of head.keys.waiting === 0 ? plain : queue.keys.inTurns(plain, start, limit)) {
+    for (const key of head.keys.waiting === 0
+      ? plain
+      : queue.keys.roundRobin(plain, start, limit)) {
       hasFound = true;
       const rank = readCounter(key, 1);
       if (free === undefined && rank !== ranks.parked) return;
@@ -134,14 +136,14 @@ function dealInTurns(queue: QueueWrite, handedOut: HandedOut): void {
 }
 
 /** What has become of a job whose turn it was. If it `waits`, so does the rest of its rank. */
-type TurnOutcome = "started" | "set-aside" | "waits";
+type DealOutcome = "started" | "set-aside" | "waits";
 
 function dealSuspect(
   queue: QueueWrite,
   handedOut: HandedOut,
   id: Key,
   job: JobRecord,
-): TurnOutcome {
+): DealOutcome {
   const number = workerForSuspect(queue, job);
   if (number === undefined) return "waits";
   handOut(handedOut, number, startRun(queue, id, job, number));
@@ -155,7 +157,7 @@ function dealJob(
   id: Key,
   job: JobRecord,
   free: number,
-): TurnOutcome {
+): DealOutcome {
   const { head, workers, context } = queue;
   const usual = workerWithRetainedRun(queue, job) ?? free;
   const number = workerForRetry(queue, job, usual);
@@ -300,7 +302,7 @@ function startRun(
     flow: flow && { ...flow, isParked: false, loggedLines },
   });
   const startBy = atMs + queue.workers.get(worker).startWithinMs;
-  const hasKeyRate = queue.keys.takeTurn(job, token, startBy);
+  const hasKeyRate = queue.keys.recordStart(job, token, startBy);
   const hasQueueRate = countStart(queue, token, startBy);
   const stored = findJobValue(queue.table, job);
   const isMailed = valueLength(stored) <= queueLimits.mailedValueBytes;
