@@ -21,7 +21,6 @@ import type { ClientReport } from "./client-section.ts";
 import { servedSpaces } from "./data-nodes.ts";
 import { Gatherer, type ListOperation } from "./gatherer.ts";
 import type { Lease } from "./leases.ts";
-import { Places } from "./places.ts";
 import {
   afterParts,
   ByteBudget,
@@ -32,6 +31,7 @@ import {
   type WaitOptions,
 } from "./requests.ts";
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
+import { SpaceLocator } from "./space-locator.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
 import { type EarlierWrites, type StepsKind, UnfinishedWrites } from "./unfinished-writes.ts";
 import { Usage } from "./usage.ts";
@@ -100,7 +100,7 @@ export class KeyspaceClient implements Executor {
   readonly writeTimeoutMs: number;
   readonly usage: Usage = new Usage();
   readonly #discovery: Discovery;
-  readonly #places: Places;
+  readonly #locator: SpaceLocator;
   readonly #gatherer: Gatherer;
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
   readonly #clients = new Map<string, SpaceClient>();
@@ -119,7 +119,7 @@ export class KeyspaceClient implements Executor {
     this.writeTimeoutMs = writeTimeoutMs;
     this.context = context;
     this.#discovery = discovery;
-    this.#places = new Places(context, discovery, (space) => this.inSpace(space));
+    this.#locator = new SpaceLocator(context, discovery, (space) => this.inSpace(space));
     this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
     this.inSpace();
   }
@@ -132,18 +132,18 @@ export class KeyspaceClient implements Executor {
 
   /** Waits until the catalog can be expected to show the {@link spaces}. @throws as {@link locate} does. */
   async meetNetwork(options?: WaitOptions): Promise<void> {
-    const meeting = this.#places.meetNetwork(defaultSpace);
+    const meeting = this.#locator.meetNetwork(defaultSpace);
     await (options?.signal === undefined ? meeting : abortable(meeting, options.signal));
   }
 
   /** The space to which the calls on a collection go now. */
   spaceOf(collection: Placed): string {
-    return this.#places.spaceOf(collection);
+    return this.#locator.spaceOf(collection);
   }
 
   /** The client of that space. */
   at(collection: Placed): SpaceClient {
-    return this.inSpace(this.#places.spaceOf(collection));
+    return this.inSpace(this.#locator.spaceOf(collection));
   }
 
   /** The client of one space. It connects when it is first used. */
@@ -151,7 +151,7 @@ export class KeyspaceClient implements Executor {
     const known = this.#clients.get(space);
     if (known !== undefined) return known;
     // Two clients of one group would take each other for an earlier run of this node, and end each other's leases.
-    const usesDefaultSpace = space !== defaultSpace && this.#places.fallsBackToDefault(space);
+    const usesDefaultSpace = space !== defaultSpace && this.#locator.fallsBackToDefault(space);
     const client = usesDefaultSpace
       ? this.inSpace()
       : new SpaceClient(this.context, this.#discovery, space, {
@@ -159,8 +159,8 @@ export class KeyspaceClient implements Executor {
           writeTimeoutMs: this.writeTimeoutMs,
           flush: () => this.#gatherer.flush(),
           claim: (subject) => this.claim(subject, space),
-          follow: (subject, to) => this.#places.follow(subject, to, space),
-          relocate: (subject, to) => this.#places.relocate(subject, space, to),
+          follow: (subject, to) => this.#locator.follow(subject, to, space),
+          relocate: (subject, to) => this.#locator.relocate(subject, space, to),
           submit: (write) => this.#submit(write),
         });
     this.#clients.set(space, client);
@@ -184,7 +184,7 @@ export class KeyspaceClient implements Executor {
    * the name is taken. Writes do this by themselves.
    */
   claim(subject: Subject, space: string): Promise<string> {
-    return this.#places.claim(subject, space);
+    return this.#locator.claim(subject, space);
   }
 
   /**
@@ -194,7 +194,7 @@ export class KeyspaceClient implements Executor {
    * @throws the errors of {@link locate}, and `REJECTED` if they are in different spaces.
    */
   together(collections: readonly Placed[], options?: WaitOptions): Promise<void> | undefined {
-    const searches = collections.flatMap((one) => this.#places.search(one) ?? []);
+    const searches = collections.flatMap((one) => this.#locator.search(one) ?? []);
     if (searches.length === 0 && this.#firstElsewhere(collections) === undefined) return undefined;
     const checking = Promise.all(searches).then(() => this.#checkTogether(collections));
     return options?.signal === undefined ? checking : abortable(checking, options.signal);
@@ -435,7 +435,7 @@ export class KeyspaceClient implements Executor {
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
   close(): Promise<void> {
     this.#gatherer.flush();
-    this.#places[Symbol.dispose]();
+    this.#locator[Symbol.dispose]();
     const closeAll = () => Promise.all([...this.#clients.values()].map((one) => one.close()));
     this.#closing ??= closeAll().then(() => {});
     return this.#closing;

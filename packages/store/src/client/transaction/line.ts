@@ -54,7 +54,7 @@ interface RoundSignals {
 
 /** A transaction that waits for its turn. */
 interface Waiter extends Retry {
-  readonly place: Place;
+  readonly contender: Contender;
   /** Without a scheduled attempt, the transaction makes its next attempt alone. */
   start(scheduled: ScheduledAttempt | undefined): void;
 }
@@ -67,8 +67,8 @@ interface Lines {
 
 const linesOfClients = new WeakMap<KeyspaceClient, Lines>();
 
-/** The place of one transaction in the lines of its client. It stands in at most one at a time. */
-export class Place implements Disposable {
+/** One transaction, as it competes in the lines of its client. It stands in at most one at a time. */
+export class Contender implements Disposable {
   readonly signal: AbortSignal;
   readonly earlier: EarlierWrites | undefined;
   readonly #client: KeyspaceClient;
@@ -148,7 +148,7 @@ export class Place implements Disposable {
       resolve(scheduled);
     };
     this.#moveTo(line);
-    line.add({ ...retry, place: this, start });
+    line.add({ ...retry, contender: this, start });
     return abortable(promise, this.signal);
   }
 
@@ -176,7 +176,7 @@ class Line {
   readonly #lines: Lines;
   readonly #id: string;
   /** In the order of their arrival. One that loses keeps its position. */
-  readonly #waiters = new Map<Place, Waiter>();
+  readonly #waiters = new Map<Contender, Waiter>();
   readonly #emptied = new AbortController();
   readonly #plan = new RoundPlan();
 
@@ -190,11 +190,11 @@ class Line {
   }
 
   add(waiter: Waiter): void {
-    this.#waiters.set(waiter.place, waiter);
+    this.#waiters.set(waiter.contender, waiter);
   }
 
-  remove(place: Place): void {
-    if (!this.#waiters.delete(place) || this.#waiters.size > 0) return;
+  remove(contender: Contender): void {
+    if (!this.#waiters.delete(contender) || this.#waiters.size > 0) return;
     this.#lines.byEntry.delete(this.#id);
     // Nobody sees the reason, but without one the signal would create an error.
     this.#emptied.abort("emptied");
@@ -257,7 +257,7 @@ class Line {
     const { clock } = client.context;
     // Nobody joins later, because the snapshot may lack a write that had ended before that transaction began.
     const waiters = this.#nextRound(reservation !== undefined);
-    const missed = waiters.map(({ place }) => place.earlier?.missedFromNow());
+    const missed = waiters.map(({ contender }) => contender.earlier?.missedFromNow());
     const view = new RoundView(new Snapshot(client, this.#emptied.signal));
     const fetchedFromMs = clock.monotonic();
     await view.prefetch(waiters.flatMap(({ reads }) => reads));
@@ -274,10 +274,10 @@ class Line {
     const callbacks: Promise<unknown>[] = [];
     const ends: Promise<WriteOutcome>[] = [];
     const slowEnds: Promise<unknown>[] = [];
-    for (const [at, { place, start, mustLead }] of waiters.entries()) {
-      if (!this.#waiters.has(place)) continue;
+    for (const [at, { contender, start, mustLead }] of waiters.entries()) {
+      if (!this.#waiters.has(contender)) continue;
       const shared = { view, mark: ++this.#lines.lastMark, missed: missed[at] };
-      const attempt = new Attempt(client, place.signal, place.earlier, shared);
+      const attempt = new Attempt(client, contender.signal, contender.earlier, shared);
       const [ran, ended] = [Promise.withResolvers<boolean>(), Promise.withResolvers<boolean>()];
       // With a promise for each, the commits leave in the order of the line, whichever callback ends first.
       const round = { closed: closing.promise.then(), ran, ended };
@@ -286,7 +286,7 @@ class Line {
         if (hasEnded) ends.push(this.#outcomeOf(attempt, round));
         else {
           // It may be waiting for others in this line. It still reads the view, to which nobody may add any more.
-          place.leave();
+          contender.leave();
           slowEnds.push(ended.promise);
         }
         return hasEnded;

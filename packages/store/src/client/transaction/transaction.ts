@@ -18,7 +18,7 @@ import type { Attempt } from "./attempt.ts";
 import { CallFailures } from "./call-failures.ts";
 import { checkCanGoOn, commitAttempt, type Fences } from "./commit.ts";
 import { Conflicts } from "./conflicts.ts";
-import { Place } from "./line.ts";
+import { Contender } from "./line.ts";
 
 /** The argument of a `node.transaction` callback. It is valid until the callback ends. */
 export interface Transaction {
@@ -186,8 +186,8 @@ export async function runAttempts<Value>(
   const conflicts = new Conflicts(client, timeoutMs);
   using deadline = new Deadline(clock, timeoutMs, { signal, reason: () => conflicts.timedOut() });
   const terms = { client, fences, lease: lock?.lease, signal, deadline: deadline.signal };
-  using place = new Place(client, deadline.signal, client.earlierWrites());
-  for (let scheduled = place.beginAlone(); ; ) {
+  using contender = new Contender(client, deadline.signal, client.earlierWrites());
+  for (let scheduled = contender.beginAlone(); ; ) {
     const { attempt, round } = scheduled;
     checkCanGoOn(terms);
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
@@ -198,14 +198,14 @@ export async function runAttempts<Value>(
       await abortable(round.closed, deadline.signal);
     }
     // After a conflict the outcome of the callback means nothing: it may have caught the error, or wrapped it.
-    const conflict = attempt.conflict ?? (result.ok ? place.giveWay(scheduled) : undefined);
+    const conflict = attempt.conflict ?? (result.ok ? contender.giveWay(scheduled) : undefined);
     const loss = conflict ? { conflict } : await commitAttempt(terms, scheduled, result);
     if (loss === undefined) {
       if (result.ok) return result.value;
       throw result.error;
     }
     conflicted?.();
-    scheduled = await place.nextAttempt(
+    scheduled = await contender.nextAttempt(
       attempt,
       loss.conflict,
       conflicts.add(scheduled, loss, ranMs),

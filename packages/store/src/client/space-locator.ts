@@ -34,7 +34,7 @@ import type { SpaceClient, SpaceRead } from "./space-client.ts";
  * What a client knows about the spaces in which things are. A thing is in the space that its definition names, unless that
  * space refers the client to another, or lacks it while the default space has a record of it. See `spaces/owners.ts`.
  */
-export class Places implements Disposable {
+export class SpaceLocator implements Disposable {
   readonly #context: ServiceContext;
   readonly #discovery: Discovery;
   readonly #clientOf: (space: string) => SpaceClient;
