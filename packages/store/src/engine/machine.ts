@@ -161,7 +161,7 @@ export class KeyspaceMachine
   constructor(engine: Engine, known: Registry, host: MachineHost) {
     const registry = known.limitedBy(this.#head);
     this.store = new Store(engine, {
-      isStill: (name) => this.moves.isStill(name),
+      isFrozen: (name) => this.moves.isFrozen(name),
       isHidden: (name) => this.moves.isHidden(name),
       checkNew: (name) => this.#clientWrite?.checkOwner(name),
     });
@@ -500,7 +500,7 @@ export class KeyspaceMachine
       return false;
     }
     const { name, kind, codec } = collection;
-    if (this.moves.isStill(name)) {
+    if (this.moves.isFrozen(name)) {
       store.skipTimer(due);
       return false;
     }

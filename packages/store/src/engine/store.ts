@@ -61,13 +61,13 @@ export interface DueEntry {
 
 /** Which collections a move has frozen, and which of those belong to another space. See `Moves`. */
 interface MovingCollections {
-  isStill(name: string): boolean;
+  isFrozen(name: string): boolean;
   isHidden(name: string): boolean;
   /** Throws if the current write may not create a collection, because its name may belong to another space. */
   checkNew?(name: string): void;
 }
 
-const noMoves: MovingCollections = { isStill: () => false, isHidden: () => false };
+const noMoves: MovingCollections = { isFrozen: () => false, isHidden: () => false };
 const expiryPrefix = enginePrefixes.expiries;
 
 /**
@@ -389,9 +389,9 @@ export class Store {
    * {@link skipTimer} has passed are left out, unless the caller wants those of a `collection` that a move has frozen.
    */
   *due(now: number, collection?: string): Generator<DueEntry> {
-    const isStill = collection !== undefined && this.#moves.isStill(collection);
-    if (!isStill && this.nextExpiry > now) return;
-    const start = isStill ? "" : this.inventory.totals.timersFrom;
+    const isFrozen = collection !== undefined && this.#moves.isFrozen(collection);
+    if (!isFrozen && this.nextExpiry > now) return;
+    const start = isFrozen ? "" : this.inventory.totals.timersFrom;
     for (const [indexKey] of this.#engine.scan({ start, end: counterKey(now + 1) }, expiryPrefix)) {
       const engineKey = indexKey.slice(counterKeyBytes);
       const collectionId = readCounter(engineKey);

@@ -104,7 +104,7 @@ export class Write implements WriteContext, WithMoves {
   }
 
   has(ref: CollectionRef): boolean {
-    return this.#target.store.has(ref) && !this.#target.moves.isStill(ref.name);
+    return this.#target.store.has(ref) && !this.#target.moves.isFrozen(ref.name);
   }
 
   boundsOf(ref: CollectionRef): StoredBounds | undefined {

@@ -133,7 +133,7 @@ export class FinalLog implements Disposable {
     const at = this.#now();
     const { version } = machine.head;
     const servesTicks =
-      machine.store.inventory.peek(Ticks.name) !== undefined && !machine.moves.isStill(Ticks.name);
+      machine.store.inventory.peek(Ticks.name) !== undefined && !machine.moves.isFrozen(Ticks.name);
     if (servesTicks && !this.reachedAt.has(version)) this.reachedAt.set(version, at);
     for (const [formats, steps] of [
       [maps, this.#mapSteps],

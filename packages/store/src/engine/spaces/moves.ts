@@ -81,7 +81,7 @@ export class Moves {
   }
 
   /** Whether nothing may change a collection, not even a timer. */
-  isStill(name: string): boolean {
+  isFrozen(name: string): boolean {
     return this.phaseOf(name) === "frozen" || this.isHidden(name);
   }
 

@@ -106,7 +106,7 @@ export class ScheduleTimers {
     let hasSkipped = false;
     for (const record of this.#dueRecords(table, wallMs)) {
       if (isDropped(table, record)) continue;
-      if (this.#machine.moves.isStill(record.queue)) {
+      if (this.#machine.moves.isFrozen(record.queue)) {
         hasSkipped = true;
         continue;
       }

@@ -52,11 +52,11 @@ export function defineBlockingRead(
     run: (table, ids, context) => {
       const head = readQueueHead(table);
       if (isPaused(table, head, context.now)) return { job: undefined, isIdle: false };
-      const isStill = startsNothing(table, head, context.now);
-      if (isStill && (hasReadyJobs(head) || hasSupply(head, context)))
+      const isStopped = startsNothing(table, head, context.now);
+      if (isStopped && (hasReadyJobs(head) || hasSupply(head, context)))
         return { job: ids[0], isIdle: head.counts.running + head.stuck === 0 };
       // If several jobs may hold a key, its line can move past a job that hangs.
-      const canBlockKey = isStill || rulesOf(head.rules).keyConcurrency === 1;
+      const canBlockKey = isStopped || rulesOf(head.rules).keyConcurrency === 1;
       const job = canBlockKey
         ? ids.find((id) => isKeyAwaited(table, id) || holdsUpSupply(table, head, id))
         : undefined;
