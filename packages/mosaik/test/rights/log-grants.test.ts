@@ -17,7 +17,7 @@ import {
   acknowledgeEvent,
   createGroup,
 } from "../../../store/src/work/event-log/operations/group-operations.ts";
-import { addJobs } from "../../../store/src/work/jobs/queue/operations/transitions/adding.ts";
+import { addManyJobs } from "../../../store/src/work/jobs/queue/operations/transitions/adding.ts";
 import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/transitions/managing.ts";
 import { defineEventLog, defineMap, PermanentError } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
@@ -72,7 +72,7 @@ async function allowedCalls(node: SceneNode): Promise<string[]> {
       client.run(call(groupRef(Orders, "audit"), createGroup, { kind: "first" })),
     "manage: retention": () => orders.configure({ retain: { forMs: 86_400_000 } }),
     "manage: keep more": () => client.run(call(Orders, raiseBounds, { "retain.bytes": 1e9 })),
-    "manage: add a job": () => client.run(call(billing, addJobs, [{ id, value }])),
+    "manage: add a job": () => client.run(call(billing, addManyJobs, [{ id, value }])),
     "manage: pause": () => client.run(call(billing, setQueueMode, "paused")),
     "manage: retry": () => group.retry([0]),
     "manage: discard": () => group.discard([0]),

@@ -27,7 +27,7 @@ import { dropFailureRoute, routeFailures } from "./jobs/queue/operations/records
 import { endHold } from "./jobs/queue/operations/records/key-holds.ts";
 import { readQueueHead } from "./jobs/queue/operations/records/queue-head.ts";
 import { queueKeys } from "./jobs/queue/operations/records/queue-keys.ts";
-import { addEach, addJobs } from "./jobs/queue/operations/transitions/adding.ts";
+import { addManyJobs, addSingleJobs } from "./jobs/queue/operations/transitions/adding.ts";
 import { change } from "./jobs/queue/operations/transitions/change.ts";
 import { checkRun } from "./jobs/queue/operations/transitions/completing.ts";
 import { expireDeclinedJobs } from "./jobs/queue/operations/transitions/declining.ts";
@@ -71,8 +71,8 @@ export const queueKind: QueueKind = {
   // The cost of a call depends on the jobs that it starts and removes on the way, which its client cannot influence.
   boundsOwnWork: true,
   operations: [
-    addEach,
-    addJobs,
+    addSingleJobs,
+    addManyJobs,
     findOriginal,
     checkOriginals,
     signalOrAddJob,

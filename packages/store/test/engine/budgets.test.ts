@@ -66,7 +66,7 @@ import {
 } from "../../src/work/jobs/queue/operations/records/job-record.ts";
 import { readQueueHead } from "../../src/work/jobs/queue/operations/records/queue-head.ts";
 import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/records/queue-keys.ts";
-import { addJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
+import { addManyJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
 import {
   cancelJobs,
   removeJobs,
@@ -255,7 +255,7 @@ function fill(collection: CollectionRef, page: readonly Key[]): Call[] {
       return [
         call(
           collection,
-          addJobs,
+          addManyJobs,
           page.slice(0, ids.length).map((id) => ({ id, value: small })),
         ),
       ];

@@ -5,7 +5,10 @@ import { call } from "../../src/engine/operation.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
-import { addEach, addJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
+import {
+  addManyJobs,
+  addSingleJobs,
+} from "../../src/work/jobs/queue/operations/transitions/adding.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collectWarnings } from "../warnings.ts";
 import { numbers } from "./setup.ts";
@@ -127,12 +130,12 @@ test("a node that may only add cannot find out the value of another node's event
     expect(await client.run(call(Events, appendEvents, guess))).toEqual([
       { offset: 0, isNew: false },
     ]);
-    expect(await client.run(call(Jobs, addJobs, guess))).toEqual([{ original: encodeKey(id) }]);
-    expect(await client.run(call(Jobs, addEach, guess))).toMatchObject([
+    expect(await client.run(call(Jobs, addManyJobs, guess))).toEqual([{ original: encodeKey(id) }]);
+    expect(await client.run(call(Jobs, addSingleJobs, guess))).toMatchObject([
       { existing: { record: { fingerprint: null } } },
     ]);
 
     const generated = encodeKey((await (await owner.open(Jobs)).add(1)).id);
     const repeat = { id: generated, value: new Uint8Array(1), opensWindow: true };
-    expect(await client.run(call(Jobs, addJobs, [repeat]))).toEqual([{ original: generated }]);
+    expect(await client.run(call(Jobs, addManyJobs, [repeat]))).toEqual([{ original: generated }]);
   }));

@@ -30,7 +30,11 @@ import {
   type SentSignal,
   signalFields,
 } from "../jobs/queue/operations/records/fields.ts";
-import { addJobs, type NewJob, newJobLayout } from "../jobs/queue/operations/transitions/adding.ts";
+import {
+  addManyJobs,
+  type NewJob,
+  newJobLayout,
+} from "../jobs/queue/operations/transitions/adding.ts";
 import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
 import { encodeSignal, type SignalDefinition } from "../jobs/workflow/define-signal.ts";
 import { signalJob } from "../jobs/workflow/operations/step-operations.ts";
@@ -204,7 +208,7 @@ export function callsOfEntries(entries: readonly OutboxEntry[]): Call[] {
       );
     if (first.kind === "queue") {
       const jobs = group.flatMap((entry) => ("job" in entry ? [entry.job] : []));
-      return [call(target, addJobs, jobs)];
+      return [call(target, addManyJobs, jobs)];
     }
     const events = group.flatMap((entry) => ("event" in entry ? [entry.event] : []));
     return [call(target, appendEvents, events)];

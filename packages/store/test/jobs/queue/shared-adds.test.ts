@@ -3,7 +3,7 @@ import { z } from "zod";
 import { call } from "../../../src/engine/operation.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { queueFormats } from "../../../src/work/jobs/queue/job-format.ts";
-import { addEach } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
+import { addSingleJobs } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
 import { collect, hang, untilWorkers, withQueue } from "../setup.ts";
 
 const Texts = defineQueue("texts", { schema: z.string() });
@@ -121,7 +121,7 @@ it("the answer to a repeated add has the value only if that differs", { tags: "s
     const answeredBytes = async (sent: string) => {
       expect(await texts.add(sent, { id: "a" })).toEqual({ ...first, isNew: false });
       const job = format.newJob(sent, { id: "a" }, client.context);
-      const [output] = await client.run(call(Texts, addEach, [job]));
+      const [output] = await client.run(call(Texts, addSingleJobs, [job]));
       return output && "existing" in output && output.existing.value.length;
     };
     expect(await answeredBytes(value)).toBe(0);

@@ -8,7 +8,7 @@ import {
   type JobRecord,
   readJobRecord,
 } from "../../../src/work/jobs/queue/operations/records/job-record.ts";
-import { addJobs } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
+import { addManyJobs } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
 import {
   checkRun,
   type Report,
@@ -36,7 +36,7 @@ type Run = Pick<JobRecord, "worker" | "token">;
 let space: ScriptedKeyspace;
 beforeEach(() => {
   space = new ScriptedKeyspace();
-  space.run(call(queue, addJobs, [{ id, value: Uint8Array.of(1) }]));
+  space.run(call(queue, addManyJobs, [{ id, value: Uint8Array.of(1) }]));
 });
 
 const attempt = (only: Call, peer = ann) => outcomeOf(() => space.run(only, peer));
@@ -128,7 +128,7 @@ describe("the lease of a worker", () => {
 
   it("holds the keys of its jobs for one more period after it has expired, because their handlers may still run", async () => {
     space = new ScriptedKeyspace();
-    space.run(call(queue, addJobs, [{ id, value: Uint8Array.of(1), key: encodeKey("ann") }]));
+    space.run(call(queue, addManyJobs, [{ id, value: Uint8Array.of(1), key: encodeKey("ann") }]));
     startRun();
     await space.pass(1_000);
     const lease = space.grant({ collection: queue, key: "", isExclusive: false, leaseMs: 5_000 });

@@ -7,7 +7,7 @@ import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { getJob, type StoredJob } from "./operations/reads/reading.ts";
 import {
   type AddReceipt,
-  addEach,
+  addSingleJobs,
   type NewJob,
   scheduleNameIn,
 } from "./operations/transitions/adding.ts";
@@ -29,7 +29,7 @@ export async function addOne(
   let output: AddReceipt | Original;
   try {
     output = await (isShared
-      ? client.runGathered(queue, addEach, job, sizeOf(job))
+      ? client.runGathered(queue, addSingleJobs, job, sizeOf(job))
       : addAlone(client, queue, job, signal));
   } catch (error) {
     const lacksRoom = isMosaikError(error, "REJECTED") || isMosaikError(error, "QUOTA_EXCEEDED");
@@ -80,7 +80,7 @@ async function addAlone(
   job: NewJob,
   signal: AbortSignal | undefined,
 ): Promise<AddReceipt | Original> {
-  const [output] = await client.run(call(queue, addEach, [job]), { signal });
+  const [output] = await client.run(call(queue, addSingleJobs, [job]), { signal });
   invariant(output !== undefined, "each job has an outcome");
   return output;
 }

@@ -78,7 +78,7 @@ import type { JobLog } from "./operations/records/job-log.ts";
 import type { JobState } from "./operations/records/job-record.ts";
 import type { JobCounts, QueueMode, QueueStatus } from "./operations/records/queue-head.ts";
 import type { WorkerInfo } from "./operations/records/workers.ts";
-import { addJobs } from "./operations/transitions/adding.ts";
+import { addManyJobs } from "./operations/transitions/adding.ts";
 import {
   cancelJobs,
   type JobSelection,
@@ -220,7 +220,7 @@ export class BaseQueue<Value, Result, Input> {
     span?.set("messaging.batch.message_count", encoded.length);
     const sent = span === undefined ? encoded : encoded.map((job) => withSpanContext(job, span));
     const calls = [...inBatches(sent, oneWrite(sizeOf))].map((batch) =>
-      call(this.#queue, addJobs, batch),
+      call(this.#queue, addManyJobs, batch),
     );
     const originals: (Key | undefined)[] = [];
     await inSpan(span, () =>

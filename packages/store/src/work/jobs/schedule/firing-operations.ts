@@ -20,7 +20,7 @@ import {
   take,
 } from "../../../engine/table.ts";
 import { hasEnded, readJobRecord } from "../queue/operations/records/job-record.ts";
-import { addJobs } from "../queue/operations/transitions/adding.ts";
+import { addManyJobs } from "../queue/operations/transitions/adding.ts";
 import {
   advanceSchedule,
   checkDataNode,
@@ -77,7 +77,7 @@ export const fireSchedule: WriteOperation<ScheduleAdvance, void> = defineWrite({
       settings: { scheduledMs, interrupted },
       replace: true,
     };
-    context.call(call(queue, addJobs, [job]));
+    context.call(call(queue, addManyJobs, [job]));
   },
 });
 

@@ -124,10 +124,10 @@ export interface Duplicate {
 const hasOtherValue = layout.optional(layout.constant(true));
 
 /**
- * Adds the jobs of separate calls of `add`, in order. It differs from {@link addJobs} only in its output for a
+ * Adds the jobs of separate calls of `add`, in order. It differs from {@link addManyJobs} only in its output for a
  * duplicate, which is the job that was there first.
  */
-export const addEach: WriteOperation<
+export const addSingleJobs: WriteOperation<
   readonly NewJob[],
   readonly (AddReceipt | (Original & Omit<Duplicate, "original">))[]
 > = defineWrite({
@@ -160,7 +160,7 @@ export const addEach: WriteOperation<
 });
 
 /** Adds jobs in order, and returns the outcome of each. */
-export const addJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
+export const addManyJobs: WriteOperation<readonly NewJob[], readonly (AddReceipt | Duplicate)[]> =
   defineWrite({
     name: "queue.add-many",
     keysOf: keysOfJobs,
