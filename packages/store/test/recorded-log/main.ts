@@ -1,4 +1,4 @@
-// `pnpm record-log` runs the scenario in a simulated network, and records its log for the latest level.
+// `pnpm record-log` runs each scene of the scenario in a simulated network, and records their logs for the latest level.
 import { existsSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { KeyspaceCommand } from "../../src/engine/commands.ts";
@@ -7,7 +7,7 @@ import { latestLevel } from "../../src/server/kinds.ts";
 import { version } from "../../src/version.ts";
 import { inCluster } from "../cluster.ts";
 import { formatCommand, Replay, recordingFile, storedTextLines } from "./recording.ts";
-import { runScenario } from "./scenario.ts";
+import { createStage, scenes } from "./scenario.ts";
 
 const file = fileURLToPath(recordingFile(latestLevel));
 if (String(version) !== "0.0.0" && existsSync(file)) {
@@ -22,7 +22,9 @@ if (String(version) !== "0.0.0" && existsSync(file)) {
 // The errors of jobs are in the log, and their stacks would hold the paths of this machine.
 Error.stackTraceLimit = 0;
 
+let scene = "";
 const log: {
+  scene: string;
   machine: KeyspaceMachine;
   level: number;
   position: number;
@@ -31,6 +33,7 @@ const log: {
 const { apply } = KeyspaceMachine.prototype;
 KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entry) {
   log.push({
+    scene,
     machine: this,
     level: this.level,
     position: entry?.position ?? 0,
@@ -39,15 +42,17 @@ KeyspaceMachine.prototype.apply = function (this: KeyspaceMachine, command, entr
   return apply.call(this, command, entry);
 };
 const lastFrame = () => log.findLast(({ command }) => command.kind === "frame")?.command;
-await inCluster((cluster) => runScenario(cluster, lastFrame));
+for (const [name, run] of Object.entries(scenes)) {
+  scene = name;
+  await inCluster(async (cluster) => run(await createStage(cluster, lastFrame)));
+}
 KeyspaceMachine.prototype.apply = apply;
 
 const replay = new Replay();
-const paragraphs = log.map(({ machine, level, position, command }) =>
-  replay.apply(
-    formatCommand(machine.head.names.isNamedSpace ? "other" : "default", level, position, command),
-  ),
-);
+const paragraphs = log.map(({ scene, machine, level, position, command }) => {
+  const space = machine.head.names.isNamedSpace ? "other" : "default";
+  return replay.apply(formatCommand(`${scene}/${space}`, level, position, command));
+});
 const title =
   "# `pnpm record-log` has written this file from scenario.ts. recording.ts explains the format.";
 writeFileSync(file, `${[[title, ...storedTextLines()].join("\n"), ...paragraphs].join("\n\n")}\n`);

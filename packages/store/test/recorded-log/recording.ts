@@ -1,6 +1,6 @@
 // A recording is a text with one paragraph for each command of the log:
 //
-//   > space, level, position, and the command in base64, as the log stores it
+//   > scene/space, level, position, and the command in base64, as the log stores it
 //   # the calls of a write, for the reader; such a line is not compared
 //   = the outcome of that write
 //   = the cost of the command, and a digest of what it has changed in each part of the state
@@ -54,7 +54,7 @@ export function storedTextLines(): string[] {
     .sort();
 }
 
-/** Applies recorded commands to a new machine for each space. */
+/** Applies recorded commands to a new machine for each space of each scene. */
 export class Replay {
   /** The operations of the writes that have succeeded. */
   readonly used: Set<Call["operation"]> = new Set();

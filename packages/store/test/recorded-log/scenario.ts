@@ -48,40 +48,61 @@ const schema = z.number();
 const value = Uint8Array.of(1);
 const Stock = defineMap("stock", { schema: schema.min(0) });
 
-/** Uses every write operation: through the public API where that is short, and otherwise by a direct call. */
-export async function runScenario(
+/** A network with one data node and one client, in which nothing has happened yet. */
+interface Stage {
+  readonly cluster: Cluster;
+  readonly node: Client;
+  /** Proposes the latest frame of the log again, as if its answer had been lost. */
+  repeatLastFrame(): Promise<void>;
+}
+
+/**
+ * Together, the scenes use every write operation: through the public API where that is short, and otherwise by a direct
+ * call. One more call shifts the times and versions of all later commands, so each scene is short and has its own network.
+ */
+export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
+  refusals: repeatRefusal,
+  collections: useCollections,
+  transactions: useTransactions,
+  locks: useLocks,
+  spreading: useSpreading,
+  queues: useQueues,
+  workflows: useWorkflows,
+  retries: failBesideBusyWorker,
+  "lost-worker": loseWorker,
+  "event-logs": useEventLogs,
+  schedules: useSchedules,
+  moves: moveCollections,
+  "abandoned-move": abandonMove,
+};
+
+/** Starts the nodes of a scene. */
+export async function createStage(
   cluster: Cluster,
   lastFrame: () => KeyspaceCommand | undefined,
-): Promise<void> {
+): Promise<Stage> {
   const { dataNode } = await cluster.dataNode({
     founders: "this-node",
     space: ["default", "other"],
   });
   await cluster.until(() => dataNode.settled);
-  const node = await cluster.client();
+  const repeatLastFrame = async (): Promise<void> => {
+    const frame = lastFrame();
+    assert(frame?.kind === "frame");
+    const member = dataNode.spaces.get("default") as unknown as KeyspaceMember; // the public type hides `propose`
+    await member.group.propose(frame);
+  };
+  return { cluster, node: await cluster.client(), repeatLastFrame };
+}
 
+async function repeatRefusal({ node, repeatLastFrame }: Stage): Promise<void> {
   const stock = await node.open(Stock);
   await stock.increment("nail", 2);
   await assert.rejects(stock.increment("nail", -3));
-  const refused = lastFrame();
-  assert(refused?.kind === "frame");
-  const member = dataNode.spaces.get("default") as unknown as KeyspaceMember; // the public type hides `propose`
-  await member.group.propose(refused); // as if its answer had been lost
-
-  await useCollections(node);
-  await useTransactions(node);
-  await useLocks(node);
-  await useSpreading(node, cluster);
-  await useQueues(node, cluster);
-  await useWorkflows(node, cluster);
-  await failBesideBusyWorker(node, cluster);
-  await loseWorker(cluster);
-  await useEventLogs(node, cluster);
-  await useSchedules(node, cluster);
-  await useSpaces(node);
+  await repeatLastFrame();
 }
 
-async function useCollections(node: Client): Promise<void> {
+async function useCollections({ node }: Stage): Promise<void> {
   const map = await node.open(defineMap("map", { schema, limit: { entries: 2 } }));
   await node.open(defineMap("map", { schema, limit: { entries: 3 } }));
   await map.configure({ limit: { entries: 4 } });
@@ -118,7 +139,8 @@ async function useCollections(node: Client): Promise<void> {
   await node.data.drop("set");
 }
 
-async function useTransactions(node: Client): Promise<void> {
+async function useTransactions({ node }: Stage): Promise<void> {
+  await (await node.open(Stock)).set("nail", 2);
   await node.transaction(async (tx) => {
     const stock = tx.open(Stock);
     await stock.set("screw", (await stock.get("nail")) ?? 0);
@@ -141,7 +163,7 @@ async function useTransactions(node: Client): Promise<void> {
   );
 }
 
-async function useLocks(node: Client): Promise<void> {
+async function useLocks({ node }: Stage): Promise<void> {
   const first = await node.lock("door");
   const waiting = node.lock("door");
   await first.release();
@@ -154,7 +176,7 @@ async function useLocks(node: Client): Promise<void> {
 }
 
 /** Whichever of the two nodes has the better rank for a name gets it, once it is ready. */
-async function useSpreading(node: Client, cluster: Cluster): Promise<void> {
+async function useSpreading({ node, cluster }: Stage): Promise<void> {
   const stop = new AbortController();
   let terms = 0;
   const lead = ({ signal }: Leadership) => {
@@ -173,7 +195,7 @@ async function useSpreading(node: Client, cluster: Cluster): Promise<void> {
   await other.close();
 }
 
-async function useQueues(node: Client, cluster: Cluster): Promise<void> {
+async function useQueues({ node, cluster }: Stage): Promise<void> {
   const queue = await node.open(defineQueue("jobs", { schema }));
   await queue.sendFailuresTo(defineQueue("failures", { schema: failureNoticeSchema }));
   await queue.pause();
@@ -198,9 +220,10 @@ async function useQueues(node: Client, cluster: Cluster): Promise<void> {
   await queue.remove("failing");
 }
 
-async function useWorkflows(node: Client, cluster: Cluster): Promise<void> {
+async function useWorkflows({ node, cluster }: Stage): Promise<void> {
   const Orders = defineQueue("orders", { schema });
   const Paid = defineSignal("paid", { schema });
+  await node.open(Stock);
   const orders = await node.open(Orders);
   const worker = orders.work(async (items, run) => {
     if (items === 0) return;
@@ -226,7 +249,7 @@ async function useWorkflows(node: Client, cluster: Cluster): Promise<void> {
  * Beside a busy worker, the last attempts of a job and a step run at once, and after more failures they wait in vain. A
  * circuit then opens, and a trial closes it.
  */
-async function failBesideBusyWorker(node: Client, cluster: Cluster): Promise<void> {
+async function failBesideBusyWorker({ node, cluster }: Stage): Promise<void> {
   const retry = { attempts: 2, backoffMs: 10 };
   const queue = await node.open(defineQueue("retries", { schema, retry }));
   const refuse = () => Promise.reject("refused");
@@ -252,7 +275,7 @@ async function failBesideBusyWorker(node: Client, cluster: Cluster): Promise<voi
 }
 
 /** The job earns a longer lease, to which its next worker changes. */
-async function loseWorker(cluster: Cluster): Promise<void> {
+async function loseWorker({ cluster }: Stage): Promise<void> {
   const Slow = defineQueue("slow", { schema });
   const [lost, next] = [await cluster.client(), await cluster.client()];
   (await lost.open(Slow)).work(hang, { leaseMs: 1_000 });
@@ -265,7 +288,8 @@ async function loseWorker(cluster: Cluster): Promise<void> {
   await queue.waitFor(job);
 }
 
-async function useEventLogs(node: Client, cluster: Cluster): Promise<void> {
+async function useEventLogs({ node, cluster }: Stage): Promise<void> {
+  await node.open(Stock);
   const log = await node.open(defineEventLog("events", { schema }));
   await log.appendMany([
     { value: 1, key: "ann", id: "a" },
@@ -286,7 +310,7 @@ async function useEventLogs(node: Client, cluster: Cluster): Promise<void> {
   await node.data.client.run(call(groupRef(recorded, "audit"), createGroup, { kind: "first" }));
 }
 
-async function useSchedules(node: Client, cluster: Cluster): Promise<void> {
+async function useSchedules({ node, cluster }: Stage): Promise<void> {
   const queue = await node.open(defineQueue("ticks", { schema }));
   await queue.schedule("often", { everyMs: 1_000 }, 1);
   await queue.schedule("yearly", "0 0 1 7 *", 1);
@@ -299,11 +323,26 @@ async function useSchedules(node: Client, cluster: Cluster): Promise<void> {
   await node.data.client.run(call(schedulesCollection, sweepSchedules, null));
 }
 
-async function useSpaces(node: Client): Promise<void> {
-  const { client } = node.data;
+async function moveCollections({ node }: Stage): Promise<void> {
+  const queue = await node.open(defineQueue("ticks", { schema }));
+  await queue.schedule("yearly", "0 0 1 7 *", 1);
+  await queue.add(1);
+  const map = await node.open(defineMap("map", { schema, limit: { entries: 4 } }));
+  await map.set("a", 1);
   await (await node.open(defineMap("elsewhere", { schema, space: "other" }))).set("a", 1);
-  await moveData(client, { to: "other", collections: ["ticks", "map"] });
+  await moveData(node.data.client, { to: "other", collections: ["ticks", "map"] });
 
+  const after = Number.MAX_SAFE_INTEGER;
+  const subject = { sort: "collection", name: "map" } as const;
+  await node.data.client.run(call(namesCollection, forgetMove, { subject, after }));
+  await node.data.client.run(
+    call(namesCollection, repairRecord, { subject, space: "other", after }),
+  );
+}
+
+async function abandonMove({ node }: Stage): Promise<void> {
+  const { client } = node.data;
+  await (await node.open(defineList("list", { schema }))).push(1);
   const after = Number.MAX_SAFE_INTEGER;
   const set = { collections: ["list"], locks: [], elections: [], schedules: [] };
   const { version: id } = await client.write([
@@ -314,8 +353,4 @@ async function useSpaces(node: Client): Promise<void> {
   await client.run(
     call({ ...movesCollection, space: "other" }, discardSet, { id, from: "default" }),
   );
-
-  const subject = { sort: "collection", name: "map" } as const;
-  await client.run(call(namesCollection, forgetMove, { subject, after }));
-  await client.run(call(namesCollection, repairRecord, { subject, space: "other", after }));
 }
