@@ -3,19 +3,6 @@ import { defaultClientConditions, defaultServerConditions } from "vite";
 import { configDefaults, defineConfig } from "vitest/config";
 import { processEnv } from "../scripts/processes/env.ts";
 
-declare module "vitest" {
-  interface ProvidedContext {
-    /** How many hostile inputs are tried on each decoder. */
-    fuzzCases: number;
-    /** How many variants of one situation a slow test tries: its first two, or all of them. */
-    casesMax: number;
-    /** How many interchangeable seeds a test tries: its first, or all of them. */
-    seedsMax: number;
-    /** The seed for the cases of property tests, the same in each run. */
-    fuzzSeed: number;
-  }
-}
-
 /** Set for a run with all seeds and cases of every test. */
 const { MOSAIK_COMPLETE } = process.env;
 
