@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { createNode, defineEventLog, defineStream } from "mosaik";
 import { expect, type TestContext, test, vi } from "vitest";
 import { z } from "zod";
+import { bundleArguments, oldestNode } from "../tooling/scripts/processes/runtimes.ts";
+import { checkQuickstart } from "./check-quickstart.ts";
 import { startExample } from "./start-example.ts";
 
 /** Returns a function that starts a program. Its processes share an empty folder, and end with the test. */
@@ -25,6 +27,11 @@ function starterOf(
     return program;
   };
 }
+
+test("quickstart: no reading is lost on the oldest Node.js when the converters are killed", (context) => {
+  const file = join(import.meta.dirname, "quickstart.ts");
+  return checkQuickstart(context, [oldestNode(), ...bundleArguments(), file], 45_393);
+});
 
 test("hello-stream: processes hear each other, and one that replaces a killed process", async (context) => {
   // It has a port of its own, because other tests run the same program.

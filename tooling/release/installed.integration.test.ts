@@ -15,6 +15,8 @@ import { tmpdir } from "node:os";
 import { basename, join, posix } from "node:path";
 import { createInterface } from "node:readline";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished, vi } from "vitest";
+import { checkMails } from "../../examples/check-mails.ts";
+import { checkQuickstart } from "../../examples/check-quickstart.ts";
 import { bundle } from "../bundle/src/bundle.ts";
 import { bytesOf, installedPackages } from "./src/installed.ts";
 import { run } from "./src/run.ts";
@@ -50,42 +52,18 @@ async function project(name: string, ...lines: readonly string[]): Promise<strin
   return home;
 }
 
-/** The job queue of "Get started", whose first line names its file and what to install. */
+/** The program of "Get started", whose first line names its file and what to install. */
 const startPage = await readFile(join(root, "docs/start.md"), "utf8");
 const [, program = "", programFile = "", startPackages = ""] =
-  /```ts\n(\/\/ (mails\.mts) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(startPage) ?? [];
-
-/** Starts the quickstart and its worker, as in two terminals. Returns the first three mails that were sent. */
-async function runQuickstart(home: string, mdnsPort: string): Promise<string[]> {
-  await writeFile(join(home, programFile), program);
-  const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: mdnsPort };
-  const start = (...args: readonly string[]) =>
-    spawn(process.execPath, [programFile, ...args], {
-      cwd: home,
-      env,
-      stdio: ["ignore", "pipe", "inherit"],
-      timeout: checkMs,
-    });
-  const [dataNode, worker] = [start(), start("worker")];
-  const exits = [once(dataNode, "exit"), once(worker, "exit")];
-  dataNode.stdout.resume();
-  const sent: string[] = [];
-  for await (const line of createInterface({ input: worker.stdout })) {
-    if (sent.push(line) === 3) break;
-  }
-  dataNode.kill("SIGKILL");
-  worker.kill("SIGKILL");
-  await Promise.all(exits);
-  return sent;
-}
+  /```ts\n(\/\/ (weather\.mts) — npm install (mosaik[^\n]*)\n.*?)```/s.exec(startPage) ?? [];
 
 // The folder of npm is completely empty, which makes it CommonJS. `pnpm init` creates an ES module project.
 describe.each([
-  { manager: "npm", lines: [`npm install ${startPackages}`], mdnsPort: "45354" },
+  { manager: "npm", lines: [`npm install ${startPackages}`], mdnsPort: 45_354 },
   {
     manager: "pnpm",
     lines: [pnpmInit, `pnpm add ${startPackages}`],
-    mdnsPort: "45355",
+    mdnsPort: 45_355,
   },
 ])("the quickstart's packages, installed by $manager", ({ manager, lines, mdnsPort }) => {
   let home = "";
@@ -94,10 +72,16 @@ describe.each([
     home = await project(`quickstart-${manager}`, ...lines);
   }, installMs);
 
-  it("run the quickstart", async () => {
-    expect(await runQuickstart(home, mdnsPort)).toEqual(
-      [1, 2, 3].map((n) => `sent to user${n}@example.com`),
-    );
+  it("run the quickstart", { timeout: checkMs }, async (context) => {
+    const file = join(home, programFile);
+    await writeFile(file, program);
+    await checkQuickstart(context, [process.execPath, file], mdnsPort);
+  });
+
+  it("run the mail queue", { timeout: checkMs }, async (context) => {
+    const file = join(home, "mails.mts");
+    await copyFile(join(root, "examples/mails.ts"), file);
+    await checkMails(context, [process.execPath, file], mdnsPort);
   });
 
   it("can be loaded with require()", async () => {
@@ -226,6 +210,7 @@ describe.each([...packages.values()].filter(({ name }) => name !== "@mosaik/cli"
       const examples = [...text.matchAll(/^```ts\n(.*?)^```$/gms)];
       expect(examples).not.toEqual([]);
       for (const [, code = ""] of examples) {
+        if (code === program) continue; // it needs several terminals, and has its own test above
         await writeFile(join(home, "example.mts"), code);
         const printed = await run(process.execPath, ["example.mts"], {
           cwd: home,

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 import { freePort } from "@mosaik/testing/internal/processes";
 import { createNode } from "mosaik";
 import { afterAll, beforeAll, describe, expect, inject, it, onTestFinished } from "vitest";
-import { checkQuickstart } from "../../examples/check-quickstart.ts";
+import { checkMails } from "../../examples/check-mails.ts";
 import { checkRoutes, checkShutdown, startProgram } from "../../examples/users-api.ts";
 import { installRuntime } from "../scripts/processes/runtimes.ts";
 import { run } from "./src/run.ts";
@@ -104,12 +104,12 @@ describe.concurrent("in each runtime", () => {
   let cwd = "";
   beforeAll(async () => {
     cwd = await install("runtimes", []);
-    await copyFile(join(root, "examples", "quickstart.ts"), join(cwd, "mails.mts"));
+    await copyFile(join(root, "examples", "mails.ts"), join(cwd, "mails.mts"));
     for (const { runtime } of runtimes) installRuntime(runtime);
   }, timeout);
 
-  it.for(runtimes)("the quickstart works: $runtime", ({ runtime, flags, mdnsPort }, context) =>
-    checkQuickstart(context, [installRuntime(runtime), ...flags, join(cwd, "mails.mts")], mdnsPort),
+  it.for(runtimes)("the mail queue works: $runtime", ({ runtime, flags, mdnsPort }, context) =>
+    checkMails(context, [installRuntime(runtime), ...flags, join(cwd, "mails.mts")], mdnsPort),
   );
 
   it.for(runtimes)(

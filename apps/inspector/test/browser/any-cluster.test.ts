@@ -31,12 +31,12 @@ async function inspect(
   return { ...opened, server: child };
 }
 
-it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", async () => {
-  // Another test checks that this file is the program in the README, letter for letter.
-  const quickstart = join(import.meta.dirname, "../../../../examples/quickstart.ts");
+it("mosaik inspect shows the nodes and the queue of the unchanged mail program", async () => {
+  // Another test checks that this file is the program in the guide, letter for letter.
+  const mails = join(import.meta.dirname, "../../../../examples/mails.ts");
   // Other tests run the same program, so this one has its own mDNS port and its own register of data nodes.
   const env = { HOME: home, USERPROFILE: home, MOSAIK_MDNS: "45372" };
-  const programs = [[], ["worker"]].map((args) => startProgram(quickstart, args, env));
+  const programs = [[], ["worker"]].map((args) => startProgram(mails, args, env));
   for (const { child } of programs) killAfterTest(child);
   await Promise.all(programs.map(({ lines }) => once(lines, "line")));
 
@@ -44,6 +44,34 @@ it("mosaik inspect shows the nodes and the queue of the unchanged quickstart", a
   await verdict(page, "2 nodes, no problems; the next loss stops writes");
   await page.getByRole("navigation").getByRole("link", { name: "Queues" }).click();
   await page.getByRole("link", { name: "mails" }).first().waitFor();
+  expect(faults).toEqual([]);
+});
+
+it("mosaik inspect draws the graph of the unchanged quickstart, and names a converter that was killed", async () => {
+  // Another test checks that this file is the program of "Get started", letter for letter.
+  const quickstart = join(import.meta.dirname, "../../../../examples/quickstart.ts");
+  const env = { MOSAIK_MDNS: "45392" }; // a port of its own, since other tests run the same program
+  const start = (...args: string[]) => {
+    const program = startProgram(quickstart, args, env);
+    killAfterTest(program.child);
+    return program;
+  };
+  start("sensor");
+  const first = start("converter", "1");
+  start("converter", "2");
+  await once(start("display").lines, "line");
+
+  const { page, faults } = await inspect(["--network", "quickstart"], env);
+  await verdict(page, "4 nodes, 2 streams active, no problems");
+  await page.getByRole("navigation").getByRole("link", { name: "Topology" }).click();
+  for (const text of ["sensor-1", "readings", "converter × 2", "reports", "display-1"])
+    await page.locator(".box").filter({ hasText: text }).first().waitFor();
+
+  first.child.kill("SIGKILL");
+  await page.getByRole("navigation").getByRole("link", { name: "Overview" }).click();
+  await page.locator(".problems li").filter({ hasText: "converter-1 disappeared" }).waitFor();
+  start("converter", "1");
+  await verdict(page, "4 nodes, 2 streams active, no problems");
   expect(faults).toEqual([]);
 });
 
