@@ -127,7 +127,7 @@ export function unseenOf(
     return {
       withoutDiagnostics,
       text: `${text}: there is no diagnostics service on ${names}`,
-      hint: "add diagnostics() to the services that composeNode() is given there",
+      hint: "add diagnostics() to the services of composeNode there",
     };
   }
   const isRefused = failed.some(({ error }) => isMosaikError(error, "NOT_ALLOWED"));
