@@ -26,7 +26,7 @@ beforeAll(async () => {
   })();
   ticking = setInterval(() => out.trySend({ celsius: 20 }), 20);
   const key = createGroupKey();
-  const [group] = await Promise.all(
+  const members = await Promise.all(
     nodes.map((node, at) =>
       node.groups.join(noMachine, {
         key,
@@ -36,7 +36,9 @@ beforeAll(async () => {
       }),
     ),
   );
-  await group?.when.online();
+  // The reluctant member leads for a moment if it has founded the group.
+  await Promise.all(members.map((member) => member.when.leaderIs(first.peer)));
+  await Promise.all(members.map((member) => member.when.online()));
 });
 afterAll(async () => {
   clearInterval(ticking);
