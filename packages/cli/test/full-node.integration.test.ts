@@ -31,7 +31,10 @@ test("a full node tells a client why it is refused, and shows in the status unti
   expect(error).not.toMatch(/more seeds|check their addresses/);
   await vi.waitUntil(() => full.status.value.problems.length > 0, { timeout: 10_000 });
   expect(await status()).toMatchObject({
-    problems: [{ severity: "warning", title: "db has reached its limit of connections" }],
+    problems: [
+      { severity: "warning", title: "db has reached its limit of connections" },
+      { severity: "notice", title: "Clients without an address cannot be inspected" },
+    ],
   });
 
   await Promise.all([first.close(), second.close()]);
