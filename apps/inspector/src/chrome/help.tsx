@@ -43,6 +43,8 @@ const others = [
   ["/", "Search"],
   ["?", "This help"],
   ["t", "Topology: drawings or tables"],
+  ["+ - 0", "In a drawing: zoom in, zoom out, fit"],
+  ["← ↑ → ↓", "In a drawing: pan"],
 ] as const;
 
 function closeHelp(): void {

@@ -1,30 +1,28 @@
 import { useSignal } from "@preact/signals";
-import { useId, useLayoutEffect, useMemo, useRef } from "preact/hooks";
+import { useId, useLayoutEffect, useMemo } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatRate } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import type { Arrow, Box, Diagram } from "./diagram.ts";
 import type { End, Note } from "./flows.ts";
 import { layOut, type Outline, type Size } from "./layout.ts";
+import { Viewer } from "./viewer.tsx";
 
 /** The most nodes that a box names. */
 const namesMax = 4;
 /** The height of a line in a box, and the most width of a box, in pixels. Longer names end with an ellipsis. */
 const lineHeight = 18;
 const boxWidthMax = 220;
-/** A drawing shrinks to this share of its size to fit the page. Text would be unreadable below it, so it then scrolls. */
-const scaleMin = 0.8;
 
-/** A diagram as a drawing. It runs from left to right, or from top to bottom if only that fits the page. */
+/** A diagram as a drawing. It runs from left to right, or from top to bottom if it is clearly larger that way. */
 export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonly label: string }) {
-  const frame = useRef<HTMLDivElement>(null);
-  const room = useSignal(0);
+  const room = useSignal(measureRoom());
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => {
-      room.value = frame.current?.clientWidth ?? 0;
-    });
-    if (frame.current !== null) observer.observe(frame.current);
-    return () => observer.disconnect();
+    const measure = (): void => {
+      room.value = measureRoom();
+    };
+    addEventListener("resize", measure);
+    return () => removeEventListener("resize", measure);
   }, []);
   const boxes = diagram.boxes.map((box) => ({ box, ...sizeOf(box) }));
   const outline = {
@@ -42,9 +40,9 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
     [JSON.stringify(outline)],
   );
   const [across, down] = layouts;
-  const layout =
-    across.width * scaleMin <= room.value || across.width <= down.width ? across : down;
-  const scale = Math.max(scaleMin, Math.min(1, room.value / layout.width));
+  const scaleOf = ({ width, height }: Size): number =>
+    Math.min(1, room.value.width / width, room.value.height / height);
+  const layout = scaleOf(down) > 1.15 * scaleOf(across) ? down : across;
   const pointed = useSignal("");
   const toneOf = ({ from, to }: Arrow): string => {
     if (!layout.boxes.has(pointed.value)) return "";
@@ -52,76 +50,69 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
   };
   const head = useId();
   return (
-    <div ref={frame} class="drawing" role="region" aria-label={label} tabIndex={0}>
-      <svg
-        role="presentation"
-        viewBox={`0 0 ${layout.width} ${layout.height}`}
-        width={Math.floor(layout.width * scale)}
-        height={Math.floor(layout.height * scale)}
+    <Viewer width={layout.width} height={layout.height} label={label}>
+      <marker
+        id={head}
+        viewBox="0 0 8 8"
+        refX="8"
+        refY="4"
+        markerWidth="8"
+        markerHeight="8"
+        markerUnits="userSpaceOnUse"
+        orient="auto"
       >
-        <marker
-          id={head}
-          viewBox="0 0 8 8"
-          refX="8"
-          refY="4"
-          markerWidth="8"
-          markerHeight="8"
-          markerUnits="userSpaceOnUse"
-          orient="auto"
-        >
-          <path d="M0,0.5 8,4 0,7.5z" />
-        </marker>
-        {diagram.arrows.map((arrow) => (
-          <path
-            key={arrow.key}
-            class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
-            d={layout.arrows.get(arrow.key)?.path}
-            marker-end={`url(#${head})`}
-          />
-        ))}
-        {diagram.arrows.map((arrow) => {
-          const { x = 0, y = 0 } = layout.arrows.get(arrow.key)?.label ?? {};
-          const { width, height } = labelSizeOf(arrow.verb);
-          return (
-            arrow.verb !== "" && (
-              <g
-                key={arrow.key}
-                class={`caption ${toneOf(arrow)}`}
-                transform={`translate(${x},${y})`}
-                aria-hidden="true"
-              >
-                <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="4" />
-                <text y={arrow.perSecond === undefined ? 4 : -3}>{arrow.verb}</text>
-                {arrow.perSecond !== undefined && (
-                  <text class="rate" y="11">
-                    {formatRate(arrow.perSecond)}
-                  </text>
-                )}
-              </g>
-            )
-          );
-        })}
-        {boxes.map(({ box, width, height }) => {
-          const { x = 0, y = 0 } = layout.boxes.get(box.key) ?? {};
-          const point = (key: string) => () => {
-            pointed.value = key;
-          };
-          return (
-            <foreignObject
-              key={box.key}
-              x={x - width / 2}
-              y={y - height / 2}
-              width={width}
-              height={height}
-              onPointerEnter={point(box.key)}
-              onPointerLeave={point("")}
+        <path d="M0,0.5 8,4 0,7.5z" />
+      </marker>
+      {diagram.arrows.map((arrow) => (
+        <path
+          key={arrow.key}
+          class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
+          d={layout.arrows.get(arrow.key)?.path}
+          marker-end={`url(#${head})`}
+        />
+      ))}
+      {diagram.arrows.map((arrow) => {
+        const { x = 0, y = 0 } = layout.arrows.get(arrow.key)?.label ?? {};
+        const { width, height } = labelSizeOf(arrow.verb);
+        return (
+          arrow.verb !== "" && (
+            <g
+              key={arrow.key}
+              class={`caption ${toneOf(arrow)}`}
+              transform={`translate(${x},${y})`}
+              aria-hidden="true"
             >
-              <BoxContent box={box} />
-            </foreignObject>
-          );
-        })}
-      </svg>
-    </div>
+              <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="4" />
+              <text y={arrow.perSecond === undefined ? 4 : -3}>{arrow.verb}</text>
+              {arrow.perSecond !== undefined && (
+                <text class="rate" y="11">
+                  {formatRate(arrow.perSecond)}
+                </text>
+              )}
+            </g>
+          )
+        );
+      })}
+      {boxes.map(({ box, width, height }) => {
+        const { x = 0, y = 0 } = layout.boxes.get(box.key) ?? {};
+        const point = (key: string) => () => {
+          pointed.value = key;
+        };
+        return (
+          <foreignObject
+            key={box.key}
+            x={x - width / 2}
+            y={y - height / 2}
+            width={width}
+            height={height}
+            onPointerEnter={point(box.key)}
+            onPointerLeave={point("")}
+          >
+            <BoxContent box={box} />
+          </foreignObject>
+        );
+      })}
+    </Viewer>
   );
 }
 
@@ -189,11 +180,18 @@ export function EndLink({ end }: { readonly end: End }) {
 
 // The sizes and fonts below are those of topology.css.
 
+/** The most room that the page has for a drawing. It leaves out the scrollbar, which depends on the drawing. */
+function measureRoom(): Size {
+  const width = document.getElementById("main")?.offsetWidth ?? innerWidth;
+  return { width: width - 42, height: Math.max(240, innerHeight - 230) };
+}
+
 function sizeOf(box: Box): Size {
   const { kind, title, named, more } = linesOf(box);
   const small = [
     kind,
-    ...notesIn(box).map(({ text }) => text),
+    // A figure always gets the same room, so that nothing moves when it changes.
+    ...notesIn(box).map(({ text }) => text.replace(/^\d\S*/, "000,000")),
     ...named.map(({ name }) => name),
     more > 0 ? `and ${more} more` : "",
   ].filter(Boolean);
