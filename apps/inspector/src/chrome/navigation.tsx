@@ -1,9 +1,9 @@
 import { useEffect, useRef } from "preact/hooks";
-import { hasDataNodes } from "../model/data.ts";
+import { hasDataNodes, hasMissingDataNodes } from "../model/data.ts";
 import { formatCountOf } from "../parts/format.ts";
 import { Link } from "../parts/peer.tsx";
 import { useRead } from "../parts/use-read.ts";
-import { screens } from "../screens/index.ts";
+import { type Screen, screens } from "../screens/index.ts";
 import { hasBegun, view } from "../shell/app.ts";
 
 /**
@@ -12,14 +12,20 @@ import { hasBegun, view } from "../shell/app.ts";
  */
 const seen = new Set<string>();
 
+const everything = { queues: true, logs: true, locks: true, schedules: true, collections: true };
+
 /** The links to the screens of the features that are in use, and to the current screen. */
 export function Navigation({ current }: { readonly current: string }) {
   const isOn = hasDataNodes(view.value.snapshot);
-  const stored = useRead("data.features", {}, { everyMs: 5_000, isOn }).value ?? {};
+  const stored = useRead("data.features", {}, { everyMs: 5_000, isOn }).value;
   for (const { id, isInUse } of screens) {
-    if (!seen.has(id) && (isInUse?.(view.value, stored) ?? true)) seen.add(id);
+    if (!seen.has(id) && (isInUse?.(view.value, stored ?? {}) ?? true)) seen.add(id);
   }
-  const shown = hasBegun.value ? screens.filter(({ id }) => seen.has(id) || id === current) : [];
+  // A page that is opened during an outage cannot ask the store what it holds, so it lists all that it might hold.
+  const isOutage = stored === undefined && hasMissingDataNodes(view.value);
+  const isListed = ({ id, isInUse }: Screen): boolean =>
+    seen.has(id) || id === current || (isOutage && isInUse?.(view.value, everything) === true);
+  const shown = hasBegun.value ? screens.filter(isListed) : [];
   const { problems } = view.value;
   const nav = useRef<HTMLElement>(null);
   useEffect(() => {

@@ -39,6 +39,11 @@ export function hasDataNodes(snapshot: Snapshot): boolean {
   return observedNodesOf(snapshot).some(({ dataNode }) => dataNode !== undefined);
 }
 
+/** True if a data node has disappeared. */
+export function hasMissingDataNodes({ health }: View): boolean {
+  return health.missing.some((node) => spacesOffered(node).length > 0);
+}
+
 /** A space with its data nodes. It is lost if none of them is running. */
 export interface Space {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
 import type { ComponentType } from "preact";
-import { hasDataNodes } from "../model/data.ts";
+import { hasDataNodes, hasMissingDataNodes } from "../model/data.ts";
 import type { View } from "../model/view.ts";
 import type { OutputOf } from "../shell/server.ts";
 import { Events } from "./events.tsx";
@@ -72,7 +72,8 @@ const streamsScreen: Screen = {
   title: "Streams",
   key: "s",
   icon: "M1.5 5.5c2.2-3 4.3-3 6.5 0s4.3 3 6.5 0M1.5 10.5c2.2-3 4.3-3 6.5 0s4.3 3 6.5 0",
-  isInUse: ({ streams }) => streams.length > 0,
+  isInUse: (view) =>
+    view.streams.length > 0 || wasOffered(view, "stream.producer", "stream.consumer"),
   component: Streams,
 };
 
@@ -82,7 +83,7 @@ const functionsScreen: Screen = {
   title: "Functions",
   key: "f",
   icon: "M2 5h9M8.5 2.5 11 5 8.5 7.5M14 11H5M7.5 8.5 5 11l2.5 2.5",
-  isInUse: ({ functions }) => functions.length > 0,
+  isInUse: (view) => view.functions.length > 0 || wasOffered(view, "function.handler"),
   component: Functions,
 };
 
@@ -132,7 +133,7 @@ const storageScreen: Screen = {
   title: "Storage",
   key: "d",
   icon: "M2.5 4c0-1.2 2.5-2 5.5-2s5.5.8 5.5 2-2.5 2-5.5 2-5.5-.8-5.5-2zM2.5 4v8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2V4M2.5 8c0 1.2 2.5 2 5.5 2s5.5-.8 5.5-2",
-  isInUse: ({ snapshot }) => hasDataNodes(snapshot),
+  isInUse: (view) => hasDataNodes(view.snapshot) || hasMissingDataNodes(view),
   component: lazy(async () => (await import("./data/storage.tsx")).Storage),
 };
 
@@ -164,20 +165,25 @@ const metricsScreen: Screen = {
   component: lazy(async () => (await import("./metrics/metrics.tsx")).Metrics),
 };
 
-/** All screens, in the order of the navigation: first what the application does, and then the nodes that do it. */
+/** All screens, in the order of the navigation: first the nodes and what flows between them, and then the store. */
 export const screens: readonly Screen[] = [
   overviewScreen,
+  topologyScreen,
+  nodeScreen,
+  streamsScreen,
+  groupsScreen,
+  functionsScreen,
   queuesScreen,
   logsScreen,
   locksScreen,
   schedulesScreen,
   dataScreen,
-  streamsScreen,
-  functionsScreen,
-  groupsScreen,
-  topologyScreen,
-  nodeScreen,
   storageScreen,
   eventsScreen,
   metricsScreen,
 ];
+
+/** True if a node that has disappeared made one of these offers. Its feature is down, but still in use. */
+function wasOffered({ health }: View, ...kinds: string[]): boolean {
+  return health.missing.some(({ offers }) => kinds.some((kind) => kind in offers));
+}

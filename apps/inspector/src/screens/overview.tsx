@@ -21,6 +21,7 @@ import { mayActOn } from "../shell/nodes.ts";
 import { figuresOf, trends } from "../shell/trends.ts";
 import { SpaceNotices } from "./data/spaces.tsx";
 import { DataStatus } from "./data/states.tsx";
+import { lazy } from "./lazy.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./queues/activity.tsx";
 import { QueueLink } from "./queues/links.tsx";
 import { CommonFailures, ConsumerGroupTable, QueueTable } from "./queues/queue-list.tsx";
@@ -28,7 +29,9 @@ import { CommonFailures, ConsumerGroupTable, QueueTable } from "./queues/queue-l
 const eventsShown = 8;
 const queuesShown = 12;
 
-/** The overview of the network: the verdict and the problems, and then a part for each feature that is in use. */
+const Graph = lazy(async () => (await import("./topology/topology.tsx")).Graph);
+
+/** The overview of the network: the verdict with its problems, the graph, and then a part for each feature that is in use. */
 export function Overview() {
   const { problems, health, snapshot } = view.value;
   const { reach } = snapshot;
@@ -46,6 +49,7 @@ export function Overview() {
         {since !== undefined && <small>for {formatSpan(clock.value - since)}</small>}
       </p>
       <Problems problems={problems} />
+      <Graph />
       {hasData && <DataStatus of={listing} />}
       <SpaceNotices of={listing.value} />
       {queues.length > 0 && <ActivityCharts queues={queues} />}

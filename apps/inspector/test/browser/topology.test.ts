@@ -87,7 +87,7 @@ it("lists no screen for a feature that the shop does not use, unless its address
   const navigation = page.getByRole("navigation", { name: "Screens" }).locator(".name");
   await navigation.getByText("Queues").waitFor();
   const names = await navigation.allTextContents();
-  expect(names.slice(0, 2)).toEqual(["Overview", "Queues"]);
+  expect(names.slice(0, 4)).toEqual(["Overview", "Topology", "Nodes", "Queues"]);
   expect(names.filter((name) => ["Streams", "Functions", "Groups"].includes(name))).toEqual([]);
   await page.goto(`${url}?s=streams`);
   await page.getByText("No streams").waitFor();

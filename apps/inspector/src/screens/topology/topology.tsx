@@ -1,4 +1,4 @@
-import { peersOf } from "../../model/identity.ts";
+import { peerIn, peersOf } from "../../model/identity.ts";
 import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatCount, formatRate } from "../../parts/format.ts";
 import { Link, PeerLink } from "../../parts/peer.tsx";
@@ -27,11 +27,6 @@ export function Topology() {
   const { snapshot } = view.value;
   const { query, screenState } = route.value;
   const isTable = screenState["as"] === "table";
-  const isWanted = (end: End): boolean => {
-    const peer = end.kind === "node" ? snapshot.peers.get(end.id) : undefined;
-    if (peer !== undefined) return matches(peer);
-    return !screenState["role"] && end.name.toLowerCase().includes(query.toLowerCase());
-  };
   const shown = parts
     .map(({ flowsOf, ...part }) => ({ ...part, flows: flowsAround(flowsOf(view.value), isWanted) }))
     .filter(({ flows }) => flows.length > 0);
@@ -73,6 +68,21 @@ export function Topology() {
       )}
     </ScreenFrame>
   );
+}
+
+/** The drawing of messages alone, for the overview. It is left out if the network has no such flows. */
+export function Graph() {
+  const [{ flowsOf, ...part }] = parts;
+  const flows = flowsAround(flowsOf(view.value), isWanted);
+  return flows.length > 0 ? <Part {...part} flows={flows} isTable={false} /> : null;
+}
+
+/** True if an end matches the filters of the route. */
+function isWanted(end: End): boolean {
+  const { query, screenState } = route.value;
+  const peer = end.kind === "node" ? peerIn(view.value.snapshot, end.id) : undefined;
+  if (peer !== undefined) return matches(peer);
+  return !screenState["role"] && end.name.toLowerCase().includes(query.toLowerCase());
 }
 
 function Part(props: {
