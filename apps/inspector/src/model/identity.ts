@@ -101,7 +101,7 @@ const disappeared = new WeakMap<Snapshot, ReadonlyMap<string, Peer>>();
 function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
   const known = disappeared.get(snapshot);
   if (known !== undefined) return known;
-  const found = new Map(snapshot.departed.map((peer) => [peer.id, peer]));
+  const found = new Map<string, Peer>(snapshot.departed.map((peer) => [peer.id, peer]));
   for (const peer of snapshot.peers.values()) {
     for (const [id, one] of Object.entries(sectionOf(peer, DisappearedSection) ?? {})) {
       if (!found.has(id)) found.set(id, missingPeer({ peer: id, ...one, at: new Date(one.at) }));

@@ -31,7 +31,7 @@ export interface Snapshot {
   readonly reach: Reach;
   readonly peers: ReadonlyMap<string, Peer>;
   /** The last known state of the peers that have left, the newest last. */
-  readonly departed: readonly Peer[];
+  readonly departed: readonly (Peer & { readonly leftAt: number })[];
 }
 
 /** Most departed peers that are kept. */
@@ -99,7 +99,7 @@ function removePeer(draft: Draft, id: string): void {
   const peer = draft.peers.get(id);
   if (peer === undefined) return;
   draft.peers.delete(id);
-  draft.departed = [...draft.departed, peer].slice(-departedMax);
+  draft.departed = [...draft.departed, { ...peer, leftAt: draft.at }].slice(-departedMax);
 }
 
 /** Also forgets the sections that the peer no longer has, such as those of a data node that has lost its grant. */

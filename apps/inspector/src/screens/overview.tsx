@@ -2,6 +2,7 @@ import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
+import { useEffect, useRef } from "preact/hooks";
 import { hasDataNodes } from "../model/data.ts";
 import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn } from "../model/identity.ts";
@@ -18,6 +19,7 @@ import { Time } from "../parts/time.tsx";
 import { useRead } from "../parts/use-read.ts";
 import { clock, view } from "../shell/app.ts";
 import { mayActOn } from "../shell/nodes.ts";
+import { route } from "../shell/route.ts";
 import { figuresOf, trends } from "../shell/trends.ts";
 import { SpaceNotices } from "./data/spaces.tsx";
 import { DataStatus } from "./data/states.tsx";
@@ -92,13 +94,19 @@ function BusiestQueues({ queues }: Parameters<typeof QueueTable>[0]) {
 }
 
 function Problems({ problems }: { readonly problems: readonly Problem[] }) {
+  // A mark in a drawing links to its problem.
+  const chosen = route.value.screenState["problem"];
+  const list = useRef<HTMLUListElement>(null);
+  useEffect(() => {
+    list.current?.querySelector("[aria-current]")?.scrollIntoView({ block: "nearest" });
+  }, [route.value]);
   if (problems.length === 0) return null;
   return (
-    <ul class="problems" aria-label="Problems, most severe first">
+    <ul ref={list} class="problems" aria-label="Problems, most severe first">
       {problems.map((problem) => {
         const { id, severity, title, evidence, remedy, since } = problem;
         return (
-          <li key={id} data-severity={severity}>
+          <li key={id} data-severity={severity} aria-current={id === chosen || undefined}>
             <span class="badge">{severity}</span>
             <p>
               <strong>{title}.</strong> {sentence(evidence)}.{" "}

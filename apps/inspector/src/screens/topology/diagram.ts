@@ -15,12 +15,19 @@ export interface Arrow {
   /** The sum of the rates that are known. */
   readonly perSecond: number | undefined;
   readonly isUncertain: boolean;
+  /** True if all its flows are broken. */
+  readonly isBroken: boolean;
 }
 
 /** Boxes and arrows in a fixed order, so that the same network is always drawn in the same way. */
 export interface Diagram {
   readonly boxes: readonly Box[];
   readonly arrows: readonly Arrow[];
+}
+
+/** The nodes or channels in a box. */
+export function endsIn(box: Box): readonly End[] {
+  return "channel" in box ? [box.channel] : box.nodes;
 }
 
 /** The key of the box in which an end is drawn. */
@@ -30,12 +37,13 @@ function boxKeyOf(end: End): string {
 
 const order = new Intl.Collator("en", { numeric: true }).compare;
 
-/** Merges the nodes of each box, and their flows. Its size depends on the number of programs, not of nodes. */
-export function diagramOf(flows: readonly Flow[]): Diagram {
-  const ends = Map.groupBy(
-    flows.flatMap(({ from, to }) => [from, to]),
-    boxKeyOf,
-  );
+/**
+ * Merges the nodes of each box, and their flows. Its size depends on the number of programs, not of nodes.
+ *
+ * @param loose - Nodes that are drawn although none of their flows is known.
+ */
+export function diagramOf(flows: readonly Flow[], loose: readonly NodeEnd[] = []): Diagram {
+  const ends = Map.groupBy([...loose, ...flows.flatMap(({ from, to }) => [from, to])], boxKeyOf);
   const boxes = [...ends].flatMap(([key, all]): Box[] => {
     const distinct = [...new Map(all.map((end) => [end.id, end])).values()];
     const [first, ...others] = distinct.sort((a, b) => order(a.name, b.name));
@@ -57,6 +65,7 @@ export function diagramOf(flows: readonly Flow[]): Diagram {
         verb: first.verb,
         perSecond: sumOf(all.map(({ perSecond }) => perSecond)),
         isUncertain: all.every(({ isUncertain }) => isUncertain === true),
+        isBroken: all.every(({ isBroken }) => isBroken === true),
       },
     ];
   });

@@ -3,9 +3,11 @@ import { useId, useLayoutEffect, useMemo } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatRate } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
-import type { Arrow, Box, Diagram } from "./diagram.ts";
+import { type Arrow, type Box, type Diagram, endsIn } from "./diagram.ts";
 import type { End, Note } from "./flows.ts";
 import { layOut, type Outline, type Size } from "./layout.ts";
+import { MarkLink, markOf } from "./marks.tsx";
+import { isMissing } from "./missing.ts";
 import { Viewer } from "./viewer.tsx";
 
 /** The most nodes that a box names. */
@@ -13,6 +15,8 @@ const namesMax = 4;
 /** The height of a line in a box, and the most width of a box, in pixels. Longer names end with an ellipsis. */
 const lineHeight = 18;
 const boxWidthMax = 220;
+/** The room for the mark of a problem. It lies on the upper edge of its box, so that nothing moves when it appears. */
+const markSize = { width: 110, height: 20 };
 
 /** A diagram as a drawing. It runs from left to right, or from top to bottom if it is clearly larger that way. */
 export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonly label: string }) {
@@ -66,7 +70,7 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
       {diagram.arrows.map((arrow) => (
         <path
           key={arrow.key}
-          class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
+          class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.isBroken ? "broken" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
           d={layout.arrows.get(arrow.key)?.path}
           marker-end={`url(#${head})`}
         />
@@ -83,7 +87,14 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
               aria-hidden="true"
             >
               <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="4" />
-              <text y={arrow.perSecond === undefined ? 4 : -3}>{arrow.verb}</text>
+              <text y={arrow.perSecond === undefined && !arrow.isBroken ? 4 : -3}>
+                {arrow.verb}
+              </text>
+              {arrow.isBroken && (
+                <text class="broken" y="11">
+                  broken
+                </text>
+              )}
               {arrow.perSecond !== undefined && (
                 <text class="rate" y="11">
                   {formatRate(arrow.perSecond)}
@@ -112,6 +123,23 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
           </foreignObject>
         );
       })}
+      {boxes.map(({ box, width, height }) => {
+        const { x = 0, y = 0 } = layout.boxes.get(box.key) ?? {};
+        const mark = markOf(endsIn(box));
+        return (
+          mark && (
+            <foreignObject
+              key={box.key}
+              class="marked"
+              x={x + width / 2 + 8 - markSize.width}
+              y={y - height / 2 - 13}
+              {...markSize}
+            >
+              <MarkLink mark={mark} />
+            </foreignObject>
+          )
+        );
+      })}
     </Viewer>
   );
 }
@@ -126,7 +154,8 @@ function linesOf(box: Box) {
   const hidden = unseen === nodes.length ? "not inspected" : `${unseen} not inspected`;
   const kind = [part, unseen > 0 ? hidden : undefined].filter(Boolean).join(", ");
   if (nodes.length === 1) return { kind, title: name, named: [], more: 0 };
-  const named = nodes.length > namesMax ? nodes.slice(0, namesMax - 1) : nodes;
+  const missingFirst = nodes.toSorted((a, b) => Number(isMissing(b)) - Number(isMissing(a)));
+  const named = nodes.length > namesMax ? missingFirst.slice(0, namesMax - 1) : nodes;
   return { kind, title: `${program} × ${nodes.length}`, named, more: nodes.length - named.length };
 }
 
@@ -137,9 +166,14 @@ function notesIn(box: Box): readonly Note[] {
 function BoxContent({ box }: { readonly box: Box }) {
   const { kind, title, named, more } = linesOf(box);
   const first = "channel" in box ? box.channel : box.nodes[0];
-  const tone = first.kind === "node" ? first.state : first.kind.replace(" ", "-");
+  const ends = endsIn(box);
+  const tone = ends.every(isMissing) ? "missing" : first.kind.replace(" ", "-");
+  const severity = markOf(ends)?.severity;
   return (
-    <div class={`box ${first.kind === "node" ? "nodes" : "channel"} is-${tone}`}>
+    <div
+      class={`box ${first.kind === "node" ? "nodes" : "channel"} is-${tone}`}
+      data-severity={severity}
+    >
       {kind !== "" && <small>{kind}</small>}
       <strong title={title}>
         {named.length === 0 ? <EndLink end={first} /> : <bdi>{title}</bdi>}
@@ -150,7 +184,7 @@ function BoxContent({ box }: { readonly box: Box }) {
         </span>
       ))}
       {named.map((node) => (
-        <span key={node.id} title={node.name}>
+        <span key={node.id} title={node.name} class={isMissing(node) ? "missing" : undefined}>
           <EndLink end={node} />
         </span>
       ))}
@@ -195,9 +229,17 @@ function sizeOf(box: Box): Size {
     ...named.map(({ name }) => name),
     more > 0 ? `and ${more} more` : "",
   ].filter(Boolean);
+  // Which nodes are named depends on which are missing, and the width must not.
+  const longest =
+    "nodes" in box
+      ? box.nodes
+          .map(({ name }) => name)
+          .toSorted((a, b) => b.length - a.length)
+          .slice(0, namesMax)
+      : [];
   const widest = Math.max(
     widthOf(title, "600 14px"),
-    ...small.map((line) => widthOf(line, "12px")),
+    ...[...small, ...longest].map((line) => widthOf(line, "12px")),
   );
   return {
     width: Math.min(boxWidthMax, widest + 26),

@@ -56,7 +56,7 @@ export interface NodeEnd {
   readonly part?: string;
   /** Nodes with the same box are drawn as one. */
   readonly box: string;
-  /** `unseen` if it cannot be inspected, and `missing` if it is a member that its group has lost. */
+  /** `unseen` if it cannot be inspected, and `missing` if it has disappeared or its group has lost it. */
   readonly state: "seen" | "unseen" | "missing";
 }
 
@@ -73,6 +73,8 @@ export interface Flow {
   readonly perSecond?: number | undefined;
   /** True if the node did not report the flow itself, or if the flow has stopped because the node is missing. */
   readonly isUncertain?: boolean;
+  /** True if one of its ends is missing. */
+  readonly isBroken?: boolean;
 }
 
 /** The name of a node's program: its role, or else its name without the number of the instance, or else its script. */
@@ -85,7 +87,8 @@ function programOf(peer: Peer | undefined): string {
   return sanitize(stem || script || role, 24);
 }
 
-function nodeEnd(snapshot: Snapshot, id: string): NodeEnd {
+/** A node as the end of a flow. */
+export function nodeEnd(snapshot: Snapshot, id: string): NodeEnd {
   const peer = peerIn(snapshot, id);
   const program = programOf(peer);
   const state = peer?.access?.state === "failed" ? "unseen" : "seen";
@@ -177,6 +180,7 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
       const rate = sumOf(own.map((one) => one.itemsPerSecond));
       flows.push({ from, to: nodeEnd(snapshot, peer), verb: "consumes", perSecond: rate });
     };
+    const grouped = new Set<string>();
     // A group without workers is drawn too, because that is where items pile up.
     for (const group of consumerGroupsOf({ producers })) {
       const channel: Channel = {
@@ -187,7 +191,12 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         address,
       };
       flows.push({ from: stream, to: channel, verb: "" });
-      for (const peer of group.members.keys()) consume(channel, peer, group.name);
+      // The producers have forgotten a worker that is missing, but its last report names its group.
+      const own = consumers.filter((one) => one.group === group.name).map(({ peer }) => peer);
+      for (const peer of new Set([...group.members.keys(), ...own])) {
+        consume(channel, peer, group.name);
+        grouped.add(peer);
+      }
     }
     const direct = new Set(
       consumers.filter(({ group }) => group === undefined).map(({ peer }) => peer),
@@ -195,7 +204,8 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
     for (const peer of new Set([...byConsumer.keys(), ...consumers.map(({ peer }) => peer)])) {
       const own = byConsumer.get(peer);
       // A consumer without producers is still waiting for items.
-      if (own === undefined || direct.has(peer) || own.some(({ group }) => group === undefined))
+      const isWaiting = own === undefined && !grouped.has(peer);
+      if (isWaiting || direct.has(peer) || own?.some(({ group }) => group === undefined))
         consume(stream, peer);
     }
     return flows;

@@ -8,7 +8,17 @@ import { route, setScreenState } from "../../shell/route.ts";
 import { matches } from "../nodes/filter.ts";
 import { diagramOf, flowsAround } from "./diagram.ts";
 import { Drawing, EndLink } from "./drawing.tsx";
-import { type End, type Flow, groupFlows, messageFlows, storageFlows } from "./flows.ts";
+import {
+  type End,
+  type Flow,
+  groupFlows,
+  messageFlows,
+  type NodeEnd,
+  nodeEnd,
+  storageFlows,
+} from "./flows.ts";
+import { MarkLink, markOf } from "./marks.tsx";
+import { flowsWithMissing } from "./missing.ts";
 import "./topology.css";
 
 /** A diagram with more arrows than this is shown as a table: nobody could read it, and its layout would block the page. */
@@ -28,7 +38,10 @@ export function Topology() {
   const { query, screenState } = route.value;
   const isTable = screenState["as"] === "table";
   const shown = parts
-    .map(({ flowsOf, ...part }) => ({ ...part, flows: flowsAround(flowsOf(view.value), isWanted) }))
+    .map(({ flowsOf, ...part }) => ({
+      ...part,
+      flows: flowsAround(flowsWithMissing(view.value, flowsOf), isWanted),
+    }))
     .filter(({ flows }) => flows.length > 0);
   const drawn = new Set(
     shown.flatMap(({ flows }) => flows.flatMap(({ from, to }) => [from.id, to.id])),
@@ -73,7 +86,7 @@ export function Topology() {
 /** The drawing of messages alone, for the overview. It is left out if the network has no such flows. */
 export function Graph() {
   const [{ flowsOf, ...part }] = parts;
-  const flows = flowsAround(flowsOf(view.value), isWanted);
+  const flows = flowsAround(flowsWithMissing(view.value, flowsOf), isWanted);
   return flows.length > 0 ? <Part {...part} flows={flows} isTable={false} /> : null;
 }
 
@@ -92,7 +105,9 @@ function Part(props: {
   readonly isTable: boolean;
 }) {
   const { name, title, flows, isTable } = props;
-  const diagram = diagramOf(flows);
+  // The catalog does not say which queues a node used, but the graph must still show that the node is missing.
+  const loose = name === "messages" ? missingNodes().filter(isWanted) : [];
+  const diagram = diagramOf(flows, loose);
   const isTooLarge = diagram.arrows.length > arrowsMax;
   return (
     <section class="topology">
@@ -118,6 +133,11 @@ function Part(props: {
   );
 }
 
+function missingNodes(): NodeEnd[] {
+  const { missing, snapshot } = view.value;
+  return missing.map(({ id }) => ({ ...nodeEnd(snapshot, id), state: "missing" }));
+}
+
 const keyOf = ({ from, to }: Flow): string => `${from.id} ${to.id}`;
 
 /** Each member of a consumer group brings the same flow from the log to the group. A report wins over an offer. */
@@ -132,11 +152,14 @@ function detailsOf(end: End): string | undefined {
 }
 
 function endColumn(name: "from" | "to", title: string): Column<Flow> {
-  const cell = ({ [name]: end }: Flow) => (
-    <span>
-      <EndLink end={end} /> <small>{detailsOf(end)}</small>
-    </span>
-  );
+  const cell = ({ [name]: end }: Flow) => {
+    const mark = markOf([end]);
+    return (
+      <span>
+        <EndLink end={end} /> <small>{detailsOf(end)}</small> {mark && <MarkLink mark={mark} />}
+      </span>
+    );
+  };
   return { name, title, by: (flow) => flow[name].name, cell };
 }
 

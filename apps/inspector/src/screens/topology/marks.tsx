@@ -1,0 +1,42 @@
+import type { Problem } from "mosaik/operations";
+import { Link } from "../../parts/peer.tsx";
+import { view } from "../../shell/app.ts";
+import type { End } from "./flows.ts";
+import { isMissing } from "./missing.ts";
+
+/** What is wrong with some ends. A node can be missing for a moment before the verdict has a problem for it. */
+export interface Mark {
+  readonly text: string;
+  readonly severity: Problem["severity"];
+  readonly problem: Problem | undefined;
+}
+
+/** The mark for the most severe problem of these ends, if they have one. Missing nodes come first. */
+export function markOf(ends: readonly End[]): Mark | undefined {
+  const missing = ends.filter(isMissing);
+  const ids = new Set((missing.length > 0 ? missing : ends).map(({ id }) => id));
+  const problem = view.value.problems.find(
+    ({ subject, causedBy }) => ids.has(endIdOf(subject)) || causedBy.some((peer) => ids.has(peer)),
+  );
+  if (missing.length === 0)
+    return problem && { text: problem.severity, severity: problem.severity, problem };
+  const text = ends.length === 1 ? "missing" : `${missing.length} missing`;
+  return { text, severity: "error", problem };
+}
+
+function endIdOf({ kind, id }: Problem["subject"]): string {
+  if (kind === "node") return id;
+  return `${kind === "log" ? "event-log" : kind} ${id}`;
+}
+
+/** A mark as a link to its problem on the overview. */
+export function MarkLink({ mark: { text, severity, problem } }: { readonly mark: Mark }) {
+  const screenState = { problem: problem?.id ?? "" };
+  return (
+    <Link class={`problem-mark is-${severity}`} screen="overview" to={{ screenState }}>
+      <span title={problem?.title}>
+        <span aria-hidden="true">▲</span> {text}
+      </span>
+    </Link>
+  );
+}
