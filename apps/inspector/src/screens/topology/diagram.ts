@@ -1,9 +1,11 @@
 import { sumOf } from "mosaik/internal";
 import type { Channel, End, Flow, NodeEnd } from "./flows.ts";
+import { foldsOf } from "./folds.ts";
 
-/** A channel, or the nodes that are drawn as one because they are instances of one program. */
+/** A channel, several channels that are folded into one, or the nodes that are drawn as one because they are instances of one program. */
 export type Box =
   | { readonly key: string; readonly channel: Channel }
+  | { readonly key: string; readonly folded: readonly [Channel, ...Channel[]] }
   | { readonly key: string; readonly nodes: readonly [NodeEnd, ...NodeEnd[]] };
 
 /** All flows from one box to another. */
@@ -27,11 +29,12 @@ export interface Diagram {
 
 /** The nodes or channels in a box. */
 export function endsIn(box: Box): readonly End[] {
+  if ("folded" in box) return box.folded;
   return "channel" in box ? [box.channel] : box.nodes;
 }
 
-/** The key of the box in which an end is drawn. */
-function boxKeyOf(end: End): string {
+/** The key of the box in which an end is drawn, unless it is folded. */
+function ownKeyOf(end: End): string {
   return end.kind === "node" ? `node ${end.box}` : end.id;
 }
 
@@ -41,14 +44,27 @@ const order = new Intl.Collator("en", { numeric: true }).compare;
  * Merges the nodes of each box, and their flows. Its size depends on the number of programs, not of nodes.
  *
  * @param loose - Nodes that are drawn although none of their flows is known.
+ * @param unfolded - The keys of the folded boxes whose channels are drawn one by one.
  */
-export function diagramOf(flows: readonly Flow[], loose: readonly NodeEnd[] = []): Diagram {
+export function diagramOf(
+  flows: readonly Flow[],
+  loose: readonly NodeEnd[] = [],
+  unfolded: readonly string[] = [],
+): Diagram {
+  const folds = foldsOf(flows, ownKeyOf);
+  const boxKeyOf = (end: End): string => {
+    const fold = folds.get(end.id);
+    return fold === undefined || unfolded.includes(fold) ? ownKeyOf(end) : fold;
+  };
   const ends = Map.groupBy([...loose, ...flows.flatMap(({ from, to }) => [from, to])], boxKeyOf);
   const boxes = [...ends].flatMap(([key, all]): Box[] => {
     const distinct = [...new Map(all.map((end) => [end.id, end])).values()];
     const [first, ...others] = distinct.sort((a, b) => order(a.name, b.name));
     if (first === undefined) return [];
-    if (first.kind !== "node") return [{ key, channel: first }];
+    if (first.kind !== "node") {
+      if (others.length === 0) return [{ key, channel: first }];
+      return [{ key, folded: [first, ...others.filter((end) => end.kind !== "node")] }];
+    }
     return [{ key, nodes: [first, ...others.filter((end) => end.kind === "node")] }];
   });
   const parallel = Map.groupBy(flows, ({ from, to }) =>
@@ -74,7 +90,7 @@ export function diagramOf(flows: readonly Flow[], loose: readonly NodeEnd[] = []
   const taking = new Set(
     flows.flatMap(({ from, to }) => (from.kind === "topic" ? [] : [boxKeyOf(to)])),
   );
-  const rank = (box: Box): number => ("channel" in box ? 2 : Number(taking.has(box.key)));
+  const rank = (box: Box): number => ("nodes" in box ? Number(taking.has(box.key)) : 2);
   return {
     boxes: boxes.sort((a, b) => rank(a) - rank(b) || byKey(a, b)),
     arrows: arrows.sort(byKey),

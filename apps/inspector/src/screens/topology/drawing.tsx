@@ -19,7 +19,13 @@ const boxWidthMax = 220;
 const markSize = { width: 110, height: 20 };
 
 /** A diagram as a drawing. It runs from left to right, or from top to bottom if it is clearly larger that way. */
-export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonly label: string }) {
+export function Drawing(props: {
+  readonly diagram: Diagram;
+  readonly label: string;
+  /** Called with the key of a folded box that was clicked. */
+  readonly onUnfold: (key: string) => void;
+}) {
+  const { diagram, label, onUnfold } = props;
   const room = useSignal(measureRoom());
   useLayoutEffect(() => {
     const measure = (): void => {
@@ -119,7 +125,11 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
             onPointerEnter={point(box.key)}
             onPointerLeave={point("")}
           >
-            <BoxContent box={box} />
+            {"folded" in box ? (
+              <FoldedBox box={box} onClick={() => onUnfold(box.key)} />
+            ) : (
+              <BoxContent box={box} />
+            )}
           </foreignObject>
         );
       })}
@@ -148,6 +158,11 @@ export function Drawing({ diagram, label }: { readonly diagram: Diagram; readonl
 function linesOf(box: Box) {
   if ("channel" in box)
     return { kind: box.channel.kind, title: sanitize(box.channel.name, 60), named: [], more: 0 };
+  if ("folded" in box) {
+    const [{ kind, name }] = box.folded;
+    const title = `${box.folded.length} ${kind}s`;
+    return { kind: `${sanitize(name, 24)} and others`, title: `${title} ▸`, named: [], more: 0 };
+  }
   const { nodes } = box;
   const [{ part, name, program }] = nodes;
   const unseen = nodes.filter(({ state }) => state === "unseen").length;
@@ -163,7 +178,27 @@ function notesIn(box: Box): readonly Note[] {
   return "channel" in box ? (box.channel.notes ?? []) : [];
 }
 
-function BoxContent({ box }: { readonly box: Box }) {
+type Folded = Extract<Box, { folded: unknown }>;
+
+function FoldedBox({ box, onClick }: { readonly box: Folded; readonly onClick: () => void }) {
+  const { kind, title } = linesOf(box);
+  return (
+    <button
+      type="button"
+      class={`box channel folded is-${box.folded[0].kind.replace(" ", "-")}`}
+      data-severity={markOf(box.folded)?.severity}
+      title="Unfold"
+      onClick={onClick}
+    >
+      <strong>{title}</strong>
+      <small>
+        <bdi>{kind}</bdi>
+      </small>
+    </button>
+  );
+}
+
+function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
   const { kind, title, named, more } = linesOf(box);
   const first = "channel" in box ? box.channel : box.nodes[0];
   const ends = endsIn(box);

@@ -1,3 +1,4 @@
+import { useSignal } from "@preact/signals";
 import { peerIn, peersOf } from "../../model/identity.ts";
 import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatCount, formatRate } from "../../parts/format.ts";
@@ -107,11 +108,25 @@ function Part(props: {
   const { name, title, flows, isTable } = props;
   // The catalog does not say which queues a node used, but the graph must still show that the node is missing.
   const loose = name === "messages" ? missingNodes().filter(isWanted) : [];
-  const diagram = diagramOf(flows, loose);
+  const unfolded = useSignal<readonly string[]>([]);
+  const unfold = (key: string): void => {
+    unfolded.value = [...unfolded.value, key];
+  };
+  const foldAll = (): void => {
+    unfolded.value = [];
+  };
+  const diagram = diagramOf(flows, loose, unfolded.value);
   const isTooLarge = diagram.arrows.length > arrowsMax;
   return (
     <section class="topology">
-      <h2>{title}</h2>
+      <header>
+        <h2>{title}</h2>
+        {unfolded.value.length > 0 && !isTable && (
+          <button type="button" onClick={foldAll}>
+            Fold the {name} again
+          </button>
+        )}
+      </header>
       {isTooLarge && !isTable && (
         <p class="hint">
           {formatCount(diagram.arrows.length)} arrows are too many to draw. Filter by the name of a
@@ -127,7 +142,7 @@ function Part(props: {
           keyOf={keyOf}
         />
       ) : (
-        <Drawing diagram={diagram} label={title} />
+        <Drawing diagram={diagram} label={title} onUnfold={unfold} />
       )}
     </section>
   );
