@@ -1,6 +1,6 @@
 import type { CatchUpProgress } from "@mosaik/groups";
 import { GroupsSection } from "@mosaik/groups/internal";
-import { type DataNodeReport, defaultSpace } from "@mosaik/store/internal";
+import { type DataNodeReport, dataNodeOffer, defaultSpace } from "@mosaik/store/internal";
 import {
   dataNodesOf,
   type HeldReplica,
@@ -41,7 +41,7 @@ export function hasDataNodes(snapshot: Snapshot): boolean {
 
 /** True if a data node has disappeared. */
 export function hasMissingDataNodes({ health }: View): boolean {
-  return health.missing.some((node) => spacesOffered(node).length > 0);
+  return health.missing.some(({ offers }) => dataNodeOffer.kind in offers);
 }
 
 /** A space with its data nodes. It is lost if none of them is running. */

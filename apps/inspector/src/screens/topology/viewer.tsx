@@ -26,6 +26,7 @@ export function Viewer(
   const behaviour = useMemo(
     () =>
       zoom<SVGSVGElement, unknown>()
+        .touchable(true)
         .filter((event: Event) => isForDrawing(event, isMoved.value))
         // The library's default suits the small steps of a touchpad, and would zoom fourfold for one notch of a wheel.
         .wheelDelta(({ deltaY }: WheelEvent) => Math.max(-0.4, Math.min(0.4, -deltaY / 50)))
