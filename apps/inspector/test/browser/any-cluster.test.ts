@@ -125,6 +125,12 @@ describe("mosaik inspect on a program with one stream", () => {
     for (const node of nodes.slice(1)) node.kill("SIGKILL");
     await problems.filter({ hasText: "disappeared" }).first().waitFor();
     await verdict(page, "1 node");
+    await page
+      .locator(".drawing")
+      .getByRole("link", { name: /missing$/ })
+      .first()
+      .click();
+    await problems.and(page.locator("[aria-current]")).waitFor();
     expect(faults).toEqual([]);
   });
 });

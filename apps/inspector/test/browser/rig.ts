@@ -109,7 +109,12 @@ interface Rig {
   /** Opens a URL, or a query of the page as static files without a server. Whatever breaks in it is in `faults`. */
   open(address?: string): Promise<OpenPage>;
   /** Opens the page at a query, with a server that tells it these facts and fails every call. */
-  show(facts: readonly Fact[], query?: string): Promise<OpenPage>;
+  show(facts: readonly Fact[], query?: string): Promise<ShownPage>;
+}
+
+/** A page whose server can be given more facts. */
+interface ShownPage extends OpenPage {
+  tell(facts: readonly Fact[]): void;
 }
 
 /** A page, and what went wrong in it: errors, breaches of its policy, requests to elsewhere. */
@@ -169,7 +174,7 @@ export function useRig(): Rig {
   return { open: async (address) => (await theRig()).open(address), show };
 }
 
-async function show(facts: readonly Fact[], query = ""): Promise<OpenPage> {
+async function show(facts: readonly Fact[], query = ""): Promise<ShownPage> {
   const folder = await builtPage();
   let feed: ServerResponse | undefined;
   let at = 0;
@@ -203,7 +208,7 @@ async function show(facts: readonly Fact[], query = ""): Promise<OpenPage> {
   const opened = await (await theRig()).open(`http://127.0.0.1:${port}/${query}`);
   onTestFinished(() => opened.page.context().close());
   await opened.page.locator(".where .state.connected").waitFor({ state: "attached" });
-  return opened;
+  return { ...opened, tell };
 }
 
 /** Has a network of nine nodes, and shows pages, to the tests of a file. */

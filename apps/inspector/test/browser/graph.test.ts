@@ -1,0 +1,223 @@
+import { dataNodeOffer } from "@mosaik/store/internal";
+import type { Page } from "playwright";
+import { expect, it } from "vitest";
+import {
+  consumedStream,
+  producedStream,
+} from "../../../../packages/mosaik/test/operations/sections.ts";
+import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
+import type { Fact } from "../../src/model/fact.ts";
+import { checkedThemes, picture, useRig } from "./rig.ts";
+
+const rig = useRig();
+
+const start = Date.UTC(2026, 0, 1);
+const idOf = (name: string): string => Buffer.from(name).toString("hex").padEnd(64, "0");
+const tagsOf = (name: string): string[] => [name.replace(/-\d+$/, ""), `name=${name}`];
+
+function section(node: string, name: string, to: object, at = start): Fact {
+  return { at, kind: "section", peer: idOf(node), name, delta: { to } } as Fact; // a section's value is plain
+}
+
+function node(name: string, sections: Readonly<Record<string, object>>): Fact[] {
+  const { produced = {} }: { produced?: object } = sections["streams"] ?? {};
+  const offers = { "stream.producer": Object.keys(produced) };
+  const access = { state: "open", sections: Object.keys(sections) } as const;
+  const entry = { tags: tagsOf(name), addresses: ["10.0.0.1:4180"], offers, signedAt: start };
+  return [
+    { at: start, kind: "entry", peer: idOf(name), entry },
+    { at: start, kind: "access", peer: idOf(name), access },
+    ...Object.entries(sections).map(([title, to]) => section(name, title, to)),
+  ];
+}
+
+/** What a page hears when nodes crash: they leave the catalog, and a witness remembers them. */
+function crash(witness: string, names: readonly string[], offers = {}): Fact[] {
+  const at = start + 1_000;
+  const gone = names.map((name) => [idOf(name), { tags: tagsOf(name), offers, at }]);
+  return [
+    ...names.map((name): Fact => ({ at, kind: "left", peer: idOf(name), reason: "lost" })),
+    section(witness, "catalog.disappeared", Object.fromEntries(gone), at),
+  ];
+}
+
+/** A report that makes the time of the page pass. */
+const tick = (name: string, afterMs: number): Fact =>
+  section(name, "tick", { afterMs }, start + afterMs);
+
+const began: Fact = { at: start, kind: "began", network: "graph", me: "" };
+const produces = (name: string, differs = {}) => ({ [name]: producedStream(name, differs) });
+const consumes = (name: string) => ({ [name]: consumedStream(name) });
+
+function readings(waitingItems: number) {
+  const empty = { required: false, lost: 0, waitingBytes: 0, unacknowledged: 0 };
+  const groups = [{ ...empty, name: "archive", waitingItems, members: { [idOf("archiver")]: 0 } }];
+  return { produced: produces("readings", { groups }), consumed: {} };
+}
+
+const pipeline = [
+  began,
+  ...[1, 2, 3].flatMap((n) => node(`sensor-${n}`, { streams: readings(0) })),
+  ...[1, 2].flatMap((n) =>
+    node(`aggregator-${n}`, {
+      streams: { produced: produces("summaries"), consumed: consumes("readings") },
+    }),
+  ),
+  ...node("archiver", {}),
+  ...node("recorder", { streams: { produced: {}, consumed: consumes("summaries") } }),
+];
+
+/** The exchange of the guide to owners: a gateway calls 64 functions, which twenty workers share. */
+function exchange(): Fact[] {
+  const shards = Array.from({ length: 64 }, (_, shard) => `place-${shard}`);
+  const report = (names: readonly string[], figures: object) =>
+    Object.fromEntries(
+      names.map((name) => [
+        name,
+        { name, function: name, version: 1, codec: "json/1", totalMs: 0, ...figures },
+      ]),
+    );
+  const counts = { running: 0, maxConcurrent: 8, calls: 0, failed: 0, refused: 0 };
+  const workers = Array.from({ length: 20 }, (_, at) => {
+    const own = shards.filter((_, shard) => shard % 20 === at);
+    const served = report(own, { ...counts, streamed: [], subscription: false });
+    return node(`worker-${at + 1}`, { functions: { served, called: {} } });
+  });
+  const called = report(shards, { pending: 0, outcomes: {}, handlers: {} });
+  return [began, ...workers.flat(), ...node("gateway", { functions: { served: {}, called } })];
+}
+
+const graphOf = (page: Page) => page.getByRole("region", { name: "Jobs, events and messages" });
+
+/** The rectangles of the boxes, in pixels from the corner of their frame. */
+function boxesOf(page: Page) {
+  return graphOf(page).evaluate((frame) => {
+    const corner = frame.getBoundingClientRect();
+    return [...frame.querySelectorAll(".box")].map((box) => {
+      const { x, y, width, height } = box.getBoundingClientRect();
+      const [left, top] = [Math.round(x - corner.x), Math.round(y - corner.y)];
+      return { left, top, right: left + Math.round(width), bottom: top + Math.round(height) };
+    });
+  });
+}
+
+/** Checks in both themes, on a wide screen and on a phone, that the graph fits and that no boxes overlap. */
+async function expectTidy(page: Page, name: string): Promise<void> {
+  for (const [form, width] of Object.entries({ phone: 390, wide: 1_360 })) {
+    await page.setViewportSize({ width, height: 860 });
+    for (const theme of ["dark", "light"] as const) {
+      await page.emulateMedia({ colorScheme: theme });
+      await page.evaluate(() => new Promise(requestAnimationFrame));
+      const frame = (await graphOf(page).boundingBox()) ?? expect.unreachable();
+      expect(frame.x + frame.width).toBeLessThanOrEqual(width);
+      expect(frame.height).toBeLessThan(860);
+      const boxes = await boxesOf(page);
+      const outside = boxes.filter(
+        ({ left, top, right, bottom }) =>
+          left < 0 || top < 0 || right > frame.width || bottom > frame.height,
+      );
+      const overlapping = boxes.filter((a) =>
+        boxes.some(
+          (b) =>
+            a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom,
+        ),
+      );
+      expect({ outside, overlapping }).toEqual({ outside: [], overlapping: [] });
+      await graphOf(page).scrollIntoViewIfNeeded();
+      await picture(page, `${name}-${form}-${theme}`);
+      if (form === "wide" && checkedThemes.includes(theme))
+        expect(await findSerious(page, theme)).toEqual([]);
+    }
+  }
+}
+
+it("nothing moves when figures change or nodes are killed, and a killed node links to its problem", async () => {
+  const { page, faults, tell } = await rig.show(pipeline);
+  const graph = graphOf(page);
+  await graph.getByText("sensor × 3").waitFor();
+  const before = await boxesOf(page);
+  tell([section("sensor-1", "streams", readings(987_654))]);
+  await graph.getByText(/^9\S+ waiting/).waitFor();
+  expect(await boxesOf(page)).toEqual(before);
+
+  tell([section("sensor-1", "streams", readings(0))]);
+  tell([...crash("sensor-1", ["sensor-2", "recorder"]), tick("sensor-1", 61_000)]);
+  await graph.getByRole("link", { name: "1 missing" }).waitFor();
+  tell([tick("sensor-1", 120_000)]);
+  await page.locator(".problems").getByText("disappeared").first().waitFor();
+  expect(await boxesOf(page)).toEqual(before);
+  expect(await graph.locator(".box > .missing").allTextContents()).toEqual(["sensor-2"]);
+  expect(await graph.locator(".box.is-missing").allTextContents()).toEqual(["recorder"]);
+  expect(await graph.locator(".arrow.broken").count()).toBe(1);
+  await expectTidy(page, "graph-killed");
+
+  await graph.getByRole("link", { name: "missing", exact: true }).click();
+  await page.locator(".problems [aria-current]", { hasText: "recorder" }).waitFor();
+  expect(faults).toEqual([]);
+});
+
+it("a page that is opened during an outage shows the missing data node, and the store's screens", async () => {
+  const offers = { [dataNodeOffer.kind]: [dataNodeOffer.id] };
+  const { page, faults } = await rig.show([...pipeline, ...crash("sensor-1", ["db-1"], offers)]);
+  await graphOf(page).locator(".box.is-missing", { hasText: "db-1" }).waitFor();
+  const names = await page.getByRole("navigation").locator(".name").allTextContents();
+  expect(names.slice(0, 5)).toEqual(["Overview", "Topology", "Nodes", "Streams", "Queues"]);
+  expect(names).toContain("Storage");
+  expect(faults).toEqual([]);
+});
+
+it("64 functions on twenty workers are one box, which a click unfolds", async () => {
+  const { page, faults, tell } = await rig.show(exchange());
+  const graph = graphOf(page);
+  await graph.getByText("worker × 20").waitFor();
+  tell([...crash("gateway", ["worker-17"]), tick("gateway", 61_000)]);
+  await graph.getByRole("link", { name: "1 missing" }).waitFor();
+  expect(await graph.locator(".box > .missing").allTextContents()).toEqual(["worker-17"]);
+  expect(await boxesOf(page)).toHaveLength(3);
+  await expectTidy(page, "graph-exchange");
+  await graph.getByRole("button", { name: "64 functions" }).click();
+  await expect.poll(() => boxesOf(page)).toHaveLength(66);
+  await page.getByRole("button", { name: "Fold the messages again" }).click();
+  await expect.poll(() => boxesOf(page)).toHaveLength(3);
+  expect(faults).toEqual([]);
+});
+
+it("the graph is zoomed and panned by keyboard, mouse and touch", async () => {
+  const { page, faults } = await rig.show(pipeline);
+  const graph = graphOf(page);
+  await graph.getByText("sensor × 3").waitFor();
+  const first = async () => (await boxesOf(page))[0] ?? expect.unreachable();
+  const width = async () => first().then(({ left, right }) => right - left);
+  const [fitted, fittedWidth] = [await first(), await width()];
+
+  await graph.press("+");
+  expect(await width()).toBeGreaterThan(fittedWidth);
+  const zoomed = await first();
+  await graph.press("ArrowRight");
+  expect((await first()).left).toBeLessThan(zoomed.left);
+  await graph.press("0");
+  expect(await first()).toEqual(fitted);
+
+  const frame = (await graph.boundingBox()) ?? expect.unreachable();
+  const [x, y] = [frame.x + frame.width / 2, frame.y + frame.height / 2];
+  await page.mouse.move(x, y);
+  await page.mouse.down();
+  await page.mouse.move(x + 40, y);
+  await page.mouse.up();
+  expect((await first()).left).toBeCloseTo(fitted.left + 40, -1);
+  await page.keyboard.down("Control");
+  await page.mouse.wheel(0, -100);
+  await page.keyboard.up("Control");
+  await expect.poll(width).toBeGreaterThan(fittedWidth);
+  await graph.getByRole("button", { name: "Fit" }).click();
+  expect(await first()).toEqual(fitted);
+
+  const cdp = await page.context().newCDPSession(page);
+  await cdp.send("Emulation.setTouchEmulationEnabled", { enabled: true });
+  const fingers = (apart: number) => [-apart, apart].map((dx, id) => ({ x: x + dx, y, id }));
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchStart", touchPoints: fingers(20) });
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchMove", touchPoints: fingers(60) });
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+  await expect.poll(width).toBeGreaterThan(fittedWidth);
+  expect(faults).toEqual([]);
+});
