@@ -309,6 +309,7 @@ export function mayChangeData({ access, needs }: AnyOperation): boolean {
 }
 
 /** Declares a read. */
+/* @__NO_SIDE_EFFECTS__ */
 export function defineRead<Input, Output>(
   declaration: NoInfer<Omit<ReadOperation<Input, Output>, "access">>,
 ): ReadOperation<Input, Output> {
@@ -327,6 +328,7 @@ export function defineRead<Input, Output>(
 }
 
 /** Declares a write. Its allowance is `quota` by default. */
+/* @__NO_SIDE_EFFECTS__ */
 export function defineWrite<Input, Output>(
   declaration: NoInfer<Omit<WriteOperation<Input, Output>, "access" | "allowance">> & {
     readonly allowance?: Allowance;
