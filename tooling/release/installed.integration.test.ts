@@ -200,7 +200,8 @@ describe.each([...packages.values()].filter(({ name }) => name !== "@mosaik/cli"
       const text = await readFile(join(source, "README.md"), "utf8");
       const named = /^npm install (.+)$/m.exec(text)?.[1]?.split(" ") ?? [];
       expect(named).toContain(name);
-      expect(named.includes("mosaik")).toBe(name === "mosaik");
+      // The adapters have `mosaik` as their peer. Every other package works without it.
+      expect(named.includes("mosaik")).toBe(name === "mosaik" || name === "@mosaik/adapters");
       const home = await project(
         `package-${basename(source)}`,
         pnpmInit,
