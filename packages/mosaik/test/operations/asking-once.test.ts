@@ -116,7 +116,7 @@ test(
     await cluster.advance(300_000);
     expect(await cluster.advanceUntil(status(tool))).toMatchObject({
       state: "failing",
-      problems: [{ title: "The network has no data node" }],
+      problems: [{ title: "The network has no data node", remedy: "start the data nodes again" }],
     });
   },
 );

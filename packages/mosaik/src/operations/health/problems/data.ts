@@ -166,7 +166,11 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
   });
 }
 
-function howToStart({ namesSpaces, placement }: NetworkSnapshot, space: string): string {
+function howToStart(snapshot: NetworkSnapshot, space: string): string {
+  const { namesSpaces, placement } = snapshot;
+  // A client that was served proves that there is data, which a new data node would not have.
+  if (space === defaultSpace && new Map(clientsIn(snapshot, "served")).has(space))
+    return "start the data nodes again";
   if (!namesSpaces)
     return 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
   if (placement.records.some(({ name, state }) => name === space && state === "retired"))
