@@ -2,6 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readSnapshot } from "@mosaik/groups";
+import { createNode, silentLogger } from "mosaik";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type Cluster, startCluster } from "./cluster.ts";
 import { Counter } from "./counter.ts";
@@ -270,7 +271,20 @@ describe("groups", () => {
 });
 
 describe("diagnostics", () => {
-  test("doctor", () => golden("doctor", ["doctor"], ["doctor", ...elsewhere("other")]));
+  test("doctor", async () => {
+    await using healthy = await createNode({
+      network: "healthy",
+      listen: ["127.0.0.1:0"],
+      log: silentLogger,
+    });
+    const seed = healthy.addresses[0]?.replace(/\/p2p.*/, "") ?? "";
+    await golden(
+      "doctor",
+      ["doctor"],
+      ["doctor", "--network", "healthy", "--seed", seed],
+      ["doctor", ...elsewhere("other")],
+    );
+  });
   test("metrics", () =>
     golden(
       "metrics",
