@@ -127,8 +127,7 @@ describe("a screen whose code is not there yet", () => {
       await arrived;
       await route.fallback();
     });
-    await page.keyboard.press("g");
-    await page.keyboard.press("m");
+    await page.getByRole("navigation").getByRole("link", { name: "Metrics" }).click();
     await page.getByRole("status", { name: "Loading" }).waitFor();
     arrive();
     await page.getByRole("heading", { name: "Metrics" }).waitFor();
@@ -139,8 +138,7 @@ describe("a screen whose code is not there yet", () => {
   it("says why where it cannot be loaded", async () => {
     const { page } = await show(began);
     await page.route("**/*.js", (route) => route.abort());
-    await page.keyboard.press("g");
-    await page.keyboard.press("m");
+    await page.getByRole("navigation").getByRole("link", { name: "Metrics" }).click();
     await says(page, "This screen could not be loaded");
     await page.context().close();
   });
