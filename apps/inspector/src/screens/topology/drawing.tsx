@@ -58,6 +58,9 @@ export function Drawing(props: {
     if (!layout.boxes.has(pointed.value)) return "";
     return from === pointed.value || to === pointed.value ? "near" : "far";
   };
+  // The arrow into a consumer group has no rate of its own. It carries what the group's workers take.
+  const isBusy = ({ to, verb, perSecond }: Arrow): boolean =>
+    verb === "" ? diagram.arrows.some((next) => next.from === to && next.perSecond) : !!perSecond;
   const head = useId();
   return (
     <Viewer width={layout.width} height={layout.height} label={label}>
@@ -76,7 +79,7 @@ export function Drawing(props: {
       {diagram.arrows.map((arrow) => (
         <path
           key={arrow.key}
-          class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.isBroken ? "broken" : ""} ${arrow.perSecond ? "busy" : ""} ${toneOf(arrow)}`}
+          class={`arrow ${arrow.isUncertain ? "uncertain" : ""} ${arrow.isBroken ? "broken" : ""} ${isBusy(arrow) ? "busy" : ""} ${toneOf(arrow)}`}
           d={layout.arrows.get(arrow.key)?.path}
           marker-end={`url(#${head})`}
         />
@@ -252,7 +255,7 @@ export function EndLink({ end }: { readonly end: End }) {
 /** The most room that the page has for a drawing. It leaves out the scrollbar, which depends on the drawing. */
 function measureRoom(): Size {
   const width = document.getElementById("main")?.offsetWidth ?? innerWidth;
-  return { width: width - 42, height: Math.max(240, innerHeight - 230) };
+  return { width: width - 42, height: Math.max(240, innerHeight - 300) };
 }
 
 function sizeOf(box: Box): Size {
