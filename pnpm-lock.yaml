@@ -93,9 +93,6 @@ importers:
       '@mosaik/primitives':
         specifier: workspace:*
         version: link:../../packages/primitives
-      '@mosaik/store':
-        specifier: workspace:*
-        version: link:../../packages/store
       '@mosaik/testing':
         specifier: workspace:*
         version: link:../../packages/testing

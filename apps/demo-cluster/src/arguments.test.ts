@@ -1,12 +1,11 @@
 import { expect, test } from "vitest";
 import { readArguments } from "./arguments.ts";
 
-test("without options there are nine processes and a network of its own each time", () => {
+test("without options there are four sensors and three aggregators, in a new network each time", () => {
   const first = readArguments([]);
   const second = readArguments([]);
   if (first.kind !== "run" || second.kind !== "run") throw new Error("it should run");
-  const { sensors, aggregators, recorders } = first.cast;
-  expect(1 + sensors + aggregators + recorders).toBe(9);
+  expect(first.counts).toMatchObject({ sensor: 4, aggregator: 3 });
   expect(first.network).not.toBe(second.network);
   expect(first).toMatchObject({ headless: false, json: false, log: "error" });
 });

@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { parseArgs } from "node:util";
 import { logLevels } from "@mosaik/cli/internal";
-import type { Cast } from "./cluster.ts";
+import type { ClusterInit } from "./cluster/cluster.ts";
 
 /** Arguments of the demo. */
 export type Arguments =
   | { readonly kind: "help" }
-  /** It cannot be done, and why. */
+  /** The arguments are wrong, for this reason. */
   | { readonly kind: "misuse"; readonly reason: string }
   | {
       readonly kind: "run";
@@ -14,7 +14,7 @@ export type Arguments =
       readonly headless: boolean;
       readonly json: boolean;
       readonly network: string;
-      readonly cast: Cast;
+      readonly counts: ClusterInit["counts"];
       readonly log: string;
       readonly metrics: boolean;
     };
@@ -59,10 +59,11 @@ export function readArguments(args: readonly string[]): Arguments {
       headless: values.headless || values.json,
       json: values.json,
       network: values.network ?? `demo-${randomBytes(4).toString("hex")}`,
-      cast: {
-        sensors: whole("--sensors", values.sensors, 4, 32),
-        aggregators: whole("--aggregators", values.aggregators, 3, 7),
-        recorders: 1,
+      counts: {
+        sensor: whole("--sensors", values.sensors, 4, 32),
+        aggregator: whole("--aggregators", values.aggregators, 3, 7),
+        recorder: 1,
+        worker: 2,
       },
       metrics: values.metrics,
       log: values.log,

@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { showDashboard } from "@mosaik/cli/internal";
 import { sanitizeText } from "@mosaik/primitives/internal";
 import { type Arguments, readArguments, usage } from "./arguments.ts";
-import { type Cluster, createCluster } from "./cluster.ts";
-import { offerInspector } from "./inspector-page.ts";
-import { EventLog, ProcessPage } from "./process-page.ts";
-import { playStory } from "./story/story.ts";
+import { type Cluster, createCluster } from "./cluster/cluster.ts";
+import { offerInspector } from "./dashboard/inspector-page.ts";
+import { EventLog, ProcessPage } from "./dashboard/process-page.ts";
+import { playStory } from "./story/play.ts";
 
 type Run = Extract<Arguments, { kind: "run" }>;
 
@@ -22,7 +22,7 @@ async function story(run: Run, signal: AbortSignal): Promise<number> {
     signal,
     say: (name, text) => say(`      ${name}: ${sanitizeText(text)}`),
   });
-  say(`inspector: ${(await offerInspector(cluster)).link}`);
+  say(`inspector: ${(await offerInspector(cluster.node)).link}`);
   const result = await playStory({ cluster, signal, say });
   const { ok, nodes, subscriptions, items, convergenceMs } = result;
   if (run.json) console.log(JSON.stringify(result));
@@ -40,23 +40,23 @@ async function live(run: Run, signal: AbortSignal): Promise<number> {
   const events = new EventLog();
   const cluster = await createCluster({
     ...run,
+    counts: { ...run.counts, reader: 1 }, // the story starts its reader later
     signal,
     say: (name, text) => events.add(`${name}: ${text}`),
   });
   try {
-    const { supervisor, observer } = cluster;
-    const inspector = await offerInspector(cluster);
+    const { node } = cluster;
+    const inspector = await offerInspector(node);
     await untilStarted(cluster, signal);
     inspector.open();
-    const [, host, port] =
-      /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(observer.node.addresses[0] ?? "") ?? [];
+    const [, host, port] = /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(node.addresses[0] ?? "") ?? [];
     const topCommand = `mosaik top -n ${run.network} --seed ${host}:${port}`;
-    const end = await showDashboard(observer.node, {
+    const end = await showDashboard(node, {
       input: process.stdin,
       output: process.stdout,
       color: !NO_COLOR,
       everyMs: 500,
-      page: new ProcessPage({ supervisor, inspector, topCommand, events }),
+      page: new ProcessPage({ cluster, inspector, topCommand, events }),
       signal,
     });
     return end === "quit" ? exitCodes.ok : exitCodes.interrupted;

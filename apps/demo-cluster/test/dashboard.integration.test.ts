@@ -28,7 +28,8 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
   };
 
   await demo.shows(/● HEALTHY/);
-  await demo.shows(/ aggregator-\d .* leads demo\.ledger/);
+  await demo.shows(/ aggregator-\d .* leads ledger/);
+  await demo.shows(/^ledger: \d+ readings of 4 sensors, 0 missing$/);
   await showsAlways();
   for (let step = 0; step < 2; step++) demo.process.write(down);
   await demo.shows(/^▸ sensor-2 /);
@@ -47,7 +48,7 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
   demo.process.write(up);
   await demo.shows(/^▸ sensor-1 /);
   demo.process.write("2"); // the other tabs are those of `mosaik top`
-  await demo.shows(/^demo\.telemetry +5 /);
+  await demo.shows(/^readings +5 /);
   demo.process.write("q");
   expect(await demo.ended).toBe(0);
 }, 900_000);

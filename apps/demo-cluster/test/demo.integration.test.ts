@@ -3,12 +3,12 @@ import { processesOf, start } from "./headless.ts";
 
 test("Ctrl-C stops all processes cleanly, even those that are still starting", async () => {
   const demo = start([]);
-  await expect.poll(demo.stdout, { timeout: 170_000, interval: 20 }).toContain("-- nodes start");
+  await expect.poll(demo.stdout, { timeout: 170_000, interval: 20 }).toContain("-- nodes find");
   demo.child.kill("SIGINT");
   expect(await demo.ended).toBe(130);
   expect(demo.stdout()).toContain("interrupted by SIGINT");
   const endings = demo.stdout().match(/ended \(.*\)/g);
-  expect(endings, demo.stdout()).toEqual(Array(9).fill("ended (code 0)"));
+  expect(endings, demo.stdout()).toEqual(Array(11).fill("ended (code 0)"));
   expect(processesOf(demo.network)).toEqual([]);
 });
 

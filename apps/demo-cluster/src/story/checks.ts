@@ -1,4 +1,5 @@
-import type { ClusterView } from "../cluster-view.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isMosaikError } from "mosaik";
 
 /** The outcome of one check. */
 export interface CheckResult {
@@ -7,116 +8,74 @@ export interface CheckResult {
   /** How long it took until it held, and how long it should take on a machine without other work. */
   readonly ms?: number;
   readonly targetMs?: number;
-  /** The measured value, or the missing parts. */
+  /** What was seen when it held, or when it gave up. */
   readonly detail?: string;
 }
 
+/** What a check sees at one moment. */
+export type Observation = Required<Pick<CheckResult, "ok" | "detail">>;
+
+/** Thrown by a check that has failed. Its outcome has been noted already. */
+export class CheckFailed extends Error {}
+
 /** Settings of {@link Checks}. */
 export interface ChecksInit {
-  readonly view: ClusterView;
-  /** Told each outcome. */
+  /** Called with each outcome. */
   readonly tell: (result: CheckResult) => void;
   /** Ends the waiting when it aborts. */
   readonly signal: AbortSignal;
-  /** Default: 60,000. A check fails after so long without progress: no machine is that slow. */
-  readonly patienceMs?: number;
+  /** A check fails if it has not held after this many milliseconds. Default: 120,000, which suits any machine. */
+  readonly timeoutMs?: number;
 }
 
-/** Collects checks and their outcomes. */
+/** The pause between two observations, in milliseconds. */
+const pauseMs = 50;
+
+/** Runs checks, and collects their outcomes. */
 export class Checks {
+  readonly results: CheckResult[] = [];
   readonly #init: ChecksInit;
-  readonly #results: CheckResult[] = [];
 
   constructor(init: ChecksInit) {
     this.#init = init;
   }
 
-  /** The outcomes so far. */
-  get results(): readonly CheckResult[] {
-    return this.#results;
-  }
-
-  /** Aborts when the story is interrupted. */
-  get signal(): AbortSignal {
-    return this.#init.signal;
-  }
-
   /** Notes the outcome of a check. */
   note(result: CheckResult): void {
-    this.#results.push(result);
+    this.results.push(result);
     this.#init.tell(result);
   }
 
   /**
-   * Checks that something comes to hold, and tells how long that took beside how long it should:
-   * machines differ, and have other work. `missing` lists what is missing, and is asked after every
-   * change of the view. Resolves with the outcome once it holds, or where the list gets no shorter for too long.
+   * Observes until a condition holds, and notes how long that took. Missing `targetMs` is no failure, because machines
+   * differ and have other work.
    *
-   * @throws the reason of the signal when that aborts.
+   * @returns The time that it took, in milliseconds.
+   * @throws `CheckFailed` if time runs out, and the reason of the signal if that aborts.
    */
-  async holds(init: {
-    readonly name: string;
-    readonly targetMs: number;
-    /** From when on it is measured, of `performance.now()`. Default: now. */
-    readonly since?: number;
-    readonly missing: () => readonly string[];
-    readonly detail?: () => string;
-  }): Promise<CheckResult> {
-    const { name, targetMs, missing, since = performance.now() } = init;
-    const { patienceMs = 60_000 } = this.#init;
-    let [ok, left, before] = [false, missing().length, Number.POSITIVE_INFINITY];
-    while (!ok && left < before) {
-      before = left;
-      ok = await this.#until(() => missing().length === 0, performance.now() + patienceMs);
-      left = missing().length;
+  async until(
+    name: string,
+    targetMs: number,
+    observe: () => Observation | Promise<Observation>,
+  ): Promise<number> {
+    const { signal, timeoutMs = 120_000 } = this.#init;
+    const startedAt = performance.now();
+    for (;;) {
+      signal.throwIfAborted();
+      const { ok, detail } = await Promise.resolve().then(observe).catch(duringOutage);
+      const ms = Math.round(performance.now() - startedAt);
+      if (ok || ms >= timeoutMs) {
+        this.note({ name, ok, ms, targetMs, detail });
+        if (!ok) throw new CheckFailed(name);
+        return ms;
+      }
+      await sleep(pauseMs);
     }
-    const ms = Math.round(performance.now() - since);
-    const detail = ok ? detailOf(init.detail?.()) : { detail: some(missing()) };
-    const result: CheckResult = { name, ok, ms, targetMs, ...detail };
-    this.note(result);
-    return result;
-  }
-
-  /**
-   * Waits for a time.
-   *
-   * @throws the reason of the signal when that aborts.
-   */
-  async pass(ms: number): Promise<void> {
-    await this.#until(() => false, performance.now() + ms);
-  }
-
-  /** Resolves with true as soon as a condition holds, or with false at a given time. */
-  #until(holds: () => boolean, moment: number): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const settle = (act: () => void): void => {
-        clearTimeout(timer);
-        subscription[Symbol.dispose]();
-        this.#init.signal.removeEventListener("abort", abort);
-        act();
-      };
-      const abort = (): void => settle(() => reject(this.#init.signal.reason));
-      const look = (): void => {
-        if (holds()) settle(() => resolve(true));
-      };
-      const timer = setTimeout(
-        () => settle(() => resolve(holds())),
-        Math.max(0, moment - performance.now()),
-      );
-      const subscription = this.#init.view.changes.subscribe(look);
-      this.#init.signal.addEventListener("abort", abort, { once: true });
-      if (this.#init.signal.aborted) abort();
-      else look();
-    });
   }
 }
 
-function detailOf(detail: string | undefined): { readonly detail?: string } {
-  return detail === undefined ? {} : { detail };
-}
-
-/** The first complaint, and the number of further ones. */
-function some(complaints: readonly string[]): string {
-  const [first = "it held in the end", ...others] = complaints;
-  return others.length === 0 ? first : `${first}, and ${others.length} more`;
+/** The data nodes may be electing a leader, so a read that can be repeated only means "not yet". */
+function duringOutage(error: unknown): Observation {
+  if (!isMosaikError(error) || !error.retryable) throw error;
+  return { ok: false, detail: error.message };
 }

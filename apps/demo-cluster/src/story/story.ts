@@ -1,164 +1,178 @@
-import { sumOf } from "../audit.ts";
-import type { Cluster } from "../cluster.ts";
-import type { Act, Stage } from "./act.ts";
-import { badLine } from "./bad-line.ts";
-import { type CheckResult, Checks } from "./checks.ts";
-import { killAndRestart, partitionAndHeal, pauseAndResume, seedDies } from "./faults.ts";
-import { leaderFreezes } from "./frozen-leader.ts";
-import { join, newConsumer } from "./joining.ts";
-import { lateReader } from "./late-reader.ts";
-import { compareLedger, leaderDies } from "./leader.ts";
-import { newMachine } from "./new-machine.ts";
-import { newSpace } from "./new-space.ts";
-import { ownerJoins, ownersMove } from "./owners.ts";
-import { workerDies } from "./reports.ts";
-import { slowReader } from "./slow-reader.ts";
-import { workflowSurvives } from "./workflow.ts";
+// The story of `demo --headless`. It sees what an operator sees: the diagnostics that `mosaik status` reads, the
+// summaries on the dashboard, the queue of reports, and what the processes print.
+import type { NetworkWatch } from "mosaik/operations";
+import { History, Ledger, Readings, Reports } from "../app/definitions.ts";
+import { formatTally, type Tally } from "../app/tally.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { RunningMember } from "../cluster/supervisor.ts";
+import type { Checks, Observation } from "./checks.ts";
 
-/** The outcome of a story. */
-export interface StoryResult {
-  readonly ok: boolean;
-  /** The highest number of nodes at any time, including the dashboard's. */
-  readonly nodes: number;
-  /** Streams that carried data. */
-  readonly streams: number;
-  /** The highest number of subscriptions at any time. */
-  readonly subscriptions: number;
-  /** The number of items that all consumers received. */
-  readonly items: number;
-  /** Time from the start of the last node until the cluster had converged. */
-  readonly convergenceMs: number;
-  readonly checks: readonly CheckResult[];
-}
-
-/** Settings of a story. */
-export interface StoryInit {
+/** What an act works with. */
+export interface Stage {
   readonly cluster: Cluster;
-  /** Aborts it. */
-  readonly signal: AbortSignal;
-  /** Called with each line of readable output. */
-  readonly say: (line: string) => void;
+  readonly watch: NetworkWatch;
+  readonly checks: Checks;
 }
 
-const acts: readonly Act[] = [
-  killAndRestart,
-  leaderDies,
-  slowReader,
-  newConsumer,
-  lateReader,
-  badLine,
-  workerDies,
-  workflowSurvives,
-  ownerJoins,
-  partitionAndHeal,
-  seedDies,
-  pauseAndResume,
-  ownersMove,
-  newSpace,
-  newMachine,
-  leaderFreezes,
-];
+/** The acts by their titles, in order. */
+export const acts: Readonly<Record<string, (stage: Stage) => Promise<void>>> = {
+  "nodes find each other, from a network name and one seed": findEachOther,
+  "streams connect them": connectStreams,
+  "a group survives its leader": killLeader,
+  "a late reader replays the past": replayPast,
+  "work is shared, and survives its worker": killWorker,
+  "the network heals": heal,
+};
 
-/** Plays the story on a cluster that is starting, and closes the cluster. */
-export async function playStory({ cluster, signal, say }: StoryInit): Promise<StoryResult> {
-  const { view } = cluster.observer;
-  const tell = (result: CheckResult): void => say(lineOf(result));
-  const checks = new Checks({ view, tell, signal });
-  const stage = { cluster, checks };
-  const peak = new Peak(stage);
-  let convergenceMs = 0;
-  try {
-    say("-- nodes start with a network name, one seed and their tags");
-    convergenceMs = await join(stage);
-    for (const act of acts) {
-      say(`-- ${act.title}`);
-      await act.play(stage);
-      if (checks.results.some(({ ok }) => !ok)) break; // the others build on what failed
-    }
-    checks.note(accounts(stage));
-    await compareLedger(stage);
-  } catch (error) {
-    const detail = error instanceof Error ? error.message : String(error);
-    checks.note({ name: "the story runs to its end", ok: false, detail });
-  } finally {
-    peak[Symbol.dispose]();
-  }
-  await cluster.close();
-  checks.note(cleanStop(cluster.supervisor));
-  return {
-    ok: checks.results.every((result) => result.ok),
-    ...peak.figures,
-    items: view.items,
-    convergenceMs,
-    checks: checks.results,
-  };
+async function findEachOther(stage: Stage): Promise<void> {
+  await stage.cluster.started;
+  await stage.checks.until("every node knows all the others", 3_000, () => catalogsAgree(stage));
 }
 
-/** A check as a line of text. */
-function lineOf(result: CheckResult): string {
-  const time = result.ms === undefined ? "" : ` in ${result.ms} ms`;
-  const target = result.targetMs === undefined ? "" : ` (target: ${result.targetMs})`;
-  const detail = result.detail === undefined ? "" : `: ${result.detail}`;
-  return `${result.ok ? "pass" : "FAIL"}  ${result.name}${time}${target}${detail}`;
-}
-
-/** The check that no consumer missed an item or received one twice, by the items' numbers. */
-function accounts({ cluster }: Stage): CheckResult {
-  const nodes = [...cluster.observer.view.nodes.values()];
-  const sum = sumOf(nodes.flatMap((node) => node.status?.audit ?? []));
-  return {
-    name: "no stream item was lost silently or arrived out of order",
-    ok: sum.items > 0 && sum.lost === 0 && sum.disorder === 0,
-    detail: `${sum.items} items, ${sum.gaps} reported as lost, ${sum.lost} lost silently, ${sum.disorder} out of order`,
-  };
-}
-
-/** Checks that no process has exited with an error, and that no process is still running. */
-function cleanStop({ pids, crashed }: Cluster["supervisor"]): CheckResult {
-  const left = pids.filter((pid) => {
-    try {
-      return process.kill(pid, 0);
-    } catch {
-      return false;
-    }
-  });
-  const wrong = [
-    ...crashed.map((name) => `${name} exited with an error, or hung`),
-    ...left.map((pid) => `process ${pid} is still running`),
-  ];
-  return {
-    name: "every process shuts down cleanly",
-    ok: wrong.length === 0,
-    detail: wrong.length === 0 ? `${pids.length} were started` : wrong.join(", "),
-  };
-}
-
-/** The highest numbers of nodes and subscriptions at any time. */
-class Peak implements Disposable {
-  readonly #streams = new Set<string>();
-  #nodes = 0;
-  #subscriptions = 0;
-  readonly #following: Disposable;
-
-  constructor({ cluster }: Stage) {
-    const { view } = cluster.observer;
-    this.#following = view.changes.subscribe(() => {
-      const { links, present } = view;
-      this.#nodes = Math.max(this.#nodes, present.length);
-      this.#subscriptions = Math.max(this.#subscriptions, links.length);
-      for (const link of links) if (link.items > 0) this.#streams.add(link.stream);
+async function connectStreams(stage: Stage): Promise<void> {
+  const { cluster, checks } = stage;
+  const sensors = cluster.supervisor.running("sensor");
+  const consumers = cluster.supervisor.running("aggregator", "recorder");
+  await checks.until("the aggregators and the recorder subscribe to every sensor", 5_000, () => {
+    const found = sensors.flatMap((sensor) => {
+      const subscriptions = Object.values(producerOf(stage, sensor)?.consumers ?? {});
+      return consumers.filter(({ state }) => subscriptions.some(({ peer }) => peer === state.peer));
     });
-  }
-
-  get figures(): Pick<StoryResult, "nodes" | "streams" | "subscriptions"> {
+    const expected = sensors.length * consumers.length;
     return {
-      nodes: this.#nodes,
-      streams: this.#streams.size,
-      subscriptions: this.#subscriptions,
+      ok: found.length === expected,
+      detail: `${found.length} of ${expected} subscriptions`,
     };
-  }
+  });
+  await checks.until("the readings of every sensor reach the dashboard's summary", 2_000, () =>
+    summaryIs(stage, ({ newest }) => newest.size === sensors.length),
+  );
+}
 
-  [Symbol.dispose](): void {
-    this.#following[Symbol.dispose]();
+async function killLeader(stage: Stage): Promise<void> {
+  const { cluster, checks } = stage;
+  let leader = "";
+  await checks.until("the aggregators have formed a Raft group", 1_000, () => {
+    const { leaderName, present = 0 } = ledgerOf(stage) ?? {};
+    leader = leaderName ?? "";
+    return { ok: leader !== "" && present >= 3, detail: `${leader} leads ${present} voters` };
+  });
+  await cluster.supervisor.kill(leader);
+  await checks.until("another aggregator takes over", 2_000, () => {
+    const successor = cluster.supervisor
+      .running("aggregator")
+      .find(({ state }) => state.peer === cluster.summary?.from);
+    const detail = `${successor?.name ?? "nobody"} sends the summaries`;
+    return { ok: successor !== undefined, detail };
+  });
+  const before = cluster.summary?.tally.newest ?? new Map<string, number>();
+  await checks.until("the ledger goes on, and has lost no reading", 2_000, () =>
+    summaryIs(stage, ({ newest }) =>
+      [...before].every(([sensor, number]) => (newest.get(sensor) ?? 0) > number),
+    ),
+  );
+}
+
+async function replayPast({ cluster, checks }: Stage): Promise<void> {
+  const { node, supervisor } = cluster;
+  const sent = cluster.summary?.tally.readings ?? 0;
+  await checks.until("the recorder has stored the readings in an event log", 1_000, async () => {
+    const { nextOffset } = await (await node.open(History)).status();
+    return { ok: nextOffset >= sent, detail: `${nextOffset} readings` };
+  });
+  const { name } = await supervisor.start("reader");
+  await checks.until("a new process replays all of them", 2_000, () => {
+    const detail = supervisor.members.get(name)?.lastLine ?? "it has printed nothing";
+    const replayed = Number(/^replayed (\d+) .*, 0 missing$/.exec(detail)?.[1]);
+    return { ok: replayed >= sent, detail };
+  });
+}
+
+async function killWorker({ cluster, checks }: Stage): Promise<void> {
+  const { node, supervisor } = cluster;
+  const reports = await node.open(Reports);
+  await checks.until("both workers complete reports", 3_000, async () => {
+    const workers = new Set<string | undefined>();
+    for await (const { result } of reports.jobs("completed")) workers.add(result?.worker);
+    return { ok: workers.size === 2, detail: [...workers].sort().join(" and ") };
+  });
+  for (;;) {
+    let [id, victim, finisher] = ["", "", ""];
+    await checks.until("a worker is in the middle of a job", 1_000, async () => {
+      for await (const job of reports.jobs("running")) {
+        if (typeof job.progress === "string") [id, victim] = [job.id, job.progress];
+      }
+      return { ok: victim !== "", detail: victim || "none is" };
+    });
+    await supervisor.kill(victim);
+    await checks.until("that job is completed all the same", 6_000, async () => {
+      const { state, result, attempt } = (await reports.get(id)) ?? {};
+      finisher = result?.worker ?? "";
+      const detail = result ? `by ${finisher}, in attempt ${attempt}` : `it is ${state}`;
+      return { ok: state === "completed", detail };
+    });
+    if (finisher !== victim) return;
+    // On a busy machine, the victim may finish its job before the signal arrives. That proves nothing, so try again.
+    await supervisor.start("worker", victim);
   }
+}
+
+async function heal(stage: Stage): Promise<void> {
+  const { cluster, watch, checks } = stage;
+  const { supervisor } = cluster;
+  const [sensor] = supervisor.running("sensor");
+  if (sensor === undefined) throw new Error("no sensor is running");
+  supervisor.partition(sensor.name);
+  await checks.until("a sensor is cut off, and `mosaik status` names it", 10_000, () => {
+    const { missing, summary } = watch.assess();
+    const isMissing = missing.some(({ peer }) => peer === sensor.state.peer);
+    return { ok: isMissing, detail: isMissing ? `${sensor.name} has disappeared` : summary };
+  });
+
+  supervisor.heal(sensor.name);
+  const killed = [...supervisor.members.values()].filter(({ state }) => state.kind === "ended");
+  await Promise.all(killed.map(({ role, name }) => supervisor.start(role, name)));
+  await checks.until("the sensor and the killed processes are found again", 5_000, () =>
+    catalogsAgree(stage),
+  );
+  await checks.until("no node is missing, and the group has three voters again", 5_000, () => {
+    const { missing, summary } = watch.assess();
+    return { ok: missing.length === 0 && ledgerOf(stage)?.present === 3, detail: summary };
+  });
+  let sent: number | undefined;
+  await checks.until("the readings that the sensor took meanwhile arrive", 2_000, () => {
+    sent ??= producerOf(stage, sensor)?.sequence;
+    return summaryIs(
+      stage,
+      ({ newest }) => (newest.get(`${sensor.name}/${sensor.pid}`) ?? 0) >= (sent ?? Infinity),
+    );
+  });
+}
+
+/** Holds if the catalog of each node is as large as the rest of the cluster. */
+function catalogsAgree({ cluster, watch }: Stage): Observation {
+  const peers = [cluster.node.peer, ...cluster.supervisor.running().map(({ state }) => state.peer)];
+  const informed = watch.reports.filter(
+    ({ peer, catalog }) => peers.includes(peer) && (catalog?.size ?? 0) >= peers.length - 1,
+  );
+  const detail = `${informed.length} of ${peers.length} nodes`;
+  return { ok: informed.length === peers.length, detail };
+}
+
+/** Holds if the newest summary meets a condition, and no reading is missing from it. */
+function summaryIs({ cluster }: Stage, holds: (tally: Tally) => boolean): Observation {
+  const tally = cluster.summary?.tally;
+  if (tally === undefined) return { ok: false, detail: "no summary has arrived" };
+  return { ok: tally.missing === 0 && holds(tally), detail: formatTally(tally) };
+}
+
+/** What a sensor reports about its stream of readings. */
+function producerOf({ watch }: Stage, sensor: RunningMember) {
+  const { streams } = watch.reports.find(({ peer }) => peer === sensor.state.peer) ?? {};
+  return Object.values(streams?.produced ?? {}).find(({ name }) => name === Readings.name);
+}
+
+/** What the aggregators report about their group. */
+function ledgerOf({ watch }: Stage) {
+  return watch.assess().groups.find(({ name }) => name === Ledger.name);
 }

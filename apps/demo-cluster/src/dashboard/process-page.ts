@@ -1,14 +1,13 @@
 import { cell, clockOf, type DashboardPage, type Line, verdictLine } from "@mosaik/cli/internal";
 import type { NetworkHealth } from "mosaik/operations";
+import { formatTally } from "../app/tally.ts";
+import type { Cluster } from "../cluster/cluster.ts";
+import type { Member } from "../cluster/supervisor.ts";
 import type { InspectorPage } from "./inspector-page.ts";
-import type { Member, Supervisor } from "./supervisor.ts";
 
 /** What the page works with. */
 export interface ProcessPageInit {
-  readonly supervisor: Pick<
-    Supervisor,
-    "members" | "start" | "kill" | "pause" | "resume" | "partition" | "heal"
-  >;
+  readonly cluster: Cluster;
   readonly inspector: InspectorPage;
   /** The command that shows this network in another terminal. */
   readonly topCommand: string;
@@ -38,13 +37,16 @@ export class ProcessPage implements DashboardPage {
   }
 
   lines(health: NetworkHealth, height: number): Line[] {
-    const { inspector, topCommand, events } = this.#init;
+    const { cluster, inspector, topCommand, events } = this.#init;
+    const ledger =
+      cluster.summary === undefined ? "no summary yet" : formatTally(cluster.summary.tally);
     const [problem] = health.problems;
     const head: Line[] = [
       verdictLine(health, Date.now()),
       problem === undefined ? [] : [{ text: `▌ ${problem.title}  → ${problem.remedy}` }],
       [{ text: "inspector: ", style: "dim" }, { text: inspector.link }],
       [{ text: "in another terminal: ", style: "dim" }, { text: topCommand }],
+      [{ text: "ledger: ", style: "dim" }, { text: ledger }],
       [],
       [{ text: `  ${cell("PROCESS", 14)}  ${cell("PID", 7, "right")}  STATE`, style: "bold" }],
     ];
@@ -57,8 +59,8 @@ export class ProcessPage implements DashboardPage {
   }
 
   press(key: string): boolean {
-    const { supervisor, inspector } = this.#init;
-    const member = supervisor.members.get(this.#selected);
+    const { cluster, inspector } = this.#init;
+    const member = cluster.supervisor.members.get(this.#selected);
     if (member === undefined) return false;
     if (key === "\u001b[A") this.#move(-1);
     else if (key === "\u001b[B") this.#move(1);
@@ -71,7 +73,7 @@ export class ProcessPage implements DashboardPage {
   }
 
   get #members(): Member[] {
-    return [...this.#init.supervisor.members.values()];
+    return [...this.#init.cluster.supervisor.members.values()];
   }
 
   get #position(): number {
@@ -109,18 +111,18 @@ export class ProcessPage implements DashboardPage {
   }
 
   async #add({ role }: Member): Promise<string> {
-    const added = await this.#init.supervisor.start(role === "seed" ? "sensor" : role);
+    const added = await this.#init.cluster.supervisor.start(role === "seed" ? "sensor" : role);
     return `you started ${added.name}`;
   }
 
   async #restart({ role, name }: Member): Promise<string> {
-    await this.#init.supervisor.kill(name);
-    await this.#init.supervisor.start(role, name);
+    await this.#init.cluster.supervisor.kill(name);
+    await this.#init.cluster.supervisor.start(role, name);
     return `you restarted ${name}`;
   }
 
   async #harm({ name, state, paused, partitioned }: Member, key: "k" | "p" | "x"): Promise<string> {
-    const { supervisor } = this.#init;
+    const { supervisor } = this.#init.cluster;
     if (state.kind === "ended") return `${name} is not running: press r to restart it`;
     if (key === "k") {
       await supervisor.kill(name);

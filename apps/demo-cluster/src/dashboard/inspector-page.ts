@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { serveInspector } from "@mosaik/cli/inspector";
 import { builtPage } from "@mosaik/inspector/build";
-import type { Cluster } from "./cluster.ts";
+import type { Node } from "mosaik";
 
 /** Where the inspector of a cluster is. */
 export interface InspectorPage {
@@ -18,8 +18,8 @@ const openers: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** Serves the inspector through the dashboard's node, until that closes. The page is built at the first request. */
-export async function offerInspector({ observer }: Cluster): Promise<InspectorPage> {
-  const server = await serveInspector(observer.node, { folder: builtPage });
+export async function offerInspector(node: Node): Promise<InspectorPage> {
+  const server = await serveInspector(node, { folder: builtPage });
   return { link: server.url, open: () => openInBrowser(server.oneTimeUrl()) };
 }
 

@@ -5,22 +5,23 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { createProcessReaper, type ProcessReaper } from "@mosaik/testing/internal/processes";
 import { formatGroupKey, type GroupKey } from "mosaik";
-import { type Role, tagsOf } from "./contract.ts";
+import type { Role } from "../app/roles.ts";
 import { type Command, keyVariable, Notice } from "./messages.ts";
 
-/** A process of the cluster, as its supervisor knows it. Times are of `performance.now()`. */
+/** A process of the cluster, as its supervisor knows it. */
 export interface Member {
   readonly name: string;
-  readonly role: Exclude<Role, "dashboard">;
+  readonly role: Role;
   readonly pid: number;
-  readonly spawnedAt: number;
   readonly state:
     | { readonly kind: "starting" }
     /** Its node is up, at an address, under an id. */
-    | { readonly kind: "up"; readonly at: number; readonly peer: string; readonly address: string }
+    | { readonly kind: "up"; readonly peer: string; readonly address: string }
     | { readonly kind: "ended"; readonly how: string };
   readonly paused: boolean;
   readonly partitioned: boolean;
+  /** The last line that its program has printed. */
+  readonly lastLine?: string;
 }
 
 /** A member whose node is up. */
@@ -41,12 +42,6 @@ export interface SupervisorInit {
   /** Called with the output of processes and the way they ended. */
   readonly say: (name: string, text: string) => void;
 }
-
-/** Roles whose processes store shared data. */
-const storing: readonly Role[] = ["aggregator", "data-node"];
-
-/** Roles that restart as the same peer with their disk. The others are new peers after each restart. */
-const remembering: readonly Role[] = [...storing, "recorder"];
 
 /**
  * A process that has not left after this many milliseconds hangs, and is killed. One that is still
@@ -78,6 +73,14 @@ export class Supervisor {
     return this.#members;
   }
 
+  /** The members whose node is up. Without any role, it lists those of all roles. */
+  running(...roles: readonly Role[]): RunningMember[] {
+    return [...this.#members.values()].filter(
+      (member): member is RunningMember =>
+        member.state.kind === "up" && (roles.length === 0 || roles.includes(member.role)),
+    );
+  }
+
   /** Every process it ever started, its own helper included. */
   get pids(): readonly number[] {
     return [...this.#pids, this.#reaper.pid];
@@ -89,7 +92,7 @@ export class Supervisor {
   }
 
   /** A name of a role that no member has had. */
-  #nextName(role: Member["role"]): string {
+  #nextName(role: Role): string {
     for (let number = 1; ; number++) {
       const name = role === "seed" && number === 1 ? role : `${role}-${number}`;
       if (!this.#members.has(name)) return name;
@@ -101,10 +104,9 @@ export class Supervisor {
    *
    * @throws `Error` if it is already running, or ends before its node is up.
    */
-  start(role: Member["role"], name = this.#nextName(role)): Promise<RunningMember> {
+  start(role: Role, name = this.#nextName(role)): Promise<RunningMember> {
     if (this.#closing !== undefined) throw new Error("the supervisor is closed");
     if (this.#children.has(name)) throw new Error(`${name} runs already`);
-    const spawnedAt = performance.now();
     const child = fork(this.#init.program, this.#arguments(role, name), {
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       env: {
@@ -119,10 +121,13 @@ export class Supervisor {
     this.#pids.push(pid);
     this.#children.set(name, child);
     const marks = { paused: false, partitioned: false };
-    this.#members.set(name, { name, role, pid, spawnedAt, state: { kind: "starting" }, ...marks });
+    this.#members.set(name, { name, role, pid, state: { kind: "starting" }, ...marks });
     for (const output of [child.stdout, child.stderr]) {
       if (output === null) continue;
-      createInterface({ input: output }).on("line", (line) => this.#init.say(name, line));
+      createInterface({ input: output }).on("line", (line) => {
+        if (output === child.stdout) this.#change(name, { lastLine: line });
+        this.#init.say(name, line);
+      });
     }
     return this.#untilUp(child, name);
   }
@@ -183,27 +188,28 @@ export class Supervisor {
   }
 
   async #close(): Promise<void> {
-    const leave = (names: string[]) => Promise.all(names.map((name) => this.leave(name)));
-    // The source of a pipeline stops first. A later summary would make its aggregator wait for recorders that have left.
-    for (const { name, role } of this.#members.values()) {
-      if (role === "aggregator") this.#send(name, { kind: "stop-producing" });
-    }
-    // The data nodes go last. A recorder finishes its job before it leaves, and needs them to store the result.
-    const clients = [...this.#members.values()].filter(({ role }) => !storing.includes(role));
-    await leave(clients.map(({ name }) => name));
-    await leave([...this.#children.keys()]);
+    const leave = async (isDue: (role: Role) => boolean): Promise<void> => {
+      const due = [...this.#members.values()].filter(({ role }) => isDue(role));
+      await Promise.all(due.map(({ name }) => this.leave(name)));
+    };
+    // The sources go first, because they hand over their last readings. The data nodes go last, because the others
+    // still store their last results.
+    await leave((role) => role === "sensor");
+    await leave((role) => role !== "aggregator");
+    await leave(() => true);
     await this.#reaper.close();
   }
 
   /** The command-line arguments of a node: the network, the seed, its tags. */
-  #arguments(role: Member["role"], name: string): string[] {
+  #arguments(role: Role, name: string): string[] {
     const address = this.#seedAddress === undefined ? [] : [this.#seedAddress];
     const options = {
       "--network": [this.#init.network],
       "--listen": role === "seed" ? address : [],
       "--seed": role === "seed" ? [] : address,
-      "--data": remembering.includes(role) ? [join(this.#disks, name)] : [],
-      "--tag": tagsOf(role, name),
+      // An aggregator restarts as the same peer with its disk. The others are new peers after each restart.
+      "--data": role === "aggregator" ? [join(this.#disks, name)] : [],
+      "--tag": [role, `name=${name}`],
       "--pause-file": [this.#pauseFile(name)],
       "--log": [this.#init.log],
       "--metrics": this.#init.metrics ? ["127.0.0.1:0"] : [],
@@ -224,7 +230,7 @@ export class Supervisor {
           return;
         }
         const { peer, address } = notice;
-        const state = { kind: "up", at: performance.now(), peer, address } as const;
+        const state = { kind: "up", peer, address } as const;
         const member = this.#change(name, { state });
         if (member.role === "seed") this.#seedAddress = address;
         resolve({ ...member, state });

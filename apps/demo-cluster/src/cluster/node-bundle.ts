@@ -1,4 +1,4 @@
-// All that a node's process runs, in one file. Ten processes that each resolve a thousand modules
+// All that a node's process runs, in one file. A dozen processes that each resolve a thousand modules
 // keep a small machine busy for seconds; one file each is loaded at once.
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ const banner =
   'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);';
 
 /** Always the same place: Node finds the code that an earlier demo compiled by the path of its source. */
-const folder = fileURLToPath(new URL("../node_modules/.cache", import.meta.url));
+const folder = fileURLToPath(new URL("../../node_modules/.cache", import.meta.url));
 
 /**
  * Writes `node-process.ts` and all that it imports as one module; returns its path.

@@ -3,17 +3,17 @@ import { existsSync } from "node:fs";
 import { flushCompileCache } from "node:module";
 import { parseArgs } from "node:util";
 import { stderrLog } from "@mosaik/cli/internal";
-import { createNode, type Node, type NodeOptions, parseGroupKey } from "mosaik";
+import { givenName } from "@mosaik/primitives/internal";
+import { createNode, type Node, parseGroupKey } from "mosaik";
 import { libp2pTransport } from "mosaik/advanced";
 import { serveMetrics } from "mosaik/operations";
-import { anyOf, flowOf, nameOf, Online, type Role, roles, Statuses } from "./contract.ts";
+import { founders, type Role, roles } from "../app/roles.ts";
 import { Command, keyVariable, type Notice } from "./messages.ts";
 import { Partition } from "./partition.ts";
 import { cutBy } from "./partitioned-transport.ts";
-import { Reporter } from "./reporter.ts";
-import type { Work } from "./roles/role.ts";
-import { work } from "./roles/work.ts";
-import { dataFounders, dataNodeSpaces, inBackground, spaceFounders } from "./shared-data.ts";
+
+/** How long a process waits for the data nodes, in milliseconds. They start at the same time, and may be killed. */
+const writeTimeoutMs = 300_000;
 
 /** The deadline for closing the node, in milliseconds. */
 const leaveTimeoutMs = 4_000;
@@ -39,15 +39,16 @@ const tell = (notice: Notice): void => void process.send?.(notice);
 const partition = new Partition();
 
 async function run(): Promise<void> {
-  const role = roles.find((one) => values.tag.includes(one));
-  if (role === undefined || role === "dashboard") throw new RangeError("a tag must be a role");
-  if (values.network === undefined) throw new RangeError("which network?");
+  const { network, seed: seeds, tag: tags, data: dir } = values;
+  const [role, name] = [tags.find(isRole), givenName(tags)];
+  if (network === undefined || role === undefined || name === undefined)
+    throw new RangeError("a process needs --network, a --tag with its role, and one with its name");
   const node = await createNode({
-    network: values.network,
-    seeds: values.seed,
-    tags: values.tag,
-    ...(values.data === undefined ? {} : { dir: values.data }),
-    ...dataOptionsOf(role),
+    network,
+    seeds,
+    tags,
+    ...(dir === undefined ? {} : { dir, founders }), // with a folder, it is a data node
+    writeTimeoutMs,
     transport: cutBy(partition, libp2pTransport({ listen: [values.listen] })),
     log: stderrLog(values.log),
   });
@@ -55,35 +56,24 @@ async function run(): Promise<void> {
     const { url } = await serveMetrics(node, { listen: values.metrics });
     console.log(`metrics: ${url}/metrics`);
   }
-  const reporter = new Reporter(node);
-  const statuses = node.streams.produce(Statuses, { allow: anyOf(flowOf(Statuses).to) });
-  const name = nameOf(values.tag) ?? role;
-  inBackground(node, node.presence.track(Online, role, name, { pid: process.pid }));
-  const running = work[role]({
-    node,
-    reporter,
-    name,
-    key: parseGroupKey(process.env[keyVariable] ?? ""),
-  });
-  const reporting = reporter.start((status) => statuses.trySend(status));
-  obey(node, running, reporting);
+  obey(node);
   tell({ kind: "listening", peer: node.peer, address: node.addresses[0] ?? "" });
   if (role === "seed") flushCompileCache();
+  try {
+    await roles[role]({ node, name, key: parseGroupKey(process.env[keyVariable] ?? "") });
+  } catch (error) {
+    // Whatever a role waits for fails when its node closes.
+    if (!node.closing.aborted) throw error;
+  }
 }
 
-/** The options that make a node a data node, or a client. */
-function dataOptionsOf(role: Role): Pick<NodeOptions, "founders" | "space" | "data"> {
-  if (role === "aggregator") return { founders: dataFounders };
-  if (role === "data-node") return { founders: spaceFounders, space: dataNodeSpaces };
-  // Recorders have a folder only for their identity.
-  return { data: false };
+function isRole(tag: string): tag is Role {
+  return Object.hasOwn(roles, tag);
 }
 
 /** Executes the supervisor's commands. Leaves the network at its command, or when it is gone. */
-function obey(node: Node, running: Work, reporting: Disposable): void {
+function obey(node: Node): void {
   const leave = async (): Promise<void> => {
-    reporting[Symbol.dispose]();
-    running.close();
     await node.close({ timeoutMs: leaveTimeoutMs });
     process.exit(0);
   };
@@ -91,7 +81,6 @@ function obey(node: Node, running: Work, reporting: Disposable): void {
     partition: () => partition.cut(),
     heal: () => partition.heal(),
     pause: () => blockWhileExists(values["pause-file"]),
-    "stop-producing": () => running.close(),
     leave: () => void leave(),
   };
   process.on("message", (message) => commands[Command.parse(message).kind]());

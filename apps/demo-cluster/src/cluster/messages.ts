@@ -12,8 +12,6 @@ export const Command = z.object({
     "heal",
     /** Stand still for as long as the file that `--pause-file` names exists. */
     "pause",
-    /** Make no more items or jobs, but stay in the network. */
-    "stop-producing",
     /** Say goodbye and end. */
     "leave",
   ]),

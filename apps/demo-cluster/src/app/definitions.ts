@@ -1,0 +1,30 @@
+// What the processes of the demo have in common. Each of them imports these definitions, and none knows another's address.
+import { defineEventLog, defineMachine, defineQueue, defineStream } from "mosaik";
+import { z } from "zod";
+import { addReadings, createTally, Reading, Tally } from "./tally.ts";
+
+/** The readings of the sensors. The aggregators share them, and handle those of one sensor in order. */
+export const Readings = defineStream("readings", {
+  schema: Reading,
+  partitionBy: ({ sensor }) => sensor,
+});
+
+/** The state machine that the aggregators replicate with Raft. It counts the readings of all sensors. */
+export const Ledger = defineMachine("ledger", {
+  initial: createTally,
+  commands: { add: z.array(Reading).readonly() },
+  apply: { add: addReadings },
+  query: { tally: (tally) => tally },
+});
+
+/** The state of the ledger, which its leader sends to the dashboard. */
+export const Summaries = defineStream("summaries", { schema: Tally });
+
+/** The readings of the last hour, stored on the data nodes. */
+export const History = defineEventLog("history", { schema: Reading, retain: { forMs: 3_600_000 } });
+
+/** Each job asks for a report on the readings between two times. */
+export const Reports = defineQueue("reports", {
+  schema: z.object({ since: z.date(), until: z.date() }),
+  result: z.object({ worker: z.string(), peakMegabytes: z.number() }),
+});
