@@ -1,13 +1,12 @@
 import { dataNodeOffer } from "@mosaik/store/internal";
-import type { Page } from "playwright";
 import { expect, it } from "vitest";
 import {
   consumedStream,
   producedStream,
 } from "../../../../packages/mosaik/test/operations/sections.ts";
-import { findSerious } from "../../../../tooling/scripts/browser/accessibility.ts";
 import type { Fact } from "../../src/model/fact.ts";
-import { checkedThemes, picture, useRig } from "./rig.ts";
+import { boxesOf, expectTidy, graphOf } from "./graph.ts";
+import { useRig } from "./rig.ts";
 
 const rig = useRig();
 
@@ -85,50 +84,6 @@ function exchange(): Fact[] {
   });
   const called = report(shards, { pending: 0, outcomes: {}, handlers: {} });
   return [began, ...workers.flat(), ...node("gateway", { functions: { served: {}, called } })];
-}
-
-const graphOf = (page: Page) => page.getByRole("region", { name: "Jobs, events and messages" });
-
-/** The rectangles of the boxes, in pixels from the corner of their frame. */
-function boxesOf(page: Page) {
-  return graphOf(page).evaluate((frame) => {
-    const corner = frame.getBoundingClientRect();
-    return [...frame.querySelectorAll(".box")].map((box) => {
-      const { x, y, width, height } = box.getBoundingClientRect();
-      const [left, top] = [Math.round(x - corner.x), Math.round(y - corner.y)];
-      return { left, top, right: left + Math.round(width), bottom: top + Math.round(height) };
-    });
-  });
-}
-
-/** Checks in both themes, on a wide screen and on a phone, that the graph fits and that no boxes overlap. */
-async function expectTidy(page: Page, name: string): Promise<void> {
-  for (const [form, width] of Object.entries({ phone: 390, wide: 1_360 })) {
-    await page.setViewportSize({ width, height: 860 });
-    for (const theme of ["dark", "light"] as const) {
-      await page.emulateMedia({ colorScheme: theme });
-      await page.evaluate(() => new Promise(requestAnimationFrame));
-      const frame = (await graphOf(page).boundingBox()) ?? expect.unreachable();
-      expect(frame.x + frame.width).toBeLessThanOrEqual(width);
-      expect(frame.height).toBeLessThan(860);
-      const boxes = await boxesOf(page);
-      const outside = boxes.filter(
-        ({ left, top, right, bottom }) =>
-          left < 0 || top < 0 || right > frame.width || bottom > frame.height,
-      );
-      const overlapping = boxes.filter((a) =>
-        boxes.some(
-          (b) =>
-            a !== b && a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom,
-        ),
-      );
-      expect({ outside, overlapping }).toEqual({ outside: [], overlapping: [] });
-      await graphOf(page).scrollIntoViewIfNeeded();
-      await picture(page, `${name}-${form}-${theme}`);
-      if (form === "wide" && checkedThemes.includes(theme))
-        expect(await findSerious(page, theme)).toEqual([]);
-    }
-  }
 }
 
 it("nothing moves when figures change or nodes are killed, and a killed node links to its problem", async () => {
