@@ -72,20 +72,31 @@ function together(snapshot: NetworkSnapshot, reports: readonly Report[]): FoundP
   const rank = ({ severity }: Report): number => severities.indexOf(severity);
   const [first] = reports.toSorted((a, b) => rank(a) - rank(b) || a.since - b.since);
   if (first === undefined) return [];
-  const { peer, severity, title, message, remedy, queue, since } = first;
+  const { peer, severity, title, message, remedy, since } = first;
   const names = new Set(reports.map((report) => snapshot.nameOf(report.peer)));
   return [
     found({
       id: `reported ${withoutSource(title, peer)}`,
       severity,
       title: title.replaceAll(peer, () => snapshot.nameOf(peer)),
-      subject: queue === undefined ? { kind: "node", id: peer } : { kind: "queue", id: queue },
+      subject: subjectOf(snapshot, first),
       evidence: `on ${listOf([...names].sort())}, ${message}`,
       remedy,
       since: Math.min(since, snapshot.at),
       graceMs,
     }),
   ];
+}
+
+/** A producer reports the problems of its consumer groups, but they are those of the stream, and not its own. */
+function subjectOf({ streams }: NetworkSnapshot, report: Report): FoundProblem["subject"] {
+  const { peer, queue, facts } = report;
+  if (queue !== undefined) return { kind: "queue", id: queue };
+  const stream = streams.find(
+    ({ name, producers }) => name === facts["stream"] && producers.some((one) => one.peer === peer),
+  );
+  if (stream !== undefined && "group" in facts) return { kind: "stream", id: stream.id };
+  return { kind: "node", id: peer };
 }
 
 function omittedBy({ nameOf }: NetworkSnapshot, { peer, problems }: ObservedNode): FoundProblem[] {
