@@ -28,7 +28,7 @@ export function tagsOf(peer: Peer | undefined): readonly string[] {
 
 /** The role of a peer: its first tag that is not of the form `key=value`. */
 export function roleOf(peer: Peer | undefined): string {
-  return sanitize(roleFrom(tagsOf(peer)), 24);
+  return sanitize(roleFrom(tagsOf(peer)));
 }
 
 /** The name of a peer: from its tags, or else its shortened id. */

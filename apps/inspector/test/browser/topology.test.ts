@@ -157,9 +157,10 @@ it("shows the backlog and the losses of each consumer group of a stream, also wi
   );
   const notesOf = (hasText: string) =>
     page.locator(".box", { hasText }).locator("> span").allTextContents();
-  await expect.poll(() => notesOf("ledger")).toEqual(["required", "900 waiting", "no worker"]);
+  await expect.poll(() => notesOf("ledger")).toEqual(["required", "900 waiting"]);
+  expect(await page.locator(".problem-mark").allTextContents()).toEqual(["▲ no worker"]);
   expect(await notesOf("archive")).toEqual(["64 waiting", "280 lost"]);
-  expect(await notesOf("search")).toEqual(["0 waiting"]);
+  expect(await notesOf("search")).toEqual(["0 waiting", "0 lost"]);
   for (const theme of ["light", "dark"] as const) {
     await page.emulateMedia({ colorScheme: theme });
     await picture(page, `pipeline-topology-${theme}`);

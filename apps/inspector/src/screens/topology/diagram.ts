@@ -85,15 +85,18 @@ export function diagramOf(
       },
     ];
   });
-  const byKey = (a: { key: string }, b: { key: string }): number => order(a.key, b.key);
+  // The id of a channel is a hash, so its name comes first. The names of nodes would change with every deploy.
+  const names = new Map(boxes.map((box) => [box.key, "channel" in box ? box.channel.name : ""]));
+  const byName = (a: string, b: string): number =>
+    order(names.get(a) ?? "", names.get(b) ?? "") || order(a, b);
   // Work begins at the programs that take none, so they come first. A topic mostly carries news back to them.
   const taking = new Set(
     flows.flatMap(({ from, to }) => (from.kind === "topic" ? [] : [boxKeyOf(to)])),
   );
   const rank = (box: Box): number => ("nodes" in box ? Number(taking.has(box.key)) : 2);
   return {
-    boxes: boxes.sort((a, b) => rank(a) - rank(b) || byKey(a, b)),
-    arrows: arrows.sort(byKey),
+    boxes: boxes.sort((a, b) => rank(a) - rank(b) || byName(a.key, b.key)),
+    arrows: arrows.sort((a, b) => byName(a.from, b.from) || byName(a.to, b.to)),
   };
 }
 

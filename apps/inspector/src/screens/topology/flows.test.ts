@@ -1,10 +1,14 @@
 import { toolTag } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
+import {
+  consumedStream,
+  producedStream,
+} from "../../../../../packages/mosaik/test/operations/sections.ts";
 import type { Fact } from "../../model/fact.ts";
 import { applyFacts, emptySnapshot } from "../../model/snapshot.ts";
 import { View } from "../../model/view.ts";
 import { diagramOf, flowsAround } from "./diagram.ts";
-import { type Flow, messageFlows, storageFlows } from "./flows.ts";
+import { type Flow, messageFlows, nodeEnd, storageFlows } from "./flows.ts";
 import { layOut } from "./layout.ts";
 
 function node(name: string, tags: readonly string[] = [], offers = {}): Fact {
@@ -165,6 +169,87 @@ it("a node that cannot be inspected is drawn from its offers and from the connec
   );
   expect(describe(messageFlows(view))).toEqual(["dark ⇢ 01234567…"]);
   expect(describe(storageFlows(view))).toEqual(["dark ⇢ db-1", "db-1 → db-2", "db-1 ⇢ db-3"]);
+});
+
+it.each([
+  ["web-1", "web"],
+  ["web2", "web"],
+  ["web-1.example.com", "web"],
+  ["web-7d9f8-x2k4p", "web"],
+  ["web-c7d9f8-mqztx", "web"],
+  ["shop-s3-uploader", "shop-s3-uploader"],
+  ["shop-s3-proxy-2", "shop-s3-proxy"],
+])("%s is an instance of the program %s", (name, program) => {
+  expect(nodeEnd(viewOf(node(name)).snapshot, name).program).toBe(program);
+});
+
+it("two long roles that begin alike are two programs", () => {
+  const roles = ["payments-reconciliation-reader", "payments-reconciliation-writer"];
+  const { snapshot } = viewOf(node("0", roles.slice(0, 1)), node("1", roles.slice(1)));
+  expect(["0", "1"].map((id) => nodeEnd(snapshot, id).box)).toEqual(roles);
+});
+
+it("a worker that does not answer gets no arrow past its consumer group", () => {
+  const empty = { required: true, lost: 0, waitingItems: 0, waitingBytes: 0, unacknowledged: 0 };
+  const groups = [{ ...empty, name: "packers", members: { "worker-1": 0 } }];
+  const offers = { "stream.consumer": ["orders"] };
+  const consumed = { 1: consumedStream("orders", { group: "packers" }) };
+  const view = viewOf(
+    node("api"),
+    section("api", "streams", {
+      produced: { orders: producedStream("orders", { groups }) },
+      consumed: {},
+    }),
+    // The first worker has stopped answering, and the second never has.
+    node("worker-1", [], offers),
+    section("worker-1", "streams", { produced: {}, consumed }),
+    refusing("worker-1"),
+    node("worker-2", [], offers),
+    refusing("worker-2"),
+  );
+  expect(describe(messageFlows(view))).toEqual([
+    "api → orders",
+    "orders → packers",
+    "packers → worker-1",
+    "packers ⇢ worker-2",
+  ]);
+});
+
+/** A gateway that calls some functions, and a worker that serves some. Each letter is a function. */
+function calls(called: string, served: string): Fact[] {
+  const figures = { version: 1, codec: "json/1", totalMs: 0 };
+  const report = (names: string, side: object) =>
+    Object.fromEntries(
+      [...names].map((name) => [name, { name, function: name, ...figures, ...side }]),
+    );
+  const counts = { running: 0, maxConcurrent: 8, calls: 0, failed: 0, refused: 0 };
+  const calling = report(called, { pending: 0, outcomes: {}, handlers: {} });
+  const serving = report(served, { ...counts, streamed: [], subscription: false });
+  return [
+    node("gateway"),
+    section("gateway", "functions", { served: {}, called: calling }),
+    node("worker"),
+    section("worker", "functions", { served: serving, called: {} }),
+  ];
+}
+
+it("a function stays in its fold while it has no handler, or before its first call", () => {
+  const keysOf = (called: string, served: string) =>
+    diagramOf(messageFlows(viewOf(...calls(called, served)))).boxes.map(({ key }) => key);
+  const whole = keysOf("abcdefghi", "abcdefghi");
+  expect(whole).toHaveLength(3);
+  expect(keysOf("abcdefghi", "abcdefgh")).toEqual(whole);
+  expect(keysOf("abcdefgh", "abcdi")).toEqual(whole);
+});
+
+it("a function lacks a handler unless a node reports or offers one", () => {
+  const view = viewOf(...calls("abc", "a"), node("page", [], { "function.handler": ["b"] }));
+  const called = messageFlows(view).filter(({ verb }) => verb === "calls");
+  expect(called.map(({ to }) => to)).toMatchObject([
+    { name: "a", lacks: undefined },
+    { name: "b", lacks: undefined },
+    { name: "c", lacks: "handler" },
+  ]);
 });
 
 it("the data nodes stay in the picture while they have no leader", () => {

@@ -31,6 +31,8 @@ export interface Channel {
   readonly name: string;
   /** Short lines about its state, such as its backlog. */
   readonly notes?: readonly Note[];
+  /** Set if nothing takes what is sent to it. */
+  readonly lacks?: "worker" | "handler" | undefined;
   /** Where its own screen is, if it has one. */
   readonly address?: {
     readonly screen: string;
@@ -77,21 +79,32 @@ export interface Flow {
   readonly isBroken?: boolean;
 }
 
+/**
+ * The end of a name that tells the instances of a program apart: `-1` or `-1.eu`, the hashes of a Kubernetes pod such as
+ * `-c7d9f8-mqztx`, or a bare number. A word with a digit in the middle of a name, as in `shop-s3-uploader`, is none.
+ */
+const instanceSuffix = /[-_.]\d.*$|([-_.][a-z]*\d[a-z\d]*)+(-[^aeiou]{5})?$|\d+$/i;
+
 /** The name of a node's program: its role, or else its name without the number of the instance, or else its script. */
 function programOf(peer: Peer | undefined): string {
   const role = roleOf(peer);
   if (role !== "node") return role;
   const tags = tagsOf(peer);
-  const stem = givenName(tags)?.replace(/[-_.][a-z]*\d.*$|\d+$/i, "");
+  const stem = givenName(tags)?.replace(instanceSuffix, "");
   const script = tags.find((tag) => tag.startsWith("process="))?.replace(/^process=|@.*$/g, "");
-  return sanitize(stem || script || role, 24);
+  return sanitize(stem || script || role);
+}
+
+/** True for a node that has never let itself be inspected. One that has only stopped answering has left its reports. */
+function isUnseen(peer: Peer | undefined): boolean {
+  return peer?.access?.state === "failed" && peer.sections.size === 0;
 }
 
 /** A node as the end of a flow. */
 export function nodeEnd(snapshot: Snapshot, id: string): NodeEnd {
   const peer = peerIn(snapshot, id);
   const program = programOf(peer);
-  const state = peer?.access?.state === "failed" ? "unseen" : "seen";
+  const state = isUnseen(peer) ? "unseen" : "seen";
   return { kind: "node", id, name: nameOf(peer, id), program, box: program, state };
 }
 
@@ -108,10 +121,7 @@ export function messageFlows(view: View): Flow[] {
   ].filter(({ from, to }) =>
     [from, to].every(({ kind, id }) => kind !== "node" || present.has(id)),
   );
-  const ends = reported.flatMap(({ from, to }) => [from, to]);
-  const channels = new Map(ends.map((end) => [end.id, end]));
-  const unseen = peers.filter(({ access }) => access?.state === "failed");
-  return [...reported, ...unseen.flatMap((peer) => offeredFlows(snapshot, peer, channels))];
+  return [...reported, ...offeredFlows(snapshot, peers.filter(isUnseen), reported)];
 }
 
 function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
@@ -188,6 +198,7 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         id: `${stream.id} ${group.name}`,
         name: group.name,
         notes: notesOf(group),
+        lacks: group.members.size === 0 ? "worker" : undefined,
         address,
       };
       flows.push({ from: stream, to: channel, verb: "" });
@@ -212,13 +223,13 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
   });
 }
 
-function notesOf({ requiredBy, members, waitingItems, lost }: ConsumerGroup): Note[] {
+function notesOf({ requiredBy, waitingItems, lost }: ConsumerGroup): Note[] {
   const notes: Note[] = [];
   if (requiredBy > 0) notes.push({ text: "required", isBad: false });
-  // Even an empty backlog has its line, so that the drawing does not jump when items come and go.
+  // A figure that is likely to change has its line even while it is zero, so that the drawing does not jump.
   notes.push({ text: `${formatCount(waitingItems)} waiting`, isBad: false });
-  if (lost > 0) notes.push({ text: `${formatCount(lost)} lost`, isBad: true });
-  if (members.size === 0) notes.push({ text: "no worker", isBad: waitingItems > 0 });
+  if (lost > 0 || requiredBy === 0)
+    notes.push({ text: `${formatCount(lost)} lost`, isBad: lost > 0 });
   return notes;
 }
 
@@ -244,9 +255,14 @@ function topicFlows(snapshot: Snapshot, peer: Peer): Flow[] {
 }
 
 function functionFlows({ snapshot, functions }: View): Flow[] {
+  // The catalog also knows the handlers on nodes that have not been inspected.
+  const offered = new Set(
+    peersOf(snapshot).flatMap(({ entry }) => entry?.offers["function.handler"] ?? []),
+  );
   return functions.flatMap(({ id, name, callers, handlers }) => {
     const address = { screen: "functions", selected: id };
-    const channel: Channel = { kind: "function", id: `function ${id}`, name, address };
+    const lacks = handlers.length > 0 || offered.has(id) ? undefined : "handler";
+    const channel: Channel = { kind: "function", id: `function ${id}`, name, lacks, address };
     return [
       ...callers.map(({ caller, callsPerSecond }) => {
         return {
@@ -276,17 +292,27 @@ const offers = [
   { offer: "function.handler", kind: "function", verb: "serves", isSource: false },
 ] as const;
 
-/** What the catalog says about a node that cannot be inspected. It has only ids, so other nodes supply the names. */
-function offeredFlows(snapshot: Snapshot, peer: Peer, known: ReadonlyMap<string, End>): Flow[] {
-  const node = nodeEnd(snapshot, peer.id);
-  return offers.flatMap(({ offer, kind, verb, isSource }) =>
-    (peer.entry?.offers[offer] ?? []).map((digest) => {
-      const id = `${kind} ${digest}`;
-      const channel = known.get(id) ?? { kind, id, name: `${digest.slice(0, 8)}…` };
-      const [from, to] = isSource ? [node, channel] : [channel, node];
-      return { from, to, verb, isUncertain: true };
-    }),
-  );
+/** What the catalog says about nodes that cannot be inspected. It has only ids, so the reported flows supply the names. */
+function offeredFlows(
+  snapshot: Snapshot,
+  peers: readonly Peer[],
+  reported: readonly Flow[],
+): Flow[] {
+  const known = new Map(reported.flatMap(({ from, to }) => [from, to]).map((end) => [end.id, end]));
+  const inputs = Map.groupBy(reported, ({ to }) => (to.kind === "node" ? to.box : undefined));
+  return peers.flatMap((peer) => {
+    const node = nodeEnd(snapshot, peer.id);
+    return offers.flatMap(({ offer, kind, verb, isSource }) =>
+      (peer.entry?.offers[offer] ?? []).map((digest) => {
+        const id = `${kind} ${digest}`;
+        const channel = known.get(id) ?? { kind, id, name: `${digest.slice(0, 8)}…` };
+        // The catalog does not name a consumer's group. It shares the arrow of its program, if that comes from a group.
+        const group = inputs.get(node.box)?.find(({ from }) => from.id.startsWith(`${id} `))?.from;
+        const [from, to] = isSource ? [node, channel] : [group ?? channel, node];
+        return { from, to, verb, isUncertain: true };
+      }),
+    );
+  });
 }
 
 /** The requests of clients to their data nodes, and the replication between the data nodes. */

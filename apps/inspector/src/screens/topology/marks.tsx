@@ -4,7 +4,7 @@ import { view } from "../../shell/app.ts";
 import type { End } from "./flows.ts";
 import { isMissing } from "./missing.ts";
 
-/** What is wrong with some ends. A node can be missing for a moment before the verdict has a problem for it. */
+/** What is wrong with some ends. The graph can see that a node or a handler is missing before the verdict has a problem. */
 export interface Mark {
   readonly text: string;
   readonly severity: Problem["severity"];
@@ -14,14 +14,26 @@ export interface Mark {
 /** The mark for the most severe problem of these ends, if they have one. Missing nodes come first. */
 export function markOf(ends: readonly End[]): Mark | undefined {
   const missing = ends.filter(isMissing);
-  const ids = new Set((missing.length > 0 ? missing : ends).map(({ id }) => id));
+  const ids = new Set((missing.length > 0 ? missing : ends).map(subjectIdOf));
   const problem = view.value.problems.find(
     ({ subject, causedBy }) => ids.has(endIdOf(subject)) || causedBy.some((peer) => ids.has(peer)),
   );
-  if (missing.length === 0)
-    return problem && { text: problem.severity, severity: problem.severity, problem };
-  const text = ends.length === 1 ? "missing" : `${missing.length} missing`;
-  return { text, severity: "error", problem };
+  if (missing.length > 0) {
+    const text = ends.length === 1 ? "missing" : `${missing.length} missing`;
+    return { text, severity: "error", problem };
+  }
+  const lacks = ends.flatMap((end) => (end.kind === "node" ? [] : (end.lacks ?? [])));
+  if (lacks.length > 0) {
+    const text = ends.length === 1 ? `no ${lacks[0]}` : `${lacks.length} unserved`;
+    return { text, severity: problem?.severity ?? "warning", problem };
+  }
+  return problem && { text: problem.severity, severity: problem.severity, problem };
+}
+
+/** The verdict knows a consumer group without a worker as a problem of its stream. */
+function subjectIdOf(end: End): string {
+  const isDeserted = end.kind === "consumer group" && end.lacks !== undefined;
+  return isDeserted ? `stream ${end.address?.selected}` : end.id;
 }
 
 function endIdOf({ kind, id }: Problem["subject"]): string {
@@ -29,7 +41,7 @@ function endIdOf({ kind, id }: Problem["subject"]): string {
   return `${kind === "log" ? "event-log" : kind} ${id}`;
 }
 
-/** A mark as a link to its problem on the overview. */
+/** A mark as a link to its problem on the overview, or to the verdict there if it has no problem. */
 export function MarkLink({ mark: { text, severity, problem } }: { readonly mark: Mark }) {
   const screenState = { problem: problem?.id ?? "" };
   return (

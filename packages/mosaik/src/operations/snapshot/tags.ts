@@ -10,7 +10,7 @@ export function nameFrom(tags: Iterable<string>, peer: string): string {
  * there is none.
  */
 export function roleFrom(tags: Iterable<string>): string {
-  return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 24) ?? "node";
+  return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 64) ?? "node";
 }
 
 /** False for a tool that does not listen, because it cannot be dialled. */
