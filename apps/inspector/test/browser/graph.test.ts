@@ -129,11 +129,15 @@ it("64 functions on twenty workers are one box, which a click unfolds", async ()
   await graph.getByRole("link", { name: "1 missing" }).waitFor();
   expect(await graph.locator(".box > .missing").allTextContents()).toEqual(["worker-17"]);
   expect(await boxesOf(page)).toHaveLength(3);
+  await graph.getByRole("link", { name: "3 unserved" }).waitFor();
   await expectTidy(page, "graph-exchange");
-  await graph.getByRole("button", { name: "64 functions" }).click();
+  const folded = await boxesOf(page);
+  await graph.getByRole("button", { name: "64 functions" }).press("Enter");
   await expect.poll(() => boxesOf(page)).toHaveLength(66);
+  for (const key of "++++") await page.keyboard.press(key); // the focus has stayed in the graph
+  await page.locator(".drawing.is-moved").waitFor();
   await page.getByRole("button", { name: "Fold the messages again" }).click();
-  await expect.poll(() => boxesOf(page)).toHaveLength(3);
+  await expect.poll(() => boxesOf(page)).toEqual(folded);
   expect(faults).toEqual([]);
 });
 
@@ -150,8 +154,9 @@ it("the graph is zoomed and panned by keyboard, mouse and touch", async () => {
   const zoomed = await first();
   await graph.press("ArrowRight");
   expect((await first()).left).toBeLessThan(zoomed.left);
-  await graph.press("0");
+  for (const key of "--") await graph.press(key);
   expect(await first()).toEqual(fitted);
+  await graph.press("+");
 
   const frame = (await graph.boundingBox()) ?? expect.unreachable();
   const [x, y] = [frame.x + frame.width / 2, frame.y + frame.height / 2];
@@ -159,7 +164,9 @@ it("the graph is zoomed and panned by keyboard, mouse and touch", async () => {
   await page.mouse.down();
   await page.mouse.move(x + 40, y);
   await page.mouse.up();
-  expect((await first()).left).toBeCloseTo(fitted.left + 40, -1);
+  expect((await first()).left).toBeCloseTo(zoomed.left + 40, -1);
+  await graph.press("0");
+  expect(await first()).toEqual(fitted);
   await page.keyboard.down("Control");
   await page.mouse.wheel(0, -100);
   await page.keyboard.up("Control");
@@ -175,4 +182,36 @@ it("the graph is zoomed and panned by keyboard, mouse and touch", async () => {
   await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
   await expect.poll(width).toBeGreaterThan(fittedWidth);
   expect(faults).toEqual([]);
+});
+
+it("a click that slips opens its link, and Ctrl with the wheel never zooms the page", async () => {
+  const { page } = await rig.show(pipeline);
+  const link = graphOf(page).getByRole("link", { name: "recorder" });
+  const wheel = { ctrlKey: true, deltaY: 100, bubbles: true, cancelable: true };
+  const isLeftToBrowser = await link.evaluate(
+    (target, init) => target.dispatchEvent(new WheelEvent("wheel", init)),
+    wheel,
+  );
+  expect(isLeftToBrowser).toBe(false);
+
+  const { x, y } = (await link.boundingBox()) ?? expect.unreachable();
+  await page.mouse.move(x + 5, y + 5);
+  await page.mouse.down();
+  await page.mouse.move(x + 7, y + 5);
+  await page.mouse.up();
+  await expect.poll(() => page.url()).toContain("s=node");
+});
+
+it("long names that differ only at their end look different", async () => {
+  const [requested, completed] = ["requested", "completed"].map((end) =>
+    produces(`com.example.payments.settlement.${end}`),
+  );
+  const streams = { produced: { ...requested, ...completed }, consumed: {} };
+  const { page } = await rig.show([began, ...node("api", { streams })]);
+  const titles = graphOf(page).locator(".channel > strong");
+  await expect
+    .poll(() => titles.allTextContents())
+    .toEqual(["com.exampl…tlement.completed", "com.exampl…tlement.requested"]);
+  const isCut = (all: Element[]) => all.some((one) => one.scrollWidth > one.clientWidth);
+  expect(await titles.evaluateAll(isCut)).toBe(false);
 });

@@ -12,9 +12,11 @@ import { Viewer } from "./viewer.tsx";
 
 /** The most nodes that a box names. */
 const namesMax = 4;
-/** The height of a line in a box, and the most width of a box, in pixels. Longer names end with an ellipsis. */
+/** The most characters of a name. A longer name loses its middle, because similar names mostly differ at the end. */
+const nameMax = 28;
+/** The height of a line in a box, and the most width of a box, in pixels. */
 const lineHeight = 18;
-const boxWidthMax = 220;
+const boxWidthMax = 340;
 /** The room for the mark of a problem. It lies on the upper edge of its box, so that nothing moves when it appears. */
 const markSize = { width: 110, height: 20 };
 
@@ -22,10 +24,12 @@ const markSize = { width: 110, height: 20 };
 export function Drawing(props: {
   readonly diagram: Diagram;
   readonly label: string;
+  /** Changes whenever the user chooses to see something else. */
+  readonly selection: string;
   /** Called with the key of a folded box that was clicked. */
   readonly onUnfold: (key: string) => void;
 }) {
-  const { diagram, label, onUnfold } = props;
+  const { diagram, label, selection, onUnfold } = props;
   const room = useSignal(measureRoom());
   useLayoutEffect(() => {
     const measure = (): void => {
@@ -63,7 +67,7 @@ export function Drawing(props: {
     verb === "" ? diagram.arrows.some((next) => next.from === to && next.perSecond) : !!perSecond;
   const head = useId();
   return (
-    <Viewer width={layout.width} height={layout.height} label={label}>
+    <Viewer width={layout.width} height={layout.height} label={label} selection={selection}>
       <marker
         id={head}
         viewBox="0 0 8 8"
@@ -160,21 +164,32 @@ export function Drawing(props: {
 /** The lines of a box: what it is, its title, and the nodes in it if there are several. */
 function linesOf(box: Box) {
   if ("channel" in box)
-    return { kind: box.channel.kind, title: sanitize(box.channel.name, 60), named: [], more: 0 };
+    return { kind: box.channel.kind, title: shorten(box.channel.name), named: [], more: 0 };
   if ("folded" in box) {
     const [{ kind, name }] = box.folded;
     const title = `${box.folded.length} ${kind}s`;
-    return { kind: `${sanitize(name, 24)} and others`, title: `${title} ▸`, named: [], more: 0 };
+    return { kind: `${shorten(name)} and others`, title: `${title} ▸`, named: [], more: 0 };
   }
   const { nodes } = box;
   const [{ part, name, program }] = nodes;
   const unseen = nodes.filter(({ state }) => state === "unseen").length;
   const hidden = unseen === nodes.length ? "not inspected" : `${unseen} not inspected`;
   const kind = [part, unseen > 0 ? hidden : undefined].filter(Boolean).join(", ");
-  if (nodes.length === 1) return { kind, title: name, named: [], more: 0 };
+  if (nodes.length === 1) return { kind, title: shorten(name), named: [], more: 0 };
   const missingFirst = nodes.toSorted((a, b) => Number(isMissing(b)) - Number(isMissing(a)));
   const named = nodes.length > namesMax ? missingFirst.slice(0, namesMax - 1) : nodes;
-  return { kind, title: `${program} × ${nodes.length}`, named, more: nodes.length - named.length };
+  return {
+    kind,
+    title: `${shorten(program)} × ${nodes.length}`,
+    named,
+    more: nodes.length - named.length,
+  };
+}
+
+function shorten(name: string): string {
+  const letters = [...sanitize(name)];
+  if (letters.length > nameMax) letters.splice(10, letters.length - nameMax + 1, "…");
+  return letters.join("");
 }
 
 function notesIn(box: Box): readonly Note[] {
@@ -191,7 +206,10 @@ function FoldedBox({ box, onClick }: { readonly box: Folded; readonly onClick: (
       class={`box channel folded is-${box.folded[0].kind.replace(" ", "-")}`}
       data-severity={markOf(box.folded)?.severity}
       title="Unfold"
-      onClick={onClick}
+      onClick={({ currentTarget }) => {
+        currentTarget.closest<HTMLElement>(".drawing")?.focus(); // this button is about to vanish
+        onClick();
+      }}
     >
       <strong>{title}</strong>
       <small>
@@ -213,8 +231,10 @@ function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
       data-severity={severity}
     >
       {kind !== "" && <small>{kind}</small>}
-      <strong title={title}>
-        {named.length === 0 ? <EndLink end={first} /> : <bdi>{title}</bdi>}
+      <strong
+        title={first.kind === "node" && named.length > 0 ? first.program : sanitize(first.name)}
+      >
+        {named.length === 0 ? <EndLink end={first} text={title} /> : <bdi>{title}</bdi>}
       </strong>
       {notesIn(box).map(({ text, isBad }) => (
         <span key={text} class={isBad ? "bad" : undefined}>
@@ -223,7 +243,7 @@ function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
       ))}
       {named.map((node) => (
         <span key={node.id} title={node.name} class={isMissing(node) ? "missing" : undefined}>
-          <EndLink end={node} />
+          <EndLink end={node} text={shorten(node.name)} />
         </span>
       ))}
       {more > 0 && first.kind === "node" && (
@@ -238,8 +258,8 @@ function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
 }
 
 /** The name of a node or a channel, as a link to its screen if it has one. */
-export function EndLink({ end }: { readonly end: End }) {
-  const name = <bdi>{sanitize(end.name, 60)}</bdi>;
+export function EndLink({ end, text }: { readonly end: End; readonly text?: string }) {
+  const name = <bdi>{text ?? sanitize(end.name, 60)}</bdi>;
   const address = end.kind === "node" ? { screen: "node", selected: end.id } : end.address;
   if (address === undefined) return name;
   const screenState = "group" in address && address.group ? { group: address.group } : {};
@@ -264,14 +284,14 @@ function sizeOf(box: Box): Size {
     kind,
     // A figure always gets the same room, so that nothing moves when it changes.
     ...notesIn(box).map(({ text }) => text.replace(/^\d\S*/, "000,000")),
-    ...named.map(({ name }) => name),
+    ...named.map(({ name }) => shorten(name)),
     more > 0 ? `and ${more} more` : "",
   ].filter(Boolean);
   // Which nodes are named depends on which are missing, and the width must not.
   const longest =
     "nodes" in box
       ? box.nodes
-          .map(({ name }) => name)
+          .map(({ name }) => shorten(name))
           .toSorted((a, b) => b.length - a.length)
           .slice(0, namesMax)
       : [];

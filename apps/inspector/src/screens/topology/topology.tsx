@@ -116,6 +116,8 @@ function Part(props: {
     unfolded.value = [];
   };
   const diagram = diagramOf(flows, loose, unfolded.value);
+  const { query, screenState } = route.value;
+  const selection = JSON.stringify([query, screenState["role"], unfolded.value]);
   const isTooLarge = diagram.arrows.length > arrowsMax;
   return (
     <section class="topology">
@@ -142,7 +144,7 @@ function Part(props: {
           keyOf={keyOf}
         />
       ) : (
-        <Drawing diagram={diagram} label={title} onUnfold={unfold} />
+        <Drawing diagram={diagram} label={title} selection={selection} onUnfold={unfold} />
       )}
     </section>
   );

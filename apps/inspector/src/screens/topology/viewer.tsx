@@ -15,11 +15,18 @@ const detailMin = 200;
 /**
  * A frame that shows a whole drawing of this size, and in which it can be panned and zoomed. The browser does the
  * fitting through `viewBox`, so the drawing fits whenever its transform is the identity.
+ *
+ * The zoom survives changes of the network. It is reset when `selection` changes, which stands for whatever the user
+ * has filtered or unfolded.
  */
 export function Viewer(
-  props: Size & { readonly label: string; readonly children: ComponentChildren },
+  props: Size & {
+    readonly label: string;
+    readonly selection: string;
+    readonly children: ComponentChildren;
+  },
 ) {
-  const { width, height, label, children } = props;
+  const { width, height, label, selection, children } = props;
   const svg = useRef<SVGSVGElement>(null);
   const content = useRef<SVGGElement>(null);
   const isMoved = useSignal(false);
@@ -27,6 +34,7 @@ export function Viewer(
     () =>
       zoom<SVGSVGElement, unknown>()
         .touchable(true)
+        .clickDistance(4) // a hand that slips a little still clicks
         .filter((event: Event) => isForDrawing(event, isMoved.value))
         // The library's default suits the small steps of a touchpad, and would zoom fourfold for one notch of a wheel.
         .wheelDelta(({ deltaY }: WheelEvent) => Math.max(-0.4, Math.min(0.4, -deltaY / 50)))
@@ -37,8 +45,8 @@ export function Viewer(
     [],
   );
   behaviour.scaleExtent([1, Math.max(2, width / detailMin, height / detailMin)]).translateExtent([
-    [-width / 2, -height / 2],
-    [width * 1.5, height * 1.5],
+    [0, 0],
+    [width, height],
   ]);
   useLayoutEffect(() => {
     if (svg.current !== null) select(svg.current).call(behaviour).on("dblclick.zoom", null);
@@ -55,6 +63,9 @@ export function Viewer(
   const fit = (): void => {
     if (svg.current !== null) behaviour.transform(select(svg.current), zoomIdentity);
   };
+  useLayoutEffect(fit, [selection]);
+  // A drawing that has shrunk may have left the view. Any zoom brings the view back within its limits.
+  useLayoutEffect(() => zoomBy(1), [width, height]);
   const keys: Readonly<Record<string, () => void>> = {
     "+": () => zoomBy(zoomStep),
     "=": () => zoomBy(zoomStep),
@@ -92,6 +103,8 @@ export function Viewer(
       tabIndex={0}
       onKeyDown={onKeyDown}
       onFocusIn={onFocusIn}
+      // At the limits of its zoom, the library would leave the wheel to the browser, which would zoom the page.
+      onWheel={(event) => isForDrawing(event, false) && event.preventDefault()}
     >
       <div class="zoom">
         {buttons.map(({ name, icon, act }) => (
