@@ -1,7 +1,14 @@
 import { readFileSync } from "node:fs";
 import { request } from "node:http";
 import { freePort } from "@mosaik/testing/internal/processes";
-import { createNode, defineStream, type Node } from "mosaik";
+import {
+  createNode,
+  defineEventLog,
+  defineFunction,
+  defineQueue,
+  defineStream,
+  type Node,
+} from "mosaik";
 import { metricsByArea } from "mosaik/internal";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { parse } from "yaml";
@@ -9,6 +16,7 @@ import { z } from "zod";
 import { verdictMetrics } from "../../mosaik/src/operations/prometheus.ts";
 import { samples } from "../../mosaik/test/operations/samples.ts";
 import { grafanaDashboard } from "../src/commands/metrics/grafana.ts";
+import { startCluster } from "./cluster.ts";
 import { type Invoked, invoke } from "./invoke.ts";
 
 const known = new Set(Object.values(metricsByArea()).flatMap((all) => all.map(({ name }) => name)));
@@ -100,6 +108,59 @@ describe("metrics", () => {
     stop.abort();
     await running;
   });
+});
+
+/** These have values only after a failure or a departure, at a relay, or with topics. */
+const rareMetrics = new Set([
+  "mosaik_connections_closed_total",
+  "mosaik_connections_refused_total",
+  "mosaik_dials_failed_total",
+  "mosaik_discovery_entries_refused_total",
+  "mosaik_discovery_gossip_dropped_total",
+  "mosaik_discovery_peers_departed_total",
+  "mosaik_function_call_errors_total",
+  "mosaik_function_refusals_total",
+  "mosaik_group_storage_errors_total",
+  "mosaik_node_problems",
+  "mosaik_queue_failures_total",
+  "mosaik_relayed_bytes_total",
+  "mosaik_schedule_last_run_timestamp_seconds",
+  "mosaik_stream_items_returned_total",
+  "mosaik_stream_refusals_total",
+  "mosaik_stream_too_slow_total",
+  "mosaik_topic_dropped_total",
+  "mosaik_topic_missed_total",
+  "mosaik_topic_published_total",
+  "mosaik_topic_received_total",
+  "mosaik_topic_subscriptions",
+]);
+
+test("processes at work declare exactly the metrics of the dashboard, and have values for them", async () => {
+  await using cluster = await startCluster();
+  const seeds = cluster.nodes.map(({ address }) => address);
+  await using client = await createNode({ network: "golden", listen: ["127.0.0.1:0"], seeds });
+  const Quote = defineFunction("pricing.quote", { input: z.object({ sku: z.string() }) });
+  await client.functions.call(Quote, { sku: "A1" }, { timeoutMs: 120_000 });
+  const mails = await client.open(defineQueue("mails", { schema: z.string() }));
+  mails.work(() => {});
+  await mails.add("ann");
+  const orders = await client.open(defineEventLog("orders", { schema: z.string() }));
+  orders.work("shipping", () => {});
+  await orders.append("nail");
+  const Parcels = defineStream<string>("parcels");
+  client.streams.work(Parcels, "packers", () => {});
+  await client.streams.produce(Parcels).send("nail");
+
+  const namesIn = (text: string, form: RegExp) => new Set(text.match(form)?.map(nameOf));
+  const dashboard = await invoke(["metrics", "--generate", "grafana"]);
+  const shown = namesIn(dashboard.out, /\bmosaik_[a-z_]+/g);
+  const scrape = async () => (await invoke(["metrics", ...cluster.join])).out;
+  const withoutValue = async () => {
+    const measured = namesIn(await scrape(), /^mosaik_[a-z_]+/gm);
+    return [...shown].filter((name) => !measured.has(name) && !rareMetrics.has(name));
+  };
+  await expect.poll(withoutValue, { timeout: 120_000, interval: 1_000 }).toEqual([]);
+  expect(namesIn(await scrape(), /(?<=^# TYPE )\w+/gm)).toEqual(shown);
 });
 
 test("the verdict is served for Prometheus while the network changes", async () => {
