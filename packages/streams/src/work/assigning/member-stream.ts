@@ -27,7 +27,7 @@ export interface MemberOwner {
   readonly queue: WorkQueue;
   readonly circuits: MemberCircuits<MemberStream>;
   readonly stats: Pick<GroupStats, "countDeadLetters" | "countNotBegun">;
-  /** True if the member may only get the parcels that its circuit admits. */
+  /** True if the member keeps failing, so that it gets only the parcels that its circuit breaker admits. */
   avoids(member: MemberStream): boolean;
   /** True if the member would get a parcel now, if it had room. */
   hasItemFor(member: MemberStream): boolean;
@@ -35,7 +35,7 @@ export interface MemberOwner {
   onReturned(item: GroupItem, member: MemberStream, reason: ReturnReason): void;
   /** Called with all items of a member that has crashed, frozen or been cut off, before they are taken back. */
   onLost(items: readonly GroupItem[]): void;
-  /** Called with the size of the gaps that the member has left without acknowledging. */
+  /** Called when the member leaves, with the number of missed items in the gaps that it has not acknowledged. */
   onUnnoted(count: number): void;
   /** Called when the member can take more items, or has finished some. */
   onProgress(): void;
@@ -56,7 +56,7 @@ export interface JoiningMember {
   /** The most items that one call of its handler gets. */
   readonly batchSize: number;
   readonly windowBytes: number;
-  /** True unless the producer's lag policy drops items, so that it waits while the member serves other producers. */
+  /** True if the producer waits while the member serves other producers. It does unless its lag policy drops items. */
   readonly isAwaited: boolean;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
@@ -81,17 +81,20 @@ interface Assigned {
 /**
  * The producer's end of the subscription of a consumer group's member. Both ends number the items of the
  * subscription from 0, and the member names them by these ids.
+ *
+ * Items are sent in parcels. A parcel is the next few items of one key, which the member finishes in order or gives
+ * back. The member's credit is the number of items that it may hold, and it sets that limit in each of its reports.
  */
 export class MemberStream implements LinkListener<StreamMessage> {
   /** Identifies the subscription within the run of its producer. */
   readonly number: number;
   info: PeerInfo;
-  /** A group gets all items. */
+  /** A consumer group has no filter, so it gets all items. */
   readonly selection = undefined;
   readonly isPassive = false;
   readonly lag = undefined;
   readonly backlog = undefined;
-  /** A counter value that says how recently the group gave this member items. */
+  /** The value of the group's counter when it last gave this member items. The higher, the more recently. */
   servedAt = 0;
   readonly #member: JoiningMember;
   readonly #owner: MemberOwner;
@@ -102,12 +105,12 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly #assigned = new Map<number, Assigned>();
   /** The number of items in the gaps that were sent and not acknowledged. */
   #unnoted = 0;
-  /** How many items the member may have, and how many in a parcel. It says so in each report. */
+  /** How many items the member may have, and how many in a parcel. Each of its reports sets both. */
   #limit: number;
   #parcelMax: number;
-  /** True if only a limit of the producer delays the next item. */
+  /** True while the next item waits for a limit on the bytes per second. */
   #isPaced = false;
-  /** True while the member knows that items wait for its credit. */
+  /** True if the member was last told that items wait for more credit. */
   #isWaiting = false;
   /** True if it was sent items since the last call of {@link tellDemand}. */
   #hasJustSent = false;
@@ -117,11 +120,14 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #unsentFrom = Number.POSITIVE_INFINITY;
   /** The highest sequence that the member was sent since it last finished an item. */
   #highestTried = -1;
-  /** When progress ended, while the member is only sent the same items again, or asked for credit. */
+  /**
+   * When the member last made real progress. It is set while the link carries only repeated items or requests for
+   * credit, which the link itself would count as progress.
+   */
   #repeatsSince: number | undefined;
   /** True if the member was last sent only items that have failed before, and has finished none since. */
   #isRetrying = false;
-  /** When the member last said that it finishes items, while this producer was waiting for its turn. */
+  /** When the member last said that it is busy with other producers, while items of this producer were waiting. */
   #workedAtMs = Number.NEGATIVE_INFINITY;
   /** When the member last finished or failed an item, and since when it had been working on that item. */
   readonly #lastOutcome = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
@@ -207,7 +213,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     return !this.#isPaced && !link.full && !link.closed && this.#cost < windowBytes;
   }
 
-  /** Tells the member if items have begun or ceased to wait for its credit alone. */
+  /** Tells the member, whenever that changes, whether this producer has items that lack nothing but credit. */
   tellDemand(): void {
     const followsItems = this.#hasJustSent;
     this.#hasJustSent = false;
@@ -249,7 +255,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const isAvoided = this.#owner.avoids(this);
     const parcels = new OutgoingParcels();
     const itemsMax = Math.min(share, assignedItemsMax);
-    // A parcel goes beyond the share to complete a batch, because no other member could get the rest of its key.
+    // A parcel may exceed the share to complete a batch, because no other member can get more items of its key meanwhile.
     const fits = (item: GroupItem | undefined, parcelLength: number): item is GroupItem =>
       item !== undefined &&
       queue.admits(this, item) &&
@@ -258,7 +264,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
       this.#cost < costMax;
     for (let first = queue.peek(this); fits(first, 0) && this.hasRoom; first = queue.peek(this)) {
       if (isAvoided && !circuits.admit(this, first, sinceMs)) {
-        // Only the group's next review notices that a trial is due, or that the healthy members are stuck.
+        // Only the group's periodic review notices that the circuit admits a trial again, or that the healthy members
+        // are stuck. A virtual clock must therefore not skip that review.
         this.#clock.preventSkips?.(groupReviewMs);
         break;
       }
@@ -335,7 +342,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   drained(): void {
-    // The time that items have spent on a slow link is not the handler's.
+    // The time that items have spent on a slow link does not count as the handler's working time.
     const now = this.#clock.monotonic();
     for (let id = this.#unsentFrom; id < this.#sent; id++) this.#restartClock(id, now);
     if (!this.#member.link.full) this.#unsentFrom = Number.POSITIVE_INFINITY;
@@ -360,7 +367,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
     this.#owner.onEnd(this, returned);
   }
 
-  /** Counts the member's work for other producers as progress, if items that may succeed wait for their turn. */
+  /**
+   * Counts the member's work for other producers as progress, if this producer has items that wait for the member.
+   * Items that have failed before do not count, or an item that always fails would keep the producer open.
+   */
   #noteProgress(): void {
     const hasItems = this.#isWaiting || this.#assigned.size > 0;
     if (hasItems && this.#member.isAwaited && !this.#isRetrying)
@@ -394,7 +404,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     // A report does not say in which order its items ended, so failures beside a success are not consecutive.
     if (done.length > 0) this.#owner.circuits.succeed(this);
     else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
-    // The time that an item has waited for the batch before it is not its handler's.
+    // The time that an item waits for a free handler does not count as the handler's working time.
     for (const id of waiting) this.#setQueued(id, true);
     for (const id of begun) {
       this.#setQueued(id, false);
@@ -432,7 +442,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   }
 
   #recordOutcome({ sinceMs }: Assigned, now: number): void {
-    // Of the items of a key that end together, only the first says how long their batch has taken.
+    // Finishing an item restarts the clock of the next item in its parcel. If both end in the same report, the next
+    // item seems to have taken no time, so only the first shows how long their batch has taken.
     if (sinceMs === now) return;
     this.#lastOutcome.atMs = now;
     this.#lastOutcome.sinceMs = sinceMs;
