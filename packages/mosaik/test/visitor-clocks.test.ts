@@ -25,7 +25,7 @@ const Chat = defineTopic("chat", { schema });
 const Online = definePresence("online", { schema });
 const Notes = defineMap("notes", { schema });
 
-/** Servers at `/memory/1` and so on, and pages. A node's number decides its key. */
+/** Servers at `/memory/1` and so on, and pages, which are nodes that do not listen. A node's number decides its key. */
 function createSite() {
   const world = new World({ seed: 1 });
   const random = world.random("network");
@@ -68,7 +68,7 @@ async function firstOf<Item>(items: AsyncIterable<Item>): Promise<Item | undefin
 
 describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => {
   test.each(["full", "partial"] as const)(
-    "works in both directions with a %s catalog, also after its clock is set and after restarts",
+    "exchanges calls, items, messages and presence with a server, using a %s catalog, also after its clock is set and after restarts",
     { tags: "slow" },
     (catalog) =>
       simulate(async ({ world, startServer, startPage }) => {
@@ -109,7 +109,7 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
       }),
   );
 
-  test("follows the seed that other servers agree with, even if another seed shares its error", () =>
+  test("reaches the servers whose clocks agree, even if one of its seeds has the same wrong time as the page", () =>
     simulate(async ({ world, startServer, startPage }) => {
       await startServer(1);
       (await startServer(2)).node.functions.serve(Price, () => 4);
@@ -124,30 +124,33 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
       }
     }));
 
-  test("changes no verdict, whether it is read or reads", { tags: "slow" }, () =>
-    simulate(async ({ world, startServer, startPage }) => {
-      const server = await startServer(1);
-      await startServer(2);
-      const page = await startPage(9, skewMs);
-      const watches = [server, page].map(({ node }) => watchNetwork(node));
-      const expectTitles = async (titles: readonly string[]): Promise<void> => {
+  test(
+    "is not reported as a problem, and finds the same problems in the network as a server does",
+    { tags: "slow" },
+    () =>
+      simulate(async ({ world, startServer, startPage }) => {
+        const server = await startServer(1);
+        await startServer(2);
+        const page = await startPage(9, skewMs);
+        const watches = [server, page].map(({ node }) => watchNetwork(node));
+        const expectTitles = async (titles: readonly string[]): Promise<void> => {
+          await world.sleep(3_000);
+          for (const watch of watches)
+            expect((await watch.settle()).problems.map(({ title }) => title)).toEqual(titles);
+        };
+        const worker = await startServer(3, 0, { tags: ["name=worker"] });
+        await expectTitles([]);
+        worker.clock.step(60_000);
+        await expectTitles(["The clock of worker is wrong"]);
+        for (const watch of watches) watch.close();
+        worker.kill();
         await world.sleep(3_000);
-        for (const watch of watches)
-          expect((await watch.settle()).problems.map(({ title }) => title)).toEqual(titles);
-      };
-      const worker = await startServer(3, 0, { tags: ["name=worker"] });
-      await expectTitles([]);
-      worker.clock.step(60_000);
-      await expectTitles(["The clock of worker is wrong"]);
-      for (const watch of watches) watch.close();
-      worker.kill();
-      await world.sleep(3_000);
-      const { since } = (await watchNetwork(server.node).settle()).problems[0] ?? {};
-      expect(Math.abs(server.clock.now() - Number(since))).toBeLessThan(30_000);
-    }),
+        const { since } = (await watchNetwork(server.node).settle()).problems[0] ?? {};
+        expect(Math.abs(server.clock.now() - Number(since))).toBeLessThan(30_000);
+      }),
   );
 
-  test("uses expiring entries in the test kit", async () => {
+  test("sees entries expire on time in the test kit", async () => {
     await using cluster = await createTestCluster({ dataNodes: 1 });
     const page = await cluster.addNode({ listen: [], skewMs });
     expect(page.addresses).toEqual([]);
@@ -169,7 +172,7 @@ describe("a page that checks tickets", () => {
     now < JSON.parse(Buffer.from(ticket.split(".")[1] ?? "", "base64url").toString()).exp * 1_000;
 
   test.each(["admit", "allow"])(
-    "says so while its clock makes its %s rule refuse a valid ticket",
+    "reports a problem while its wrong clock makes its %s rule refuse a valid ticket",
     (rule) =>
       simulate(async ({ world, startServer, startPage }) => {
         const server = await startServer(1, 0, {

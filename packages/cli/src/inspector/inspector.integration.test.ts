@@ -141,7 +141,7 @@ describe.each(Object.entries(servers))("mounted in %s", (_, start) => {
     await expect(page.feed()).rejects.toThrow("status 403");
   });
 
-  test("a user sees the nodes as they report, reads and acts", async () => {
+  test("a user gets an uncompressed feed, and can read a node's diagnostics and run its actions", async () => {
     const page = pageAt((await start()).url, as("ann"));
     using feed = await page.feed();
     expect(await feed.until(isStationOpen)).toMatchObject({
@@ -154,7 +154,7 @@ describe.each(Object.entries(servers))("mounted in %s", (_, start) => {
 });
 
 describe("who may do what", () => {
-  test("there is no inspector without authorize", () => {
+  test("createInspector throws without the option authorize", () => {
     // @ts-expect-error The option is required.
     expect(() => createInspector(node, {})).toThrow(/authorize must be a function/);
     // @ts-expect-error So are the options.
@@ -178,7 +178,7 @@ describe("who may do what", () => {
     expect(await response.text()).not.toContain("database");
   });
 
-  test("an answer that authorize has sent itself is left alone", async () => {
+  test("the inspector sends nothing more if authorize has already sent a response", async () => {
     const inspector = mount((_, request: express.Request) => void request.res?.redirect("/login"));
     const errors = vi.spyOn(console, "error");
     onTestFinished(() => errors.mockRestore());
@@ -255,7 +255,7 @@ describe("who may do what", () => {
     );
   });
 
-  test("a logout of express-session ends the feed, and no further feed is given", async () => {
+  test("a logout of express-session ends the open feed, and a new feed is refused", async () => {
     type Session = session.Session & { user?: string };
     const inspector = mount((_, request: express.Request) =>
       userOf((request.session as Session).user),
@@ -314,14 +314,14 @@ describe("a user can do no more than the application's node", () => {
     };
   }
 
-  test("with the secret of the network it may do everything, as a client and as the only node", async () => {
+  test("if the node has the network's secret, a user may do everything, whether it is a client or the only node", async () => {
     const all = { list: "ok", read: "ok", change: "ok", isDeleted: true, isToldItMayAct: true };
     expect(await tryAll(node)).toEqual(all);
     await using alone = await createNode({ ...shop, network: "one", data: "memory", founders: 1 });
     expect(await tryAll(alone)).toEqual(all);
   });
 
-  test("without a secret it may only read, and without the read key only list", async () => {
+  test("in a network without a secret, a user may only read, and with a wrong read key only list", async () => {
     const open = { network: "open", mdns: false };
     await using data = await createNode({ ...open, listen: ["127.0.0.1:0"], data: "memory" });
     await using client = await createNode({ ...open, listen: [], seeds: data.addresses });
@@ -333,7 +333,7 @@ describe("a user can do no more than the application's node", () => {
 
 describe("the feed", () => {
   test.each([0, 5_000, -5_000])(
-    "another instance, whose clock is %i ms ahead, continues it: no event comes twice, and none is missed",
+    "a second inspector, whose clock is %i ms ahead, resumes a feed without repeating or missing an event",
     async (aheadMs) => {
       const clock = { ...systemClock, now: () => systemClock.now() + aheadMs };
       await using other = await createNode({
@@ -359,7 +359,7 @@ describe("the feed", () => {
     },
   );
 
-  test("pages share the connections to the nodes, and a page that is gone frees its place", async () => {
+  test("pages share the connections to the nodes, and a closed feed no longer counts towards the limit of feeds", async () => {
     const page = pageAt((await serveFetch(byCookie)).url, as("bob"));
     const opening = Array.from({ length: inspectorLimits.feedsMax }, () => page.feed());
     const feeds = await Promise.all(opening);
@@ -372,7 +372,7 @@ describe("the feed", () => {
     await expect.poll(() => open().then(() => "opened"), { timeout: 10_000 }).toBe("opened");
   });
 
-  test("it ends with the node, and then keeps no connection that server.close() would wait for", async () => {
+  test("a feed ends when the node closes, and leaves no connection that server.close() would wait for", async () => {
     const own = await createNode({ ...shop, listen: [], seeds });
     const { server, url } = await serveFetch(byCookie, own);
     server.keepAliveTimeout = 600_000;
@@ -383,7 +383,7 @@ describe("the feed", () => {
     await closed;
   });
 
-  test("a node that is the whole network is shown", async () => {
+  test("the feed shows the inspector's own node if the network has no other", async () => {
     await using alone = await createNode({ network: "alone", data: "memory", mdns: false });
     using feed = await pageAt((await serveFetch(byCookie, alone)).url, as("bob")).feed();
     expect(await feed.until(({ kind }) => kind === "section")).toMatchObject({ peer: alone.peer });
@@ -391,7 +391,7 @@ describe("the feed", () => {
   });
 });
 
-test("a bad request gets its error, and harms no other", async () => {
+test("a bad request gets an error, and later requests still work", async () => {
   const { url } = await serveFetch(byCookie);
   const page = pageAt(url, as("ann"));
   for (const unknown of ["nothing", "constructor", "__proto__"])
@@ -402,7 +402,7 @@ test("a bad request gets its error, and harms no other", async () => {
   });
   const query = "x".repeat(inspectorLimits.bodyBytesMax);
   expect(await page.call("node.read", { ...readNode, query })).toMatchObject({ code: "TOO_LARGE" });
-  // Each item would otherwise cost the application an error, or a message of the feed.
+  // Only the first invalid id is reported, or a long list would make the server build an error for each item.
   expect(await page.call("feed", { peers: ["a", "b"], lastEvents: [] })).toMatchObject({
     message: expect.stringMatching(/^[^;]*expected a peer id[^;]*$/),
   });

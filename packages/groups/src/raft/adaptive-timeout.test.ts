@@ -4,7 +4,7 @@ import { raftLimits, timeoutDecayElections } from "./limits.ts";
 
 const { heartbeatMs, minElectionMs, maxElectionMs, timeoutFactorMax } = raftLimits;
 
-/** The factor some time after a delay. */
+/** The factor by which a member extends its timeouts, `laterMs` after its event loop or disk has stalled for `delayMs`. */
 function factorAfter(delayMs: number, laterMs = 0): number {
   const core = { limits: raftLimits, now: 0 };
   const timeout = new AdaptiveTimeout(core);
@@ -14,13 +14,13 @@ function factorAfter(delayMs: number, laterMs = 0): number {
   return timeout.factor;
 }
 
-it("timeouts are twice as long as a delay and a heartbeat, between their options and a maximum", () => {
+it("a stall extends the shortest timeout to twice the sum of the stall and a heartbeat, up to a maximum", () => {
   expect(factorAfter(heartbeatMs)).toBe(1);
   expect(factorAfter(minElectionMs - heartbeatMs)).toBe(2);
   expect(factorAfter(3 * minElectionMs)).toBe(timeoutFactorMax);
 });
 
-it("a delay is forgotten gradually, and a delay that no timeout survives never counts", () => {
+it("extended timeouts shrink back steadily, and a stall as long as the longest possible timeout extends nothing", () => {
   const decayMs = timeoutDecayElections * maxElectionMs;
   expect(factorAfter(3 * minElectionMs, decayMs / 2)).toBe((1 + timeoutFactorMax) / 2);
   expect(factorAfter(3 * minElectionMs, decayMs)).toBe(1);

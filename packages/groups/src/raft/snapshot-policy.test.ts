@@ -20,16 +20,16 @@ function paceOf(snapshotBytes: number, entryBytes: number): SnapshotPolicy {
 }
 
 describe("the snapshot policy", () => {
-  test("a state that is small compared to the log is saved at every multiple", () => {
+  test("a state that is small compared to the log is saved every 10,000 entries", () => {
     expect(paceOf(mebibyte, 1_024).stride(raftLimits)).toBe(10_000);
     expect(new SnapshotPolicy().stride(raftLimits)).toBe(10_000);
   });
 
-  test("multiples are skipped for a state of 200 MiB with entries of 256 bytes", () => {
+  test("a state of 200 MiB with entries of 256 bytes is saved only every 320,000 entries", () => {
     expect(paceOf(200 * mebibyte, 256).stride(raftLimits)).toBe(320_000);
   });
 
-  test("after a due snapshot that was not taken, no multiple is skipped until the next one is due", () => {
+  test("after a missed snapshot, the interval falls to 10,000 entries until the next snapshot is requested", () => {
     const pace = paceOf(200 * mebibyte, 256);
     pace.missed();
     expect(pace.stride(raftLimits)).toBe(10_000);
@@ -37,7 +37,7 @@ describe("the snapshot policy", () => {
     expect(pace.stride(raftLimits)).toBe(320_000);
   });
 
-  test("snapshots write at most four times the log, and at most 256 MiB of log is between two", () => {
+  test("the log between two snapshots is at least a quarter of a snapshot's size, as far as its limit of 256 MiB allows", () => {
     const sizes = fc.integer({ min: 0, max: 4_096 * mebibyte });
     const property = fc.property(sizes, fc.integer({ min: 32, max: 4_096 }), (snapshot, entry) => {
       const stride = paceOf(snapshot, entry).stride(raftLimits);
