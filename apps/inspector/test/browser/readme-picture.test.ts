@@ -26,9 +26,11 @@ describe.runIf(isPictured)("the pictures for the inspector's guide", () => {
       "webhook https://partner.example/hook",
     );
     const page = await shop.open();
-    await page.setViewportSize({ width: 1_280, height: 872 });
+    await page.setViewportSize({ width: 1_280, height: 900 });
     await page.getByText("The queue orders has dead letters").waitFor();
     await page.getByRole("link", { name: /^1 job/ }).waitFor();
+    await shop.tell("mails 40"); // the graph shows rates only while something flows
+    await page.locator(".arrow.busy").nth(1).waitFor();
     const takeBoth = async (name: string): Promise<void> => {
       await page.mouse.move(0, 0);
       for (const theme of ["light", "dark"] as const) {
