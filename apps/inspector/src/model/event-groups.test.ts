@@ -49,6 +49,17 @@ describe("events", () => {
     ]);
   });
 
+  it("about failed dials to an address do not call a node that dialled unreachable", () => {
+    const target = "/ip4/10.0.0.2/tcp/4180";
+    const failed = (at: number, peer: string) => happened(at, peer, "dial.failed", { target });
+    const described = (...events: NodeEvent[]) =>
+      groupEvents(events, 9).map((one) => [one.subject, describeEvent(one, emptySnapshot, [])]);
+    expect(described(failed(1, a), failed(2, a), failed(3, b))).toEqual([
+      [a, `cannot reach ${target}: 2 nodes tried 3 times`],
+    ]);
+    expect(described(failed(1, a))).toEqual([[a, `cannot reach ${target}: 1 node tried once`]]);
+  });
+
   it("from both ends of a subscription are one, with the producer as the subject", () => {
     const subscribed = happened(2, a, "stream.subscribed", { stream: "orders", consumer: b });
     const connected = happened(1, b, "stream.connected", { stream: "orders", producer: a });

@@ -20,7 +20,6 @@ export interface EventGroup {
 
 type Draft = {
   event: NodeEvent;
-  readonly subject: string;
   readonly by: Set<string>;
   reports: number;
 };
@@ -41,8 +40,7 @@ export function groupEvents(
   for (let at = events.length - 1; at >= 0; at--) {
     const event = events[at];
     if (event === undefined || !matches(event) || isPartOfElection(event, elections)) continue;
-    const subject = subjectOf(event);
-    const key = groupingKeyOf(event, subject);
+    const key = groupingKeyOf(event, subjectOf(event));
     const known = open.get(key);
     const withinMs = event.name === "dial.failed" ? dialsMs : groupingMs;
     if (known !== undefined && known.event.at - event.at < withinMs) {
@@ -52,15 +50,15 @@ export function groupEvents(
       continue;
     }
     if (found.length >= max) break;
-    const group = { event, subject, by: new Set([event.peer]), reports: 1 };
+    const group = { event, by: new Set([event.peer]), reports: 1 };
     found.push(group);
     open.set(key, group);
   }
   return found
     .sort((a, b) => b.event.at - a.event.at)
-    .map(({ event, subject, by, reports }) => ({
+    .map(({ event, by, reports }) => ({
       event,
-      subject,
+      subject: subjectOf(event),
       reports,
       reporters: by.size,
       tone: toneOf(event),
@@ -200,10 +198,11 @@ const sentences: ReadonlyMap<string, Sentence> = new Map(
     "data.hand-over": (_, fact) => `hands over the leadership of ${fact("group")}, as planned`,
     "group.role-changed": ({ event: { facts } }, fact) =>
       `became ${facts["role"] === "observer" ? "an" : "a"} ${fact("role")} in ${fact("group")}`,
-    "dial.failed": ({ event, subject, reporters, reports }) =>
-      subject === event.peer // the target is an address without a peer
-        ? `cannot reach ${sanitize(String(event.facts["target"]), 60)}: tried ${timesOf(reports)}`
-        : `cannot be reached: ${reporters} ${reporters === 1 ? "node" : "nodes"} tried ${timesOf(reports)}`,
+    "dial.failed": ({ event, subject, reporters, reports }, fact) => {
+      const isAddress = subject === event.peer; // If the target names no peer, the subject is the reporter.
+      const failure = isAddress ? `cannot reach ${fact("target")}` : "cannot be reached";
+      return `${failure}: ${reporters} ${reporters === 1 ? "node" : "nodes"} tried ${timesOf(reports)}`;
+    },
   }),
 );
 
