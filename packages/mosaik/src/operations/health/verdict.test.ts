@@ -516,6 +516,30 @@ test("over time, an election does not count, and a problem that has ended no lon
   expect(health.past).toMatchObject([{ since, endedAt: new Date(now + 25_000) }]);
 });
 
+test("a problem does not end while the reader reaches no node", () => {
+  const reader = node("reader", { ...gone("display-1"), tags: [toolTag] });
+  const cutOff = [reader, node("sensor-1", { access: "silent" })];
+  let health = assessNetwork({ at: 0, nodes: [] });
+  const at = (ms: number, nodes: readonly ObservedNode[]) => {
+    health = assessNetwork({ at: now + ms, nodes }, health);
+    return { current: titles(health), past: health.past.map(({ title }) => title) };
+  };
+  const [disappeared, lost] = ["display-1 disappeared", "No node can be reached from here"];
+  at(0, [reader, node("sensor-1")]);
+  expect(at(30_000, [reader, node("sensor-1")])).toEqual({ current: [disappeared], past: [] });
+  expect(at(31_000, cutOff).past).toEqual([]);
+  expect(at(60_000, cutOff)).toEqual({ current: [lost], past: [] });
+  expect(at(61_000, [reader, node("sensor-1")])).toEqual({ current: [disappeared], past: [lost] });
+
+  // If it is over when the nodes answer again, it ends then.
+  at(90_000, cutOff);
+  at(91_000, [reader, node("sensor-1"), node("display-1")]);
+  expect(health.past).toMatchObject([
+    { title: lost },
+    { title: disappeared, endedAt: new Date(now + 91_000) },
+  ]);
+});
+
 test("twice as many nodes take twice as many steps, also if many are silent or cannot be dialed", () => {
   const steps = (count: number): number => {
     let reads = 0;

@@ -66,6 +66,8 @@ interface ProblemHistory {
   /** The time of the first assessment, or 0 before it. */
   readonly from: number;
   readonly seen: readonly SeenProblem[];
+  /** While the reader reaches no node, the problems that it saw before. It cannot tell whether they have ended. */
+  readonly outOfSight: readonly SeenProblem[];
   /** The newest first. */
   readonly past: readonly SeenProblem[];
 }
@@ -106,7 +108,7 @@ export function assessNetwork(
   overdue: readonly string[] = [],
 ): NetworkHealth {
   const snapshot = snapshotOf(network);
-  const history = remember(findProblems(snapshot), snapshot.at, before?.history);
+  const history = remember(snapshot, before?.history);
   const problems = history.seen
     .filter(isCurrent)
     .filter((one) => before === undefined || hasLasted(one) || overdue.includes(one.id))
@@ -170,13 +172,13 @@ export function hasLasted({ firstAt, lastAt, graceMs }: SeenProblem): boolean {
 }
 
 function remember(
-  found: readonly FoundProblem[],
-  at: number,
-  before: ProblemHistory = { from: 0, seen: [], past: [] },
+  snapshot: NetworkSnapshot,
+  before: ProblemHistory = { from: 0, seen: [], outOfSight: [], past: [] },
 ): ProblemHistory {
+  const { at } = snapshot;
   const from = before.from === 0 ? at : before.from;
-  const known = new Map(before.seen.map((one) => [one.id, one]));
-  const current = found.map((one): SeenProblem => {
+  const known = new Map([...before.outOfSight, ...before.seen].map((one) => [one.id, one]));
+  const current = findProblems(snapshot).map((one): SeenProblem => {
     const earlier = known.get(one.id);
     known.delete(one.id);
     const starts = [one.since, earlier?.since].filter((time) => time !== undefined);
@@ -184,6 +186,9 @@ function remember(
     const since = starts.length === 0 ? undefined : Math.min(...starts);
     return { ...one, since, firstAt: earlier?.firstAt ?? at, lastAt: at };
   });
+  const isLost = lostReader(snapshot) !== undefined;
+  const outOfSight = isLost ? [...known.values()].filter(isCurrent).filter(hasLasted) : [];
+  for (const { id } of outOfSight) known.delete(id);
   const blamed = new Set(current.flatMap(({ causedBy }) => causedBy));
   const ended = [...known.values()].flatMap((one) => {
     const isExplained = one.causedBy.length > 0 && one.causedBy.every((peer) => blamed.has(peer));
@@ -192,7 +197,8 @@ function remember(
   const isHeld = ({ lastAt }: SeenProblem): boolean => at - lastAt < heldMs;
   const over = ended.filter((one) => !isHeld(one));
   const past = [...over, ...before.past].filter(({ endedAt = at }) => at - endedAt < pastMs);
-  return { from, seen: [...current, ...ended.filter(isHeld)], past: past.slice(0, pastMax) };
+  const seen = [...current, ...ended.filter(isHeld)];
+  return { from, seen, outOfSight, past: past.slice(0, pastMax) };
 }
 
 function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
