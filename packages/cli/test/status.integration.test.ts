@@ -1,5 +1,6 @@
 import { createOutbox } from "@mosaik/adapters/postgres";
 import { CatalogSection } from "@mosaik/discovery/internal";
+import { toolTag } from "@mosaik/primitives/internal";
 import {
   createGroupKey,
   createNode,
@@ -51,6 +52,33 @@ test("status is one line and an exit code, before and after a member was killed"
     { args: [...dismiss, "--yes"] },
     { args: ["peers", "dismiss", "ffffffff", "--yes"] },
   );
+});
+
+test("a dismissal outlasts a tool that also remembers the peer", async () => {
+  const local = { network: "porch", listen: ["127.0.0.1:0"], mdns: false, authorities };
+  await using tool = await createNode({ ...local, tags: [toolTag] });
+  const seed = tool.addresses[0] ?? "";
+  await using node = await createNode({ ...local, seeds: [seed] });
+  const other = startMember({ network: local.network, seed, key: createGroupKey() });
+  onTestFinished(() => void other.kill("SIGKILL"));
+  const bothKnow = (count: number) =>
+    vi.waitUntil(
+      () => [tool, node].every(({ discovery }) => discovery.catalog.value.peers.size === count),
+      { timeout: 60_000 },
+    );
+  await bothKnow(2);
+  const [lost = ""] = [...node.discovery.catalog.value.peers.keys()].filter(
+    (peer) => peer !== tool.peer,
+  );
+  other.kill("SIGKILL");
+  await bothKnow(1);
+
+  const joinAt = (address = "") => ["--network", local.network, "--seed", address];
+  const dismiss = ["peers", "dismiss", lost, "--yes", ...asAuthority, ...joinAt(seed)];
+  expect(await invoke(dismiss)).toMatchObject({ exitCode: 0 });
+  await tool.close();
+  const { out } = await invoke(["status", "--json", ...joinAt(node.addresses[0])]);
+  expect(JSON.parse(out)).toMatchObject({ problems: [] });
 });
 
 test("status and doctor name dead letters and a failing relay, and only the relay changes their exit code", async () => {

@@ -1,11 +1,12 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
+import { isTool } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { useEffect, useRef } from "preact/hooks";
 import { hasDataNodes } from "../model/data.ts";
 import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
-import { nameIn } from "../model/identity.ts";
+import { nameIn, tagsOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
 import { lostOf } from "../model/streams.ts";
 import { EventList } from "../parts/event-list.tsx";
@@ -168,7 +169,10 @@ function sentence(text: string): string {
   return text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase());
 }
 
-/** Buttons that declare the nodes of a problem gone for good, for operators. */
+/**
+ * Buttons that declare the nodes of a problem gone for good, for operators. Only the node that is told keeps the
+ * dismissal, so that node must not be a tool, which will leave.
+ */
 function Dismissals({ of }: { readonly of: Problem }) {
   const { missing, snapshot } = view.value;
   const gone = missing.filter(({ id }) => of.causedBy.includes(id) && of.subject.kind === "node");
@@ -177,6 +181,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
       {gone.map(({ id }) => {
         const remembering = [...snapshot.peers.values()].find(
           (peer) =>
+            !isTool(tagsOf(peer)) &&
             mayActOn(peer.id, DismissAction) &&
             sectionOf(peer, DisappearedSection)?.[id] !== undefined,
         );

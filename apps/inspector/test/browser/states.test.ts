@@ -1,3 +1,5 @@
+import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
+import { toolTag } from "@mosaik/primitives/internal";
 import type { Page } from "playwright";
 import { describe, expect, it } from "vitest";
 import type { Fact } from "../../src/model/fact.ts";
@@ -22,8 +24,8 @@ const screens = [
 
 const [me, one, two] = ["0", "1", "2"].map((digit) => digit.repeat(64)) as [string, string, string];
 const began: Fact = { at: 1_000, kind: "began", network: "quiet", me };
-const entry = (peer: string): Fact => {
-  const said = { tags: [], addresses: [], offers: {}, signedAt: 1 };
+const entry = (peer: string, ...tags: string[]): Fact => {
+  const said = { tags, addresses: [], offers: {}, signedAt: 1 };
   return { at: 2_000, kind: "entry", peer, entry: said };
 };
 
@@ -66,6 +68,34 @@ describe("every screen of a network", () => {
     expect(faults).toEqual([]);
     await page.context().close();
   });
+});
+
+it("a table below the edge of the window does not let the header and the menu scroll away", async () => {
+  const { page } = await show(began, entry(one));
+  await goTo(page, "n");
+  await says(page, "Up for");
+  const table = await page.getByRole("table").boundingBox();
+  const height = Math.floor(table?.y ?? 0) - 10;
+  await page.setViewportSize({ width: 1280, height });
+  expect(await page.evaluate(() => document.documentElement.scrollHeight)).toBe(height);
+});
+
+it.each([
+  ["is not offered in a tool, which would take it along when it leaves", toolTag, 0],
+  ["is offered in a node of the application", "web", 1],
+])("the dismissal of a node that disappeared %s", async (_, tag, buttons) => {
+  const { name } = DisappearedSection;
+  const access = { state: "open", sections: [name], actions: [DismissAction.name] } as const;
+  const delta = { to: { [two]: { tags: ["name=converter-1"], offers: {}, at: 1_000 } } };
+  const { page } = await show(
+    began,
+    entry(me, tag),
+    entry(one),
+    { at: 3_000, kind: "access", peer: me, access },
+    { at: 60_000, kind: "section", peer: me, name, delta },
+  );
+  await says(page, "converter-1 disappeared.");
+  expect(await page.getByRole("button", { name: "Dismiss converter-1" }).count()).toBe(buttons);
 });
 
 describe("a group", () => {

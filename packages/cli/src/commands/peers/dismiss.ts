@@ -1,4 +1,5 @@
 import { DismissAction } from "@mosaik/discovery/internal";
+import { isTool } from "@mosaik/primitives/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -25,7 +26,9 @@ export async function dismissPeer(
       throw new CliError("USAGE", message);
     }
     await confirm(environment, options, `is ${name} gone for good?`);
-    for (const other of trustedFirst(session.node, peers.keys())) {
+    // Only the node that is told keeps the dismissal, so that node must not be a tool, which will leave.
+    const staying = [...peers.values()].filter(({ tags }) => !isTool(tags)).map((one) => one.peer);
+    for (const other of trustedFirst(session.node, staying)) {
       await using client = await inspectToWrite(environment, options, session, other);
       const { dismissed } = await client.act(DismissAction, { peer }, { signal: session.deadline });
       if (!dismissed) continue; // it joined later
