@@ -51,7 +51,11 @@ function ask(asked: string, headers: Record<string, string> = {}, method = "GET"
 test("the link works once, and leads to the page", async () => {
   expect(first).toMatchObject({ status: 302 });
   expect(link.origin + path).toBe(server.url);
-  expect(await ask(link.pathname)).toMatchObject({ status: 403 });
+  expect(await ask(link.pathname)).toMatchObject({
+    status: 403,
+    location: undefined,
+    body: expect.stringMatching(/works only once.*run mosaik inspect again/),
+  });
   const served = await ask(path);
   expect(served).toMatchObject({ status: 200, body: "the page" });
   expect(served.policy).toContain("default-src 'none'; script-src 'self'");

@@ -36,6 +36,9 @@ const optionNames: OptionNames<ServeInspectorOptions> = {
   signal: true,
 };
 
+const usedLinkText =
+  "This URL works only once, and it has been used. Copy the address from the tab that it opened, or run mosaik inspect again for a new URL.\n";
+
 /** The running server of the inspector. */
 export interface InspectorServer extends AsyncDisposable {
   /**
@@ -67,6 +70,7 @@ export async function serveInspector(
   checkOptions("serveInspector()", options, hideOptions(optionNames, ["folder"]));
   const token = newToken();
   const links = new Set<string>();
+  const usedLinks = new Set<string>();
 
   const inspector = createInspectorFrom<IncomingMessage>(options.folder ?? pageFolder, node, {
     readKey: options.readKey,
@@ -80,11 +84,16 @@ export async function serveInspector(
   }
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const reply = (status: number, own = {}): void =>
-      void response.writeHead(status, { ...securityHeaders, ...own }).end();
+    const reply = (status: number, own = {}, body = ""): void =>
+      void response.writeHead(status, { ...securityHeaders, ...own }).end(body);
     const status = refusal(request);
     if (status !== undefined) return reply(status);
-    if (links.delete(request.url ?? "")) return reply(302, { location: `/${token}/` });
+    const { url = "" } = request;
+    if (usedLinks.has(url)) return reply(403, { "content-type": "text/plain" }, usedLinkText);
+    if (links.delete(url)) {
+      usedLinks.add(url);
+      return reply(302, { location: `/${token}/` });
+    }
     if (!hasToken(request)) return reply(403); // Unlike the inspector's refusal, this does not say what runs here.
     await inspector.handle(request, response);
   }
