@@ -221,7 +221,8 @@ export function describeEvent(
   if (sentence !== undefined)
     return sentence(group, (name) => {
       const fact = name === "reporter" ? event.peer : event.facts[name];
-      return factOf(fact ?? "?", snapshot, groups);
+      const owner = name === "target" ? formerOwnerOf(String(fact), snapshot) : undefined;
+      return factOf(owner ?? fact ?? "?", snapshot, groups);
     });
   // The peer is more useful than its address.
   const isKnown = typeof event.facts["peer"] === "string";
@@ -233,6 +234,12 @@ export function describeEvent(
   );
   const phrase = phrases.get(event.name) ?? sanitize(event.name, 60);
   return parts.length === 0 ? phrase : `${phrase}: ${parts.join(", ")}`;
+}
+
+/** The departed peer that had an address. A running peer is never named, because it may have inherited the port. */
+function formerOwnerOf(target: string, { departed }: Snapshot): string | undefined {
+  const address = target.replace(/\/p2p\/\w+$/, "");
+  return departed.findLast(({ entry }) => entry?.addresses.includes(address))?.id;
 }
 
 function factOf(
