@@ -63,8 +63,10 @@ export function Drawing(props: {
     return from === pointed.value || to === pointed.value ? "near" : "far";
   };
   // The arrow into a consumer group has no rate of its own. It carries what the group's workers take.
-  const isBusy = ({ to, verb, perSecond }: Arrow): boolean =>
-    verb === "" ? diagram.arrows.some((next) => next.from === to && next.perSecond) : !!perSecond;
+  const isBusy = ({ to, verb, perSecond, isUncertain }: Arrow): boolean =>
+    verb === "" && !isUncertain
+      ? diagram.arrows.some((next) => next.from === to && next.perSecond)
+      : !!perSecond;
   const head = useId();
   return (
     <Viewer width={layout.width} height={layout.height} label={label} selection={selection}>
