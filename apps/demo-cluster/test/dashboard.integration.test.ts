@@ -29,7 +29,7 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
 
   await demo.shows(/● HEALTHY/);
   await demo.shows(/ aggregator-\d .* leads ledger/);
-  await demo.shows(/^ledger: \d+ readings of 4 sensors, 0 missing$/);
+  await demo.shows(/^ledger: \d+ readings, 0 missing$/);
   await showsAlways();
   for (let step = 0; step < 2; step++) demo.process.write(down);
   await demo.shows(/^▸ sensor-2 /);
@@ -39,7 +39,7 @@ test("in 80 columns and 24 rows, a killed node stays selected until it is restar
   await showsAlways();
 
   demo.process.write("a"); // another sensor: the selection does not move to it
-  await demo.shows(/^ {2}sensor-5 .* up/);
+  await demo.shows(/ you started sensor-5$/);
   expect(selected()).toMatch(/sensor-2/);
   demo.process.write("r");
   await demo.shows(/^▸ sensor-2 .* up/);

@@ -3,11 +3,8 @@ import { defineEventLog, defineMachine, defineQueue, defineStream } from "mosaik
 import { z } from "zod";
 import { addReadings, createTally, Reading, Tally } from "./tally.ts";
 
-/** The readings of the sensors. The aggregators share them, and handle those of one sensor in order. */
-export const Readings = defineStream("readings", {
-  schema: Reading,
-  partitionBy: ({ sensor }) => sensor,
-});
+/** The readings of the sensors. The aggregators share them, and the recorder gets all of them. */
+export const Readings = defineStream("readings", { schema: Reading });
 
 /** The state machine that the aggregators replicate with Raft. It counts the readings of all sensors. */
 export const Ledger = defineMachine("ledger", {

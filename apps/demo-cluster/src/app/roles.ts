@@ -14,7 +14,7 @@ interface Process {
   readonly key: GroupKey;
 }
 
-/** The tags of the nodes that found the ledger's group and the store. Further aggregators join them. */
+/** The tags of the founders of the ledger's group and of the store. Further aggregators join them. */
 export const founders: readonly string[] = [1, 2, 3].map((number) => `name=aggregator-${number}`);
 
 /** Does nothing. The others contact the seed first, but any running node would do. */
@@ -26,11 +26,11 @@ async function sensor({ node, name }: Process): Promise<void> {
     requiredGroups: ["aggregators"],
     recent: { items: 10_000 }, // for a recorder that starts late or is cut off
   });
-  const sensor = `${name}/${process.pid}`;
+  const source = `${name}/${process.pid}`;
   let number = 0;
   for await (const _ of every(100, undefined, { signal: node.closing })) {
     const megabytes = Math.round((totalmem() - freemem()) / 1e6);
-    await readings.send({ sensor, number: ++number, megabytes }, { until: "queued" });
+    await readings.send({ sensor: source, number: ++number, megabytes }, { until: "queued" });
   }
 }
 

@@ -14,9 +14,13 @@ function tallyOf(...names: string[]): string {
 }
 
 test("a reading that arrives again is counted once", () => {
-  expect(tallyOf("a1", "b1", "a2", "a1", "a2", "a3")).toBe("4 readings of 2 sensors, 0 missing");
+  expect(tallyOf("a1", "b1", "a2", "a1", "a2", "a3")).toBe("4 readings, 0 missing");
 });
 
 test("the readings that a sensor's numbers skip are missing, including its first", () => {
-  expect(tallyOf("a1", "a4", "b2")).toBe("3 readings of 2 sensors, 3 missing");
+  expect(tallyOf("a1", "a4", "b2")).toBe("3 readings, 3 missing");
+});
+
+test("a reading that arrives late is no longer missing", () => {
+  expect(tallyOf("a1", "a3", "a2", "a2")).toBe("3 readings, 0 missing");
 });

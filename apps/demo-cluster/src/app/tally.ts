@@ -13,31 +13,33 @@ export type Reading = z.infer<typeof Reading>;
 /** An account of readings. Because they are numbered, it shows whether any were lost on the way. */
 export const Tally = z.object({
   readings: z.int(),
-  missing: z.int(),
-  /** The number of the newest reading, by sensor. */
-  newest: z.map(z.string(), z.int()),
+  /** For each sensor, the highest number that has arrived, and the lower numbers that have not. */
+  sensors: z.map(z.string(), z.object({ newest: z.int(), missing: z.set(z.int()) })),
 });
 /** See {@link Tally}. */
 export type Tally = z.infer<typeof Tally>;
 
 /** A tally of no readings. */
 export function createTally(): Tally {
-  return { readings: 0, missing: 0, newest: new Map() };
+  return { readings: 0, sensors: new Map() };
 }
 
-/** Counts readings, which must be in the order of their sensor. */
+/** Counts each reading once. If a consumer dies, its readings go to another, so they may arrive late or twice. */
 export function addReadings(tally: Tally, readings: readonly Reading[]): void {
   for (const { sensor, number } of readings) {
-    const newest = tally.newest.get(sensor) ?? 0;
-    // If a consumer dies before it has acknowledged a reading, another consumer gets that reading again.
-    if (number <= newest) continue;
-    tally.readings += 1;
-    tally.missing += number - newest - 1;
-    tally.newest.set(sensor, number);
+    const account = tally.sensors.get(sensor) ?? { newest: 0, missing: new Set<number>() };
+    tally.sensors.set(sensor, account);
+    while (account.newest < number) account.missing.add(++account.newest);
+    if (account.missing.delete(number)) tally.readings += 1;
   }
 }
 
-/** A tally in words, such as `412 readings of 4 sensors, 0 missing`. */
-export function formatTally({ readings, newest, missing }: Tally): string {
-  return `${readings} readings of ${newest.size} sensors, ${missing} missing`;
+/** The number of readings that have not arrived, although a later reading of their sensor has. */
+export function countMissing({ sensors }: Tally): number {
+  return [...sensors.values()].reduce((sum, { missing }) => sum + missing.size, 0);
+}
+
+/** A tally in words, such as `412 readings, 0 missing`. */
+export function formatTally(tally: Tally): string {
+  return `${tally.readings} readings, ${countMissing(tally)} missing`;
 }

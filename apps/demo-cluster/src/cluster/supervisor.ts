@@ -138,7 +138,7 @@ export class Supervisor {
   }
 
   /** Makes a member leave the network and end, and waits until it is gone. */
-  leave(name: string): Promise<void> {
+  #leave(name: string): Promise<void> {
     return this.#end(name, (child) => {
       this.resume(name);
       if (child.connected) child.send({ kind: "leave" } satisfies Command);
@@ -190,7 +190,7 @@ export class Supervisor {
   async #close(): Promise<void> {
     const leave = async (isDue: (role: Role) => boolean): Promise<void> => {
       const due = [...this.#members.values()].filter(({ role }) => isDue(role));
-      await Promise.all(due.map(({ name }) => this.leave(name)));
+      await Promise.all(due.map(({ name }) => this.#leave(name)));
     };
     // The sources go first, because they hand over their last readings. The data nodes go last, because the others
     // still store their last results.

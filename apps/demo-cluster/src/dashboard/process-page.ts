@@ -47,15 +47,13 @@ export class ProcessPage implements DashboardPage {
       [{ text: "inspector: ", style: "dim" }, { text: inspector.link }],
       [{ text: "in another terminal: ", style: "dim" }, { text: topCommand }],
       [{ text: "ledger: ", style: "dim" }, { text: ledger }],
-      [],
       [{ text: `  ${cell("PROCESS", 14)}  ${cell("PID", 7, "right")}  STATE`, style: "bold" }],
     ];
     const members = this.#members;
-    const room = Math.max(1, height - head.length);
+    const room = Math.max(1, height - head.length - 1); // the newest event always has a line
     const first = Math.max(0, this.#position - room + 1);
     const table = members.slice(first, first + room).map((member) => this.#row(member, health));
-    const left = room - table.length - 1;
-    return [...head, ...table, ...(left > 0 ? [[], ...events.lines.slice(-left)] : [])];
+    return [...head, ...table, ...events.lines.slice(table.length - room - 1)];
   }
 
   press(key: string): boolean {

@@ -2,7 +2,7 @@
 // summaries on the dashboard, the queue of reports, and what the processes print.
 import type { NetworkWatch } from "mosaik/operations";
 import { History, Ledger, Readings, Reports } from "../app/definitions.ts";
-import { formatTally, type Tally } from "../app/tally.ts";
+import { countMissing, formatTally, type Tally } from "../app/tally.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { RunningMember } from "../cluster/supervisor.ts";
 import type { Checks, Observation } from "./checks.ts";
@@ -45,16 +45,16 @@ async function connectStreams(stage: Stage): Promise<void> {
     };
   });
   await checks.until("the readings of every sensor reach the dashboard's summary", 2_000, () =>
-    summaryIs(stage, ({ newest }) => newest.size === sensors.length),
+    summaryIs(stage, (tally) => tally.sensors.size === sensors.length),
   );
 }
 
 async function killLeader(stage: Stage): Promise<void> {
   const { cluster, checks } = stage;
-  let leader = "";
+  let [leader, term] = ["", 0];
   await checks.until("the aggregators have formed a Raft group", 1_000, () => {
     const { leaderName, present = 0 } = ledgerOf(stage) ?? {};
-    leader = leaderName ?? "";
+    [leader, term] = [leaderName ?? "", termOf(stage)];
     return { ok: leader !== "" && present >= 3, detail: `${leader} leads ${present} voters` };
   });
   await cluster.supervisor.kill(leader);
@@ -62,13 +62,13 @@ async function killLeader(stage: Stage): Promise<void> {
     const successor = cluster.supervisor
       .running("aggregator")
       .find(({ state }) => state.peer === cluster.summary?.from);
-    const detail = `${successor?.name ?? "nobody"} sends the summaries`;
-    return { ok: successor !== undefined, detail };
+    const detail = `${successor?.name ?? "nobody"} sends the summaries, in term ${termOf(stage)}`;
+    return { ok: successor !== undefined && termOf(stage) > term, detail };
   });
-  const before = cluster.summary?.tally.newest ?? new Map<string, number>();
+  const before = [...(cluster.summary?.tally.sensors ?? [])];
   await checks.until("the ledger goes on, and has lost no reading", 2_000, () =>
-    summaryIs(stage, ({ newest }) =>
-      [...before].every(([sensor, number]) => (newest.get(sensor) ?? 0) > number),
+    summaryIs(stage, ({ sensors }) =>
+      before.every(([sensor, { newest }]) => (sensors.get(sensor)?.newest ?? 0) > newest),
     ),
   );
 }
@@ -83,29 +83,32 @@ async function replayPast({ cluster, checks }: Stage): Promise<void> {
   const { name } = await supervisor.start("reader");
   await checks.until("a new process replays all of them", 2_000, () => {
     const detail = supervisor.members.get(name)?.lastLine ?? "it has printed nothing";
-    const replayed = Number(/^replayed (\d+) .*, 0 missing$/.exec(detail)?.[1]);
+    const replayed = Number(/^replayed (\d+) readings, 0 missing$/.exec(detail)?.[1]);
     return { ok: replayed >= sent, detail };
   });
 }
 
 async function killWorker({ cluster, checks }: Stage): Promise<void> {
   const { node, supervisor } = cluster;
-  const reports = await node.open(Reports);
   await checks.until("both workers complete reports", 3_000, async () => {
-    const workers = new Set<string | undefined>();
-    for await (const { result } of reports.jobs("completed")) workers.add(result?.worker);
-    return { ok: workers.size === 2, detail: [...workers].sort().join(" and ") };
+    const peaks = new Map<string, string>();
+    for await (const { result } of (await node.open(Reports)).jobs("completed")) {
+      const { worker = "", peakMegabytes = 0 } = result ?? {};
+      if (peakMegabytes > 0) peaks.set(worker, `${worker} found a peak of ${peakMegabytes} MB`);
+    }
+    return { ok: peaks.size === 2, detail: [...peaks.values()].sort().join(", ") };
   });
   for (;;) {
     let [id, victim, finisher] = ["", "", ""];
     await checks.until("a worker is in the middle of a job", 1_000, async () => {
-      for await (const job of reports.jobs("running")) {
+      for await (const job of (await node.open(Reports)).jobs("running")) {
         if (typeof job.progress === "string") [id, victim] = [job.id, job.progress];
       }
       return { ok: victim !== "", detail: victim || "none is" };
     });
     await supervisor.kill(victim);
     await checks.until("that job is completed all the same", 6_000, async () => {
+      const reports = await node.open(Reports);
       const { state, result, attempt } = (await reports.get(id)) ?? {};
       finisher = result?.worker ?? "";
       const detail = result ? `by ${finisher}, in attempt ${attempt}` : `it is ${state}`;
@@ -129,6 +132,9 @@ async function heal(stage: Stage): Promise<void> {
     return { ok: isMissing, detail: isMissing ? `${sensor.name} has disappeared` : summary };
   });
 
+  const newestOfSensor = (): number =>
+    cluster.summary?.tally.sensors.get(`${sensor.name}/${sensor.pid}`)?.newest ?? 0;
+  const atCut = newestOfSensor();
   supervisor.heal(sensor.name);
   const killed = [...supervisor.members.values()].filter(({ state }) => state.kind === "ended");
   await Promise.all(killed.map(({ role, name }) => supervisor.start(role, name)));
@@ -136,16 +142,14 @@ async function heal(stage: Stage): Promise<void> {
     catalogsAgree(stage),
   );
   await checks.until("no node is missing, and the group has three voters again", 5_000, () => {
-    const { missing, summary } = watch.assess();
-    return { ok: missing.length === 0 && ledgerOf(stage)?.present === 3, detail: summary };
+    const [missing, voters] = [watch.assess().missing.length, ledgerOf(stage)?.present];
+    return { ok: missing === 0 && voters === 3, detail: `${missing} missing, ${voters} voters` };
   });
   let sent: number | undefined;
   await checks.until("the readings that the sensor took meanwhile arrive", 2_000, () => {
     sent ??= producerOf(stage, sensor)?.sequence;
-    return summaryIs(
-      stage,
-      ({ newest }) => (newest.get(`${sensor.name}/${sensor.pid}`) ?? 0) >= (sent ?? Infinity),
-    );
+    const { ok, detail } = summaryIs(stage, () => newestOfSensor() >= (sent ?? Infinity));
+    return { ok, detail: `${newestOfSensor() - atCut} since the cut; the ledger has ${detail}` };
   });
 }
 
@@ -163,13 +167,21 @@ function catalogsAgree({ cluster, watch }: Stage): Observation {
 function summaryIs({ cluster }: Stage, holds: (tally: Tally) => boolean): Observation {
   const tally = cluster.summary?.tally;
   if (tally === undefined) return { ok: false, detail: "no summary has arrived" };
-  return { ok: tally.missing === 0 && holds(tally), detail: formatTally(tally) };
+  return { ok: countMissing(tally) === 0 && holds(tally), detail: formatTally(tally) };
 }
 
 /** What a sensor reports about its stream of readings. */
 function producerOf({ watch }: Stage, sensor: RunningMember) {
   const { streams } = watch.reports.find(({ peer }) => peer === sensor.state.peer) ?? {};
   return Object.values(streams?.produced ?? {}).find(({ name }) => name === Readings.name);
+}
+
+/** The term of the ledger's newest leader. Each election begins a new term. */
+function termOf({ watch }: Stage): number {
+  const leaders = watch.reports
+    .flatMap(({ groups }) => Object.values(groups ?? {}))
+    .filter(({ machine, role }) => machine === Ledger.name && role === "leader");
+  return Math.max(0, ...leaders.map(({ term }) => term));
 }
 
 /** What the aggregators report about their group. */

@@ -14,7 +14,7 @@ it("the whole graph of the demo fits its window, and marks the processes that a 
     env: { DISPLAY: "", WAYLAND_DISPLAY: "" }, // no browser of its own
   });
   onTestFinished(() => demo.process.kill("SIGKILL"));
-  await demo.shows(/^ledger: \d+ readings of 4 sensors/);
+  await demo.shows(/^ledger: \d+ readings/);
   const link = /^inspector: (\S+)$/m.exec(demo.lines().join("\n"))?.[1];
   const { page, faults } = await rig.open(link ?? expect.unreachable());
   onTestFinished(() => page.context().close());
