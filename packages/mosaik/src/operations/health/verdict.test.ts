@@ -677,6 +677,14 @@ test("a client that cannot dial a peer is named, and leaves the network healthy"
   expect(health).toMatchObject({ state: "healthy", problems: [{ severity: "notice" }] });
 });
 
+test("failed dials to a process that has crashed and been replaced are no notice", () => {
+  const problems = reported("web", (own) => own.set(PeerUnreachable, { peer: "db" }, "no answer"));
+  const web = node("web", { problems, ...gone("db") });
+  expect(titles(assess([web, node("db", { peer: "successor" })]))).toEqual([]);
+  // If that very process is running, this node is the only one that cannot reach it.
+  expect(titles(assess([web, node("db")]))).toEqual(["web cannot dial a peer"]);
+});
+
 test("a group that has stopped explains the reports about itself, but not those about another group", () => {
   const problems = reported("web", (own) => {
     own.set(GroupOffline, { group: "g", machine: "ledger" }, "no leader");

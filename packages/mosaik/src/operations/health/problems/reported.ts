@@ -23,7 +23,9 @@ export function withReportedProblems(
   snapshot: NetworkSnapshot,
   checked: readonly FoundProblem[],
 ): FoundProblem[] {
-  const reports = snapshot.nodes.flatMap(reportsOf).filter((one) => !isExpected(snapshot, one));
+  const reports = snapshot.nodes
+    .flatMap(reportsOf)
+    .filter((one) => !isExpected(snapshot, one) && !isAboutCrashedPeer(snapshot, one));
   // A reader that has just started need not wait to see whether a problem lasts if a node knows that it has.
   const hasLasted = (problem: FoundProblem): boolean =>
     reports.some(
@@ -61,6 +63,17 @@ function isExpected({ groups, missingSpaces }: NetworkSnapshot, report: Report):
   if (group === undefined) return false;
   const isMissing = missingSpaces.some((space) => space === spaceOfMachine(group.name));
   return isMissing || doesWithout(group, report.peer);
+}
+
+/**
+ * Nodes keep dialling a peer that has disappeared, in case it was only cut off. Its address is not to blame, even after
+ * the peer has been replaced or dismissed.
+ */
+function isAboutCrashedPeer({ nodes }: NetworkSnapshot, { name, facts }: Report): boolean {
+  if (name !== PeerUnreachable.name) return false;
+  const peer = String(facts["peer"]);
+  const hasDisappeared = nodes.some(({ disappeared = {} }) => Object.hasOwn(disappeared, peer));
+  return hasDisappeared && !nodes.some((node) => node.peer === peer);
 }
 
 function matches(report: Report, { name, facts, reporter = report.peer }: Symptom): boolean {
