@@ -251,7 +251,7 @@ function Roles() {
         <li key={role}>
           <Link screen="topology" to={{ screenState: { role } }}>
             <RoleMark role={role} />
-            <SafeText text={role} max={24} />
+            <SafeText text={role} />
             <span class={`number ${now < usual ? "short" : ""}`}>
               {now} / {usual}
             </span>

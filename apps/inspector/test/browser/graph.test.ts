@@ -129,7 +129,7 @@ it("64 functions on twenty workers are one box, which a click unfolds", async ()
   await graph.getByRole("link", { name: "1 missing" }).waitFor();
   expect(await graph.locator(".box > .missing").allTextContents()).toEqual(["worker-17"]);
   expect(await boxesOf(page)).toHaveLength(3);
-  await graph.getByRole("link", { name: "3 unserved" }).waitFor();
+  await graph.getByText("3 unserved").waitFor();
   await expectTidy(page, "graph-exchange");
   const folded = await boxesOf(page);
   await graph.getByRole("button", { name: "64 functions" }).press("Enter");
@@ -181,6 +181,16 @@ it("the graph is zoomed and panned by keyboard, mouse and touch", async () => {
   await cdp.send("Input.dispatchTouchEvent", { type: "touchMove", touchPoints: fingers(60) });
   await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
   await expect.poll(width).toBeGreaterThan(fittedWidth);
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchStart", touchPoints: fingers(90) });
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchMove", touchPoints: fingers(10) });
+  await cdp.send("Input.dispatchTouchEvent", { type: "touchEnd", touchPoints: [] });
+  await expect.poll(first).toEqual(fitted);
+  await expect.poll(() => page.locator(".is-moved").count()).toBe(0); // one finger scrolls the page again
+
+  await graph.press("+");
+  await page.locator(".is-moved").waitFor();
+  await page.getByRole("searchbox").fill("summaries");
+  await expect.poll(() => page.locator(".is-moved").count()).toBe(0);
   expect(faults).toEqual([]);
 });
 
@@ -204,14 +214,17 @@ it("a click that slips opens its link, and Ctrl with the wheel never zooms the p
 
 it("long names that differ only at their end look different", async () => {
   const [requested, completed] = ["requested", "completed"].map((end) =>
-    produces(`com.example.payments.settlement.${end}`),
+    produces(`com.example.payments.settlement.events.${end}`),
   );
   const streams = { produced: { ...requested, ...completed }, consumed: {} };
   const { page } = await rig.show([began, ...node("api", { streams })]);
   const titles = graphOf(page).locator(".channel > strong");
   await expect
     .poll(() => titles.allTextContents())
-    .toEqual(["com.exampl…tlement.completed", "com.exampl…tlement.requested"]);
+    .toEqual([
+      "com.example.payments…nt.events.completed",
+      "com.example.payments…nt.events.requested",
+    ]);
   const isCut = (all: Element[]) => all.some((one) => one.scrollWidth > one.clientWidth);
   expect(await titles.evaluateAll(isCut)).toBe(false);
 });

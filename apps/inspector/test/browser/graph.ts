@@ -30,7 +30,7 @@ function smallestNameOf(page: Page): Promise<number> {
       const scale = line.closest("foreignObject")?.getScreenCTM()?.a ?? 0;
       return scale * Number.parseFloat(getComputedStyle(line).fontSize);
     });
-    return Math.min(...sizes);
+    return sizes.length === 0 ? 0 : Math.min(...sizes);
   });
 }
 

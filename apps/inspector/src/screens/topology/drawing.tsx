@@ -13,10 +13,10 @@ import { Viewer } from "./viewer.tsx";
 /** The most nodes that a box names. */
 const namesMax = 4;
 /** The most characters of a name. A longer name loses its middle, because similar names mostly differ at the end. */
-const nameMax = 28;
+const nameMax = 40;
 /** The height of a line in a box, and the most width of a box, in pixels. */
 const lineHeight = 18;
-const boxWidthMax = 340;
+const boxWidthMax = 440;
 /** The room for the mark of a problem. It lies on the upper edge of its box, so that nothing moves when it appears. */
 const markSize = { width: 110, height: 20 };
 
@@ -190,7 +190,7 @@ function linesOf(box: Box) {
 
 function shorten(name: string): string {
   const letters = [...sanitize(name)];
-  if (letters.length > nameMax) letters.splice(10, letters.length - nameMax + 1, "…");
+  if (letters.length > nameMax) letters.splice(20, letters.length - nameMax + 1, "…");
   return letters.join("");
 }
 

@@ -177,6 +177,7 @@ it.each([
   ["web-1.example.com", "web"],
   ["web-7d9f8-x2k4p", "web"],
   ["web-c7d9f8-mqztx", "web"],
+  ["web-a1.example.com", "web"],
   ["shop-s3-uploader", "shop-s3-uploader"],
   ["shop-s3-proxy-2", "shop-s3-proxy"],
 ])("%s is an instance of the program %s", (name, program) => {
@@ -240,6 +241,13 @@ it("a function stays in its fold while it has no handler, or before its first ca
   expect(whole).toHaveLength(3);
   expect(keysOf("abcdefghi", "abcdefgh")).toEqual(whole);
   expect(keysOf("abcdefgh", "abcdi")).toEqual(whole);
+});
+
+it("a queue without a worker is not hidden in the fold of the queues that have one", () => {
+  const queues = [..."abcde"].map((name) => ({ name, added: 1 }));
+  const taken = [..."abcd"].map((name) => ({ name, workers: 1 }));
+  const view = viewOf(node("api"), client("api", queues), node("worker"), client("worker", taken));
+  expect(diagramOf(messageFlows(view)).boxes.map(({ key }) => key)).toContain("queue e");
 });
 
 it("a function lacks a handler unless a node reports or offers one", () => {

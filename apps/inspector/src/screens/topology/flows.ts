@@ -81,9 +81,9 @@ export interface Flow {
 
 /**
  * The end of a name that tells the instances of a program apart: `-1` or `-1.eu`, the hashes of a Kubernetes pod such as
- * `-c7d9f8-mqztx`, or a bare number. A word with a digit in the middle of a name, as in `shop-s3-uploader`, is none.
+ * `-c7d9f8-mqztx`, or a bare number. The `s3` of `shop-s3-uploader` is none. A role tag is exact where this is not.
  */
-const instanceSuffix = /[-_.]\d.*$|([-_.][a-z]*\d[a-z\d]*)+(-[^aeiou]{5})?$|\d+$/i;
+const instanceSuffix = /[-_.]\d.*$|([-_.][a-z]*\d[a-z\d]*)+(-[^aeiou]{5})?(\..*)?$|\d+$/i;
 
 /** The name of a node's program: its role, or else its name without the number of the instance, or else its script. */
 function programOf(peer: Peer | undefined): string {

@@ -32,10 +32,11 @@ export function foldsOf(flows: readonly Flow[], keyOf: (end: End) => string): Ma
       ([, all]) => all.length > unfoldedMax,
     );
   // A function has no handler while it moves to another worker, and no caller until its first call. The drawing would
-  // jump each time, so a channel with one open end stays with the only fold that its other end fits.
+  // jump each time, so a function with one open end stays with the only fold that its other end fits, whose mark counts
+  // it. Other channels have no such mark, and must stay visible as dead ends.
   const complete = foldsBy((own) => own)
     .flatMap(([, [first]]) => first?.[1] ?? [])
-    .filter(({ from, to }) => from !== "" && to !== "");
+    .filter(({ kind, from, to }) => kind === "function" && from !== "" && to !== "");
   const folds = foldsBy((own) => {
     const [fitting, another] = complete.filter(
       ({ kind, from, to }) =>

@@ -4,7 +4,7 @@ import { view } from "../../shell/app.ts";
 import type { End } from "./flows.ts";
 import { isMissing } from "./missing.ts";
 
-/** What is wrong with some ends. The graph can see that a node or a handler is missing before the verdict has a problem. */
+/** What is wrong with some ends. It has no problem if only the graph knows of it, as for a function without a handler. */
 export interface Mark {
   readonly text: string;
   readonly severity: Problem["severity"];
@@ -14,7 +14,7 @@ export interface Mark {
 /** The mark for the most severe problem of these ends, if they have one. Missing nodes come first. */
 export function markOf(ends: readonly End[]): Mark | undefined {
   const missing = ends.filter(isMissing);
-  const ids = new Set((missing.length > 0 ? missing : ends).map(subjectIdOf));
+  const ids = new Set((missing.length > 0 ? missing : ends).map(({ id }) => id));
   const problem = view.value.problems.find(
     ({ subject, causedBy }) => ids.has(endIdOf(subject)) || causedBy.some((peer) => ids.has(peer)),
   );
@@ -30,25 +30,23 @@ export function markOf(ends: readonly End[]): Mark | undefined {
   return problem && { text: problem.severity, severity: problem.severity, problem };
 }
 
-/** The verdict knows a consumer group without a worker as a problem of its stream. */
-function subjectIdOf(end: End): string {
-  const isDeserted = end.kind === "consumer group" && end.lacks !== undefined;
-  return isDeserted ? `stream ${end.address?.selected}` : end.id;
-}
-
 function endIdOf({ kind, id }: Problem["subject"]): string {
   if (kind === "node") return id;
   return `${kind === "log" ? "event-log" : kind} ${id}`;
 }
 
-/** A mark as a link to its problem on the overview, or to the verdict there if it has no problem. */
+/** A mark, which links to its problem on the overview if it has one. */
 export function MarkLink({ mark: { text, severity, problem } }: { readonly mark: Mark }) {
-  const screenState = { problem: problem?.id ?? "" };
+  const style = `problem-mark is-${severity}`;
+  const label = (
+    <span title={problem?.title}>
+      <span aria-hidden="true">▲</span> {text}
+    </span>
+  );
+  if (problem === undefined) return <span class={style}>{label}</span>;
   return (
-    <Link class={`problem-mark is-${severity}`} screen="overview" to={{ screenState }}>
-      <span title={problem?.title}>
-        <span aria-hidden="true">▲</span> {text}
-      </span>
+    <Link class={style} screen="overview" to={{ screenState: { problem: problem.id } }}>
+      {label}
     </Link>
   );
 }

@@ -40,7 +40,7 @@ export function Viewer(
         .wheelDelta(({ deltaY }: WheelEvent) => Math.max(-0.4, Math.min(0.4, -deltaY / 50)))
         .on("zoom", ({ transform }: D3ZoomEvent<SVGSVGElement, unknown>) => {
           content.current?.setAttribute("transform", transform.toString());
-          isMoved.value = transform.k !== 1 || transform.x !== 0 || transform.y !== 0;
+          isMoved.value = transform.k > 1.001; // a pinch may end a rounding error away from 1
         }),
     [],
   );
@@ -78,6 +78,8 @@ export function Viewer(
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     const act = keys[event.key];
+    // A drawing that fits has nowhere to pan to, so the arrow keys scroll the page.
+    if (event.key.startsWith("Arrow") && !isMoved.value) return;
     if (act === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
     act();
