@@ -180,7 +180,7 @@ const sentences: ReadonlyMap<string, Sentence> = new Map(
     "stream.too-slow": (_, fact) =>
       `disconnected ${fact("consumer")}, which fell too far behind on ${fact("stream")}`,
     "stream.returned": (_, fact) =>
-      `gives ${fact("items")} of the items of ${fact("stream")}, which ${fact("consumer")} did not acknowledge, to other members of ${fact("group")}`,
+      `gives the items of ${fact("stream")} that ${fact("consumer")} did not acknowledge (${fact("items")}) to other members of ${fact("group")}`,
     "stream.connected": (_, fact) => `sends ${fact("stream")} to ${fact("reporter")}`,
     "stream.disconnected": ({ event: { facts } }, fact) => {
       const reason = facts["reason"] === undefined ? "" : `: ${fact("reason")}`;

@@ -81,7 +81,7 @@ export interface Flow {
 
 /**
  * The end of a name that tells the instances of a program apart: `-1` or `-1.eu`, the hashes of a Kubernetes pod such as
- * `-c7d9f8-mqztx`, or a bare number. The `s3` of `shop-s3-uploader` is none. A role tag is exact where this is not.
+ * `-c7d9f8-mqztx`, or a bare number. The `s3` in `shop-s3-uploader` is not such a suffix. A role tag overrides this rule.
  */
 const instanceSuffix = /[-_.]\d.*$|([-_.][a-z]*\d[a-z\d]*)+(-[^aeiou]{5})?(\..*)?$|\d+$/i;
 

@@ -32,8 +32,8 @@ export function foldsOf(flows: readonly Flow[], keyOf: (end: End) => string): Ma
       ([, all]) => all.length > unfoldedMax,
     );
   // A function has no handler while it moves to another worker, and no caller until its first call. The drawing would
-  // jump each time, so a function with one open end stays with the only fold that its other end fits, whose mark counts
-  // it. Other channels have no such mark, and must stay visible as dead ends.
+  // jump each time, so a function with one open end stays with the only fold that its other end fits. The fold's
+  // mark counts those without a handler. Other channels stay visible as dead ends.
   const complete = foldsBy((own) => own)
     .flatMap(([, [first]]) => first?.[1] ?? [])
     .filter(({ kind, from, to }) => kind === "function" && from !== "" && to !== "");

@@ -4,7 +4,7 @@ import { view } from "../../shell/app.ts";
 import type { End } from "./flows.ts";
 import { isMissing } from "./missing.ts";
 
-/** What is wrong with some ends. It has no problem if only the graph knows of it, as for a function without a handler. */
+/** What is wrong with some ends. `problem` is undefined if the verdict does not list it, as for a function without a handler. */
 export interface Mark {
   readonly text: string;
   readonly severity: Problem["severity"];
