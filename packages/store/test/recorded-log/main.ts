@@ -1,20 +1,19 @@
 // `pnpm record-log` runs each scene of the scenario in a simulated network, and records their logs for the latest level.
-import { existsSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { releasedCommits } from "../../../../tooling/release/released.ts";
 import type { KeyspaceCommand } from "../../src/engine/commands.ts";
 import { KeyspaceMachine } from "../../src/engine/machine.ts";
 import { latestLevel } from "../../src/server/kinds.ts";
-import { version } from "../../src/version.ts";
 import { inCluster } from "../cluster.ts";
 import { formatCommand, Replay, recordingFile, storedTextLines } from "./recording.ts";
 import { createStage, scenes } from "./scenario.ts";
 
 const file = fileURLToPath(recordingFile(latestLevel));
-if (String(version) !== "0.0.0" && existsSync(file)) {
+if (releasedCommits.some(({ level }) => level >= latestLevel)) {
   console.error(
-    `The store has been released, so ${file} must stay as it is: data nodes run these rules. Raise latestLevel in ` +
-      "kinds.ts, make your change depend on context.level, and run this command again to record the new level. " +
-      `Only if no release has level ${latestLevel} yet, delete its recording instead.`,
+    `Level ${latestLevel} has been released, so ${file} must stay as it is: data nodes run these rules. Raise ` +
+      "latestLevel in kinds.ts, make your change depend on context.level, and run this command again to record the new level.",
   );
   process.exit(1);
 }

@@ -1,6 +1,8 @@
+import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { expect, test } from "vitest";
+import { releasedCommits } from "../../../../tooling/release/released.ts";
 import { incrementEntry } from "../../src/collections/map/operations.ts";
 import { commonOperations } from "../../src/engine/common-operations.ts";
 import { builtInKinds, latestLevel } from "../../src/server/kinds.ts";
@@ -8,8 +10,8 @@ import { Replay, recordingFile, storedTextLines } from "./recording.ts";
 
 const rulesChanged =
   "The rules of the store have changed, so data nodes with and without this change would disagree. If you did not " +
-  "mean that, undo it. Before the first release, run `pnpm record-log` and review the difference. After it, raise " +
-  "latestLevel in kinds.ts, keep the old behaviour while context.level is lower, and run `pnpm record-log`";
+  "mean that, undo it. Otherwise raise latestLevel in kinds.ts if that level has been released, keep the old " +
+  "behaviour while context.level is lower, and run `pnpm record-log`";
 
 function readRecording(level: number): { texts: string[]; paragraphs: string[] } {
   const file = recordingFile(level);
@@ -47,6 +49,16 @@ function checkWithIncrement(run: typeof incrementEntry.run): void {
   checkReplay(latestLevel, new Replay(kinds));
 }
 
+test.each(releasedCommits.filter(({ recordingSha256 }) => recordingSha256 !== undefined))(
+  "the recording of level $level is still the one that $commit has released",
+  ({ level, recordingSha256 }) => {
+    const recording = readFileSync(recordingFile(level));
+    const remedy = `Level ${level} has been released. Restore its recording, and give your change a new level`;
+    expect(createHash("sha256").update(recording).digest("hex"), remedy).toBe(recordingSha256);
+    expect(latestLevel).toBeGreaterThanOrEqual(level);
+  },
+);
+
 test.each(Array.from({ length: latestLevel }, (_, at) => at + 1))(
   "the log of level %i gives the recorded results, costs, state and stored texts",
   { tags: "slow" },
@@ -68,8 +80,8 @@ test("the latest recording has a success of every write operation, and every sto
     .filter((operation) => operation.access === "write" && !used.has(operation))
     .map(({ name }) => name);
   const remedy =
-    "Use these operations in scenario.ts, and run `pnpm record-log`. After the first release, a new operation " +
-    "also needs a new latestLevel in kinds.ts, which it names as its `since`";
+    "Use these operations in scenario.ts, and run `pnpm record-log`. A new operation also needs a level that has " +
+    "not been released, which it names as its `since`";
   expect(missing, remedy).toEqual([]);
   expect(storedTextLines(), rulesChanged).toEqual(readRecording(latestLevel).texts);
 });

@@ -1,0 +1,32 @@
+// The releases that later code must stay compatible with. Data of older commits need not open.
+
+/** A commit that users run, and whose data they have stored. */
+export interface ReleasedCommit {
+  /** The full hash of the commit, or the tag that publishing gives it. */
+  readonly commit: string;
+  /** Its stored data opens in every later release. If the wire is covered too, its nodes work beside the next release. */
+  readonly covers: "stored data" | "stored data and wire";
+  /** The `latestLevel` of its store. */
+  readonly level: number;
+  /** The version of its stored formats, taken together. */
+  readonly formatVersion: number;
+  /** The SHA-256 of the recorded log of its level, which must never change again. */
+  readonly recordingSha256?: string;
+}
+
+/** The released commits, oldest first. */
+export const releasedCommits: readonly ReleasedCommit[] = [
+  {
+    commit: "3c0ec4f5effd60ccaf0b15f7066fcc292c84f2aa",
+    covers: "stored data",
+    level: 1,
+    formatVersion: 1,
+  },
+  {
+    commit: "849598e1286a0fe15f73e0056c2507b4c3bfcfc1",
+    covers: "stored data and wire",
+    level: 1,
+    formatVersion: 1,
+    recordingSha256: "fee968cf94f3a875c0397f5dca916fc00b49b8d47939e3d1a2453d0db455db34",
+  },
+];
