@@ -102,11 +102,13 @@ test("a file in a later format is refused with both formats", () =>
     await group.execute("add", "a note");
     const file = Buffer.from(await collect(downloadSnapshot(inspection, group.id)));
     file.write("mosaik/snapshot/2", file.indexOf("mosaik/snapshot/1"));
+    const before = Buffer.from(file);
     await expect(readSnapshot(Notes, [file])).rejects.toMatchObject({
       code: "INCOMPATIBLE",
       message:
         "the snapshot has the format mosaik/snapshot/2, and this release reads mosaik/snapshot/1: install the release that wrote it",
     });
+    expect(file).toEqual(before);
   }));
 
 test("a file that is truncated, changed, from another machine or not a snapshot is rejected", () =>

@@ -10,7 +10,8 @@ import type { Hash } from "../storage/records.ts";
  */
 
 const formatPrefix = "mosaik/snapshot/";
-const format = `${formatPrefix}1`;
+const formatVersion = 1;
+const format = `${formatPrefix}${formatVersion}`;
 
 /** The header of a snapshot file. */
 export interface SnapshotHead {
@@ -57,7 +58,8 @@ export function decodeHead(frame: Uint8Array): SnapshotHead | undefined {
   }
   const { format: found, group, machine, signature, position, term } = head;
   if (typeof found !== "string" || !found.startsWith(formatPrefix)) return undefined;
-  if (found !== format) {
+  const version = Number.parseInt(found.slice(formatPrefix.length), 10);
+  if (!(version <= formatVersion)) {
     const message = `the snapshot has the format ${found}, and this release reads ${format}: install the release that wrote it`;
     throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
   }

@@ -138,7 +138,7 @@ export function openRecord(record: Uint8Array, hash: Hash): OpenedRecord | undef
   const previous = reader.raw(chainBytes).slice();
   const sequence = reader.f64();
   const { format, ...head } = JSON.parse(decodeUtf8(reader.bytes()) || "{}");
-  if (head.header !== undefined && format !== logFormat) {
+  if (head.header !== undefined && !(format <= logFormat)) {
     // This must not count as damage: a damaged log is set aside, and its member starts again without data.
     const message = `the log has format ${format}, and this release reads format ${logFormat}: install the release that wrote it`;
     throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });

@@ -11,6 +11,7 @@ import { DiskEngine } from "../../src/engine/disk/disk-engine.ts";
 import { ModelRows } from "../../src/engine/disk/memory/model-rows.ts";
 import { SqliteRows } from "../../src/engine/disk/node/sqlite-rows.ts";
 import type { RowChange, RowStore } from "../../src/engine/disk/row-store.ts";
+import { decodeData, encodeData } from "../../src/engine/wire.ts";
 
 const tiny: DiskLimits = { blockBytes: 256, cacheBytes: 1_024, verifiedBytes: 512 };
 const id = digest("engine");
@@ -65,6 +66,22 @@ describe("the disk engine", () => {
       }
     }
     expect(seen).toEqual(new Set(["lost", "kept"]));
+  });
+
+  it("refuses a later format, and writes nothing", async () => {
+    const rows = await modelRows(new MemoryDisk());
+    await writeVersion(await open(rows), 1);
+    const root = decodeData<object>(rows.read(0)?.subarray(4) ?? expect.unreachable());
+    const later = Buffer.concat([Buffer.alloc(4), encodeData({ ...root, format: 2 })]);
+    later.writeUInt32BE(rows.checksum(later.subarray(4)));
+    await rows.commit([{ id: 0, bytes: later }]);
+
+    const commit = vi.spyOn(rows, "commit");
+    await expect(async () => open(rows)).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message: expect.stringContaining("has format 2, but this release of mosaik reads format 1"),
+    });
+    expect(commit).not.toHaveBeenCalled();
   });
 
   it("seals the blocks of a checkpoint only as they are written, yet writes them as they were at its start", async () => {

@@ -18,3 +18,14 @@ it.each([
   const { bytes } = prepareSignal(forged, "7", Paid, "cash", undefined);
   expect(decodeOutboxEntry(bytes, 0)).toEqual({ ok: false, error: expect.stringMatching(reason) });
 });
+
+it("an entry in a later format is refused and left as it is", () => {
+  const { bytes } = prepareSignal(Bills, "7", Paid, "cash", undefined);
+  expect(decodeOutboxEntry(bytes, 0).ok).toBe(true);
+  const later = bytes.with(0, 2);
+  expect(decodeOutboxEntry(later, 0)).toEqual({
+    ok: false,
+    error: expect.stringContaining("by a newer release than the relay's"),
+  });
+  expect(later).toEqual(bytes.with(0, 2));
+});

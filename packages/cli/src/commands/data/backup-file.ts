@@ -10,7 +10,10 @@ import { open } from "node:fs/promises";
 import { MosaikError } from "@mosaik/primitives";
 import type { ByteProgress } from "../../output/progress.ts";
 
-const mark = Buffer.from("mosaik/backup/1\n");
+const formatVersion = 1;
+const mark = Buffer.from(`mosaik/backup/${formatVersion}\n`);
+/** Enough for the mark of any version. */
+const markBytesMax = 32;
 /** A longer list of sizes is damage. This is enough for thousands of spaces. */
 const listBytesMax = 64 * 1_024;
 /** How much of a file is read at a time. */
@@ -64,20 +67,25 @@ export async function* joinSnapshots<Result>(
   return results;
 }
 
-/** Finds the snapshots in a backup, without checking them. @throws `CORRUPT_DATA`. */
+/** Finds the snapshots in a backup, without checking them. @throws `CORRUPT_DATA`, `INCOMPATIBLE`. */
 export async function findSnapshots(path: string): Promise<ByteRange[]> {
   await using file = await open(path);
   const read = async (position: number, length: number): Promise<Buffer> =>
     (await file.read(Buffer.alloc(length), 0, length, position)).buffer;
-  if (!(await read(0, mark.length)).equals(mark)) return [{}];
+  const [found, version] = /^mosaik\/backup\/(\d+)\n/.exec(`${await read(0, markBytesMax)}`) ?? [];
+  if (found === undefined) return [{}];
+  if (Number(version) > formatVersion) {
+    const message = `the backup has format ${version}, and this release reads format ${formatVersion}: install the release that wrote it`;
+    throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+  }
   const damaged = new MosaikError("CORRUPT_DATA", "the file is incomplete or damaged");
   const { size } = await file.stat();
   const listBytes = (await read(size - 4, 4)).readUInt32BE();
   const listAt = size - 4 - listBytes;
-  if (listBytes > listBytesMax || listAt < mark.length) throw damaged;
+  if (listBytes > listBytesMax || listAt < found.length) throw damaged;
   const list = (await read(listAt, listBytes)).toString();
   if (!/^\[[1-9]\d*(,[1-9]\d*)+]$/.test(list)) throw damaged;
-  let end = mark.length;
+  let end = found.length;
   const ranges = JSON.parse(list).map((bytes: number): ByteRange => {
     end += bytes;
     return { start: end - bytes, end: end - 1 };

@@ -1,8 +1,8 @@
-import { MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { ByteReader } from "@mosaik/primitives/internal";
 import { Builder } from "./builder.ts";
 import { holes } from "./cursor.ts";
-import { continueChecksum, formatMark, Tag } from "./format.ts";
+import { continueChecksum, formatName, formatVersion, Tag } from "./format.ts";
 import { integrityLevels, isBytesKind, Kind } from "./values.ts";
 
 const checksumBytes = 4;
@@ -22,13 +22,15 @@ export class StateDecoder {
   /**
    * Decodes the next chunk, and keeps no reference to it.
    *
-   * @throws `INVALID_VALUE` if the chunk is damaged, out of order, or of another format.
+   * @throws `INVALID_VALUE` if the chunk is damaged, out of order, or of another format; `INCOMPATIBLE` if it
+   * is of a later version of this format.
    */
   take(chunk: Uint8Array): void {
     try {
       const reader = this.#open(chunk);
       while (reader.left > 0) this.#readItem(reader);
     } catch (cause) {
+      if (isMosaikError(cause, "INCOMPATIBLE")) throw cause;
       throw new MosaikError(
         "INVALID_VALUE",
         "the snapshot is damaged, or was not written by a machine with `initial`: a machine that changes between `create` and `initial` needs `version`, `previous` and `migrate`",
@@ -40,9 +42,9 @@ export class StateDecoder {
   #open(chunk: Uint8Array): ByteReader {
     const body = chunk.subarray(0, -checksumBytes);
     const reader = new ByteReader(body);
-    if (this.#objects.length === 0 && !reader.skipIf(formatMark)) reader.refuse();
     this.#checksum = continueChecksum(this.#checksum, body);
     if (this.#checksum !== new ByteReader(chunk, body.length).u32()) reader.refuse();
+    if (this.#objects.length === 0) readMark(reader); // after the checksum, so that damage is not taken for a later version
     return reader;
   }
 
@@ -99,4 +101,12 @@ export class StateDecoder {
         return reader.refuse();
     }
   }
+}
+
+function readMark(reader: ByteReader): void {
+  if (!reader.skipIf(formatName)) reader.refuse();
+  const version = reader.u8();
+  if (version <= formatVersion) return;
+  const message = `the state has format ${version}, and this release reads format ${formatVersion}: install the release that wrote it`;
+  throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
 }

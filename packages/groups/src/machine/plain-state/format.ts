@@ -2,8 +2,14 @@
 // begins with its `Kind`, and any other item with a `Tag`. A chunk holds whole items, and ends with a
 // checksum that continues that of the previous chunk.
 
-/** "MSKS", and the version of the format. */
-export const formatMark: Uint8Array = Uint8Array.of(0x4d, 0x53, 0x4b, 0x53, 1);
+/** "MSKS". */
+export const formatName: Uint8Array = Uint8Array.of(0x4d, 0x53, 0x4b, 0x53);
+
+/** The version that is written, and the latest that is read. */
+export const formatVersion = 1;
+
+/** The first bytes of an encoded state. */
+export const formatMark: Uint8Array = Uint8Array.of(...formatName, formatVersion);
 
 /** The numbers are stored in snapshots, so they must not change. Lower numbers are kinds. */
 export const Tag = {

@@ -4,6 +4,7 @@ import { copyAnswer, copyPlain } from "./copy.ts";
 import { StateDecoder } from "./decode.ts";
 import { findDifference } from "./difference.ts";
 import { encodeRecording, encodeState } from "./encode.ts";
+import { continueChecksum, formatName } from "./format.ts";
 import { hashRecording, hashState } from "./hash.ts";
 import { LargeMap } from "./large-map.ts";
 import { recordState } from "./recording.ts";
@@ -290,6 +291,21 @@ test("foreign, damaged and missing chunks are refused", () => {
     }),
   );
   expect(() => decode([...encodeState(entries)].toSpliced(1, 1))).toThrow(advice);
+});
+
+test("a state in a later format is refused and left as it is, not taken for damaged", () => {
+  const chunk = Buffer.concat([...encodeState({ total: 1 })]);
+  chunk[formatName.length] = 2;
+  chunk.writeUInt32BE(continueChecksum(0, chunk.subarray(0, -4)), chunk.length - 4);
+  const before = Buffer.from(chunk);
+  expect(() => decode([chunk])).toThrow(
+    expect.objectContaining({
+      code: "INCOMPATIBLE",
+      message:
+        "the state has format 2, and this release reads format 1: install the release that wrote it",
+    }),
+  );
+  expect(chunk).toEqual(before);
 });
 
 test("a large map finds the latest value of a key in any of its parts", () => {

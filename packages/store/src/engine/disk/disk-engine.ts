@@ -693,7 +693,7 @@ function readRoot(rows: RowStore): Root | undefined {
     throw damaged(rows.place, "its root does not match its checksum");
   }
   const root = decodeData<Root>(body);
-  if (root.format === format) return root;
+  if (root.format <= format) return root;
   throw new MosaikError(
     "INCOMPATIBLE",
     `${rows.place} has format ${root.format}, but this release of mosaik reads format ${format}; upgrade mosaik`,

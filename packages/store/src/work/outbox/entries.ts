@@ -178,7 +178,8 @@ function encodeEntry(entry: OutboxEntry): Uint8Array {
  * @param ageMs - how long ago the entry was prepared. That much of a job's delay has passed.
  */
 export function decodeOutboxEntry(bytes: Uint8Array, ageMs: number): Result<OutboxEntry, string> {
-  if (bytes[0] !== formatVersion)
+  const [version = 0] = bytes;
+  if (version < 1 || version > formatVersion)
     return fail("the payload was not written by mosaik, or by a newer release than the relay's");
   let entry: OutboxEntry;
   try {
