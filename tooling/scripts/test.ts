@@ -1,7 +1,7 @@
 // Runs one tier of tests. README.md in this folder says which test belongs to which tier.
 //
 //   pnpm test               the unit tests that are not tagged "slow", and the smoke tests
-//   pnpm check              lint, types, unused exports and dependencies, and the rules of tooling/tidy
+//   pnpm check              lint, types, unused exports and dependencies, the rules of tooling/tidy, and layouts
 //   pnpm test:slow          the unit tests that are tagged "slow"
 //   pnpm test:integration   the tests with processes, sockets, packed packages and browsers
 //   pnpm test:nightly       the upgrade, and the checks by outside validators
@@ -21,6 +21,7 @@ interface Step {
   readonly name: string;
   /** The file that Node.js runs. */
   readonly program: string;
+  readonly nodeOptions?: readonly string[];
   readonly args: readonly string[];
 }
 
@@ -72,7 +73,13 @@ const unused: Step = {
   args: ["--config", "tooling/config/knip.json", "--no-config-hints"],
 };
 const tidy: Step = { name: "tidy", program: "tooling/tidy/main.ts", args: [] };
-const checks = [lint, typecheck, unused, tidy];
+const layouts: Step = {
+  name: "layouts",
+  program: "tooling/release/layouts/main.ts",
+  nodeOptions: ["--conditions=mosaik-source"],
+  args: ["--check"],
+};
+const checks = [lint, typecheck, unused, tidy, layouts];
 
 const bundle: Step = {
   name: "bundle",
@@ -123,7 +130,7 @@ function stagesOf(args: readonly string[]): readonly (readonly Step[])[] {
 const stages = stagesOf(process.argv.slice(2));
 
 /** Runs a step, prints its progress, and collects the rest of its output. */
-function run({ name, program, args }: Step): Promise<Outcome> {
+function run({ name, program, nodeOptions = [], args }: Step): Promise<Outcome> {
   const { PATH } = process.env;
   const env = {
     ...process.env,
@@ -133,7 +140,7 @@ function run({ name, program, args }: Step): Promise<Outcome> {
     PATH: [join(root, "node_modules", ".bin"), PATH].join(delimiter),
     ...(process.stdout.isTTY ? { FORCE_COLOR: "1" } : { NO_COLOR: "1" }),
   };
-  const child = spawn(process.execPath, [program, ...args], {
+  const child = spawn(process.execPath, [...nodeOptions, program, ...args], {
     cwd: root,
     env,
     stdio: ["ignore", "pipe", "pipe"],

@@ -1,0 +1,125 @@
+// Compares the present lines with the released ones. README.md explains the rules.
+import { type Lines, step } from "./lines.ts";
+
+/** How a sender knows that the other end understands a new kind of message, or another new alternative. */
+type Gate =
+  /** It is sent only on links with at least this version of the protocol. */
+  | { readonly protocol: string; readonly version: number }
+  /** It is sent only to an end that has sent this field, which is given by its key in the report. */
+  | { readonly announcedBy: string }
+  /** It is written only once the store has reached this level. */
+  | { readonly level: number };
+
+/** Gates, by the key of the line that they allow. */
+export type Gates = Readonly<Record<string, Gate>>;
+
+/** Says what would keep the present code from working with released data or released nodes. */
+export function findBreaks(released: Lines, present: Lines, gates: Gates): string[] {
+  const promised = followRenames(released, present);
+  const breaks: string[] = [];
+  for (const [key, text] of promised) {
+    const now = present.get(key);
+    if (now === text || isSuperseded(key, present)) continue;
+    const parent = parentOf(key);
+    if (now !== undefined)
+      breaks.push(`${key} has changed. ${remedyFor(key)}\n  released: ${text}\n  now:      ${now}`);
+    else if (parent === undefined || present.has(parent))
+      breaks.push(`${key} is gone. ${remedyFor(key)}`);
+  }
+  for (const key of present.keys()) {
+    const objection = promised.has(key) ? undefined : objectTo(key, promised, present, gates);
+    if (objection !== undefined) breaks.push(`${key} is new, ${objection}`);
+  }
+  for (const key of Object.keys(gates)) {
+    if (!present.has(key)) breaks.push(`gates.ts names "${key}", which is not in the report.`);
+  }
+  return breaks;
+}
+
+function remedyFor(key: string): string {
+  if (/^(operation|kind) /.test(key))
+    return "Keep the released operation, and add one with another name and `since` a new level.";
+  if (/^(layout|stored) /.test(key))
+    return "Keep the released layout, and add a new one behind a new marker, level or protocol version.";
+  return "Restore it. What released nodes read can only gain optional fields and gated kinds.";
+}
+
+/** Says what is wrong with a new line, if anything. */
+function objectTo(key: string, released: Lines, present: Lines, gates: Gates): string | undefined {
+  const text = present.get(key) ?? "";
+  const parent = parentOf(key);
+  if (parent === undefined) {
+    const level = highest("level ", released);
+    const since = Number(/^since (\d+)$/.exec(text)?.[1]);
+    if (!key.startsWith("kind ") || (since > level && present.has(`level ${since}`)))
+      return undefined;
+    return `but level ${level} is released. Give it \`since: ${level + 1}\`, and raise \`latestLevel\` to that.`;
+  }
+  const parentText = released.get(parent);
+  if (parentText === undefined) return undefined; // released code never sees a part of something new
+  if (key.startsWith("<", parent.length + step.length))
+    return objectToGate(key, gates[key], released, present);
+  if (parentText.includes("strict_object")) return "but released code refuses unknown fields here.";
+  if (text.startsWith("optional ")) return undefined;
+  return "and required, but released code does not write it. Make it an optional field with a name.";
+}
+
+function objectToGate(
+  key: string,
+  gate: Gate | undefined,
+  released: Lines,
+  present: Lines,
+): string | undefined {
+  if (gate === undefined)
+    return "and released code refuses it. Send it only to an end that has announced it, and say how in gates.ts.";
+  if ("announcedBy" in gate) {
+    const { announcedBy } = gate;
+    const isField = present.has(announcedBy) && !(announcedBy + step).startsWith(key + step);
+    return isField ? undefined : `but its gate "${announcedBy}" is not a field outside of it.`;
+  }
+  const [prefix, number] =
+    "level" in gate ? ["level ", gate.level] : [`protocol ${gate.protocol} version `, gate.version];
+  if (!present.has(prefix + number)) return `but its gate, ${prefix}${number}, does not exist.`;
+  if (number <= highest(prefix, released)) return `but its gate, ${prefix}${number}, is released.`;
+  return undefined;
+}
+
+/** A writer gives only its latest version. The frozen data shows that the earlier versions still open. */
+function isSuperseded(key: string, present: Lines): boolean {
+  const [, prefix, version] = /^(stored .* version )(\d+)$/.exec(key) ?? [];
+  return prefix !== undefined && highest(prefix, present) > Number(version);
+}
+
+/** The highest number that follows a prefix in a key, or 0. */
+function highest(prefix: string, lines: Lines): number {
+  const keys = [...lines.keys()].filter((key) => key.startsWith(prefix));
+  return Math.max(0, ...keys.map((key) => Number.parseInt(key.slice(prefix.length), 10)));
+}
+
+function parentOf(key: string): string | undefined {
+  const at = key.lastIndexOf(step);
+  return at < 0 ? undefined : key.slice(0, at);
+}
+
+/** The name of a constant or a type is in no bytes. So one that is gone may live on, unchanged, under a new name. */
+function followRenames(released: Lines, present: Lines): Lines {
+  const onlyIn = (lines: Lines, other: Lines): string[] =>
+    [...lines.keys()].filter(
+      (key) =>
+        /^(layout|schema|type|constant) /.test(key) && !key.includes(step) && !other.has(key),
+    );
+  const result = new Map(released);
+  const newNames = new Set(onlyIn(present, released));
+  for (const name of onlyIn(released, present)) {
+    const own = [...released]
+      .filter(([key]) => (key + step).startsWith(name + step))
+      .map(([key, text]) => ({ path: key.slice(name.length), text }));
+    const newName = [...newNames].find((candidate) =>
+      own.every(({ path, text }) => present.get(candidate + path) === text),
+    );
+    if (newName === undefined) continue;
+    newNames.delete(newName);
+    for (const { path, text } of own) result.set(newName + path, text).delete(name + path);
+  }
+  return result;
+}

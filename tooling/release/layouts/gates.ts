@@ -1,0 +1,10 @@
+import type { Gates } from "./compatibility.ts";
+
+/**
+ * The kinds of messages, and the other alternatives, that were added to a released format. Each entry is a promise that
+ * the code sends it only behind this gate. For example:
+ *
+ *     "message mosaik/streams > <pause>": { protocol: "streams", version: 2 },
+ *     "message mosaik/streams > <pause>": { announcedBy: "message mosaik/streams > <subscribe> > canPause" },
+ */
+export const gates: Gates = {};

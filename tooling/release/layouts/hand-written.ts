@@ -1,0 +1,97 @@
+// What the report cannot find by itself. These lists only name things: their contents come from the sources.
+// Files are named by their paths in `packages/`.
+
+/** The types of values that are stored or sent as JSON or CBOR, without a schema. */
+export const encodedTypes: Readonly<Record<string, readonly string[]>> = {
+  "adapters/src/socket.io/wire.ts": ["ServerMessage", "BroadcastText", "Attachment"],
+  "groups/src/replica/stored-state.ts": ["RecordHead"],
+  "groups/src/snapshots/snapshot-file.ts": ["SnapshotHead"],
+  "groups/src/storage/records.ts": ["RecordChange"],
+  "mosaik/src/node/rendezvous.ts": ["RendezvousEntry"],
+  "store/src/engine/common-operations.ts": ["CollectionInfo"],
+  "store/src/engine/disk/disk-engine.ts": ["Root"],
+  "store/src/engine/snapshot.ts": ["Chunk"],
+  "store/src/server/mover/operations.ts": ["MoveState"],
+  "store/src/server/tools/lock-operations.ts": ["LockListing"],
+  "store/src/server/tools/operations.ts": ["CollectionReport"],
+  "store/src/work/jobs/workflow/stored-error.ts": ["StoredError"],
+};
+
+/** Constants whose values are stored or sent. Offers, and the keys and prefixes of the store, are found by their names. */
+export const namedConstants: Readonly<Record<string, readonly string[]>> = {
+  "functions/src/frames.ts": ["refusals", "callFailures"],
+  "groups/src/machine/plain-state/format.ts": ["Tag"],
+  "groups/src/machine/plain-state/values.ts": ["Kind"],
+  "groups/src/peers/frames.ts": ["refusals", "wishes", "hashSubjects"],
+  "groups/src/raft/codec.ts": ["wants", "bootstrapSteps"],
+  "primitives/src/storage/node/identity.ts": ["keyName", "revocationsName"],
+  "store/src/server/placement/node-file.ts": ["folderName", "fileName"],
+  "transport/src/framing.ts": ["frameKinds"],
+  "transport/src/protocol.ts": ["commonReasons"],
+};
+
+/** The other files that encode by hand, by what watches over their bytes. */
+export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
+  "a sample, a schema or a layout in the report": [
+    "adapters/src/gateway/request-records.ts",
+    "cli/src/commands/data/backup-file.ts",
+    "discovery/src/catalog/entry.ts",
+    "functions/src/frames.ts",
+    "groups/src/machine/named-call.ts",
+    "groups/src/machine/plain-state/encode.ts",
+    "groups/src/machine/versioned-command.ts",
+    "groups/src/peers/frames.ts",
+    "groups/src/raft/codec.ts",
+    "groups/src/raft/log.ts",
+    "groups/src/replica/replica.ts",
+    "groups/src/replica/sessions.ts",
+    "primitives/src/binary/layout.ts",
+    "primitives/src/binary/writer.ts",
+    "primitives/src/codec/superjson.ts",
+    "primitives/src/identity/ids.ts",
+    "primitives/src/message.ts",
+    "store/src/collections/priority-queue/operations.ts",
+    "store/src/engine/bounds.ts",
+    "store/src/engine/commands.ts",
+    "store/src/engine/disk/block.ts",
+    "store/src/engine/disk/node/sqlite-writer.ts",
+    "store/src/engine/encoding/key-format.ts",
+    "store/src/engine/encoding/value-format.ts",
+    "store/src/engine/frames.ts",
+    "store/src/engine/operation.ts",
+    "store/src/engine/requests.ts",
+    "store/src/server/placement/node-file.ts",
+    "store/src/work/jobs/idempotency-key.ts",
+    "store/src/work/jobs/queue/operations/records/feed-record.ts",
+    "streams/src/item-trace.ts",
+    "streams/src/presence/entry-table.ts",
+    "streams/src/topics/frames.ts",
+    "transport/src/connections/coordinates.ts",
+    "transport/src/framing.ts",
+  ],
+  // These write straight to a file or a link, so a sample would need a running node.
+  "only the recorded log, the frozen data or the upgrade test": [
+    "cli/src/config/sources.ts",
+    "groups/src/machine/plain-state/digest.ts",
+    "groups/src/peers/signature-check.ts",
+    "groups/src/replica/crash-note.ts",
+    "groups/src/storage/backend.ts",
+    "mosaik/src/node/address-file.ts",
+    "mosaik/src/node/local-data-nodes.ts",
+    "store/src/engine/machine.ts",
+    "store/src/server/mover/copy-operations.ts",
+    "streams/src/producer/pack-writer.ts",
+    "transport/src/diagnostics/transfer.ts",
+  ],
+  "nothing, because they add no format that leaves the process": [
+    "primitives/src/binary/reader.ts",
+    "primitives/src/binary/struct-compiler.ts",
+    "primitives/src/internal.ts",
+    "primitives/src/system/generated-struct.ts",
+    "store/src/engine/change-log.ts",
+    "store/src/engine/disk/memory/model-rows.ts",
+    "store/src/engine/wire.ts",
+    "streams/src/producer/raw-producer.ts",
+    "transport/src/libp2p/connecting/coalesce.ts",
+  ],
+};
