@@ -284,7 +284,7 @@ class GroupsService implements Groups {
       givesWay,
       readiness: options.readiness ?? true,
       hash: systemSha256,
-      create: ({ log, stored, crashNote }, predecessor, joinsOnly, listener) =>
+      create: ({ log, stored, crashNote, resultsNote }, predecessor, joinsOnly, listener) =>
         new code.GroupNode({
           context,
           discovery: this.#discovery,
@@ -307,6 +307,7 @@ class GroupsService implements Groups {
           storage: log,
           stored,
           crashNote,
+          resultsNote,
           hash: systemSha256,
         }),
       over: () => {

@@ -4,6 +4,7 @@ import { Checkpoints, type SnapshotLoader } from "../replica/checkpoints.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import { ReplayCheck } from "../replica/replay-check.ts";
 import { Replica } from "../replica/replica.ts";
+import { ResultsNote } from "../replica/results-note.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
 import {
   emptyChain,
@@ -68,6 +69,8 @@ async function* snapshotOf(
     throw new MosaikError("NOT_FOUND", "this member has no data yet; use another member's folder");
   const note = await CrashNote.open(log);
   await note?.close();
+  const resultsNote = await ResultsNote.open(log);
+  await resultsNote?.close();
   const ignore = (): void => {};
   const replica = new Replica(definition, ignore, false, stored);
 
@@ -82,10 +85,11 @@ async function* snapshotOf(
   } else if (stored?.checkpoint) replica.adopt(replica.state);
 
   const fatal = found.entries.find((entry) => note?.isFatal(entry));
-  const replay = new ReplayCheck(definition.name, found, undefined);
+  const replay = new ReplayCheck(definition, resultsNote?.withResults(found) ?? found, undefined);
   for (const entry of found.entries) {
     if (entry === fatal) break;
-    const refusal = replica.apply(entry) && replay.applied(replica.results);
+    const hasCommands = replica.apply(entry) !== undefined;
+    const refusal = replay.applied(replica.results, hasCommands);
     if (refusal) throw refusal;
   }
   replica.settle();

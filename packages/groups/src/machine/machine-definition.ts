@@ -90,10 +90,7 @@ export interface RawDefinition<
   readonly versions: readonly MachineVersion[];
   /** Which of the peers that know the key may read and write the state. Default: all of them. */
   readonly allow?: GroupPolicy;
-  /**
-   * True for the machine of the key space. It never changes what it has handed out, so nothing is copied for it. Its
-   * rules change only with a level in the log, so its results are not stored.
-   */
+  /** True for the machine of the key space. It never changes what it has handed out, so nothing is copied for it. */
   readonly isBuiltIn?: boolean;
   /**
    * The latest level of the rules that this release knows, for a machine that has levels instead of versions (R20).
@@ -105,6 +102,11 @@ export interface RawDefinition<
    * the command ends its process names that peer. Default: it names the member that sent the command.
    */
   authorOf?(command: Command): string | undefined;
+  /**
+   * Returns the message for a member whose replay has given other results up to a position than it gave before.
+   * Default: a message for the author of the machine, who can raise its version or accept the new results.
+   */
+  explainChangedResults?(position: number): string;
   /** Creates a machine in its initial state. */
   create(): StateMachine<Command, Result, Query, Answer>;
   /**

@@ -13,7 +13,7 @@ export interface RawMachine<Command, Result, Query, Answer> extends MachineDefin
 interface RawMachineOptions<Command, Result, Query, Answer>
   extends Pick<
     RawDefinition<Command, Result, Query, Answer>,
-    "create" | "open" | "authorOf" | "isBuiltIn" | "latestLevel"
+    "create" | "open" | "authorOf" | "explainChangedResults" | "isBuiltIn" | "latestLevel"
   > {
   readonly commandCodec: Codec<Command>;
   readonly resultCodec: Codec<Result>;

@@ -115,7 +115,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     const steps = [
       () => this.machine.start(),
       () => this.requests.start(),
-      () => this.bonds.start(),
+      () => this.#meetOthers(),
       () => this.#orphanWatch.start(),
       () => this.#driver.start(),
       () => this.#storageWatch.start(),
@@ -127,6 +127,19 @@ export class GroupNode<Command, Result, Query, Answer> {
     ];
     // A step can stop the member, as when the driver replays an entry that cannot be applied.
     for (const step of steps) if (this.#lifecycle.isRunning) step();
+  }
+
+  #meetOthers(): void {
+    if (!this.machine.replaysInIsolation) return this.bonds.start();
+    this.#driver.holdWrites();
+    this.machine.startup.done.then(
+      () => {
+        if (!this.#lifecycle.isRunning) return;
+        this.#driver.releaseWrites();
+        this.bonds.start();
+      },
+      () => {}, // the member has stopped, and `join` reports why
+    );
   }
 
   /**
@@ -142,7 +155,7 @@ export class GroupNode<Command, Result, Query, Answer> {
   /** Stops the member, saves its state and closes its files. Unless it has retired, pending requests fail with `error`. */
   async close(error: MosaikError): Promise<void> {
     const { machine } = this;
-    const { crashNote, storage } = this.#init;
+    const { crashNote, resultsNote, storage } = this.#init;
     const maySave = !this.#lifecycle.hasStopped && machine.checks.isTrusted;
     this.#stop(error, "going-away");
     this.#statusSource.closed();
@@ -152,6 +165,7 @@ export class GroupNode<Command, Result, Query, Answer> {
     // An orderly restart is how an operator asks to try the blocking entry once more.
     if (machine.blockedBy && !this.#lifecycle.isRetired) crashNote?.allowRetry();
     await crashNote?.close();
+    await resultsNote?.close();
     await storage.close();
   }
 

@@ -17,6 +17,7 @@ import { closingVotersMin, staysAlone } from "../raft/membership-changes.ts";
 import type { StoredState } from "../raft/node.ts";
 import { CrashNote } from "../replica/crash-note.ts";
 import type { OpenMachine } from "../replica/machine-folder.ts";
+import { ResultsNote } from "../replica/results-note.ts";
 import { openStoredMachine, type StoredMachine } from "../replica/stored-state.ts";
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
@@ -61,6 +62,7 @@ interface OpenedStorage {
   readonly log: GroupLog;
   readonly stored: StoredMachine | undefined;
   readonly crashNote: CrashNote | undefined;
+  readonly resultsNote: ResultsNote | undefined;
 }
 
 /** What happens before and after the member stops. The group cannot be joined again until both are done. */
@@ -198,7 +200,9 @@ export class JoinedGroup {
     this.#ending ??= this.#end({
       before: async (member) => {
         await this.#settle(member);
-        if (member.machine.keepsResults) await this.#catchUp(member);
+        // Only an application changes the rules of its machine without noticing.
+        if (member.machine.keepsResults && !member.definition.isBuiltIn)
+          await this.#catchUp(member);
         if (this.participation !== "observer") await this.#handOver(member);
       },
     });
@@ -318,6 +322,7 @@ export class JoinedGroup {
       // The machine's `create` may throw. A log that stayed open would be locked until the process ends.
       await opened.stored?.folder.close();
       await opened.crashNote?.close();
+      await opened.resultsNote?.close();
       await opened.log.close().catch(() => {}); // report the first failure
       throw error;
     }
@@ -336,16 +341,20 @@ export class JoinedGroup {
     const log = await this.#openLog();
     let stored: StoredMachine | "log-changed" | undefined;
     let crashNote: CrashNote | undefined;
+    let resultsNote: ResultsNote | undefined;
     try {
       if (this.#hasState) crashNote = await CrashNote.open(log);
+      resultsNote = await ResultsNote.open(log);
       stored = await this.#openMachine(log);
     } catch (error) {
       await crashNote?.close();
+      await resultsNote?.close();
       await log.close().catch(() => {}); // report the first failure
       throw error;
     }
-    if (stored !== "log-changed") return { log, stored, crashNote };
+    if (stored !== "log-changed") return { log, stored, crashNote, resultsNote };
     await crashNote?.close();
+    await resultsNote?.close();
     await log.close();
     return this.#openStorage();
   }

@@ -30,6 +30,7 @@ import {
   type ReadOutcome,
 } from "../raft/node.ts";
 import type { CrashNote } from "../replica/crash-note.ts";
+import type { ResultsNote } from "../replica/results-note.ts";
 import type { GroupLog } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import type { GroupProtocol } from "../wire.ts";
@@ -100,6 +101,8 @@ export class RaftDriver {
   /** Waiters for a snapshot in a batch that is still to be written. */
   #awaited: { readonly index: number; readonly resolve: () => void }[] = [];
   #started = false;
+  /** Present while nothing may be written. The core asks for one write at a time, which waits here. */
+  #held: { batch?: Persist } | undefined;
   /** Present while this member leads. */
   #pacer: AppendPacer | undefined;
   /** The last message that was sent, until the end of a step. */
@@ -177,6 +180,17 @@ export class RaftDriver {
   /** Performs the first effects. */
   start(): void {
     this.post();
+  }
+
+  /** Writes nothing until {@link releaseWrites} is called. To the core, this is a slow disk. */
+  holdWrites(): void {
+    this.#held = {};
+  }
+
+  releaseWrites(): void {
+    const batch = this.#held?.batch;
+    this.#held = undefined;
+    if (batch && !this.#mailbox.closed) this.#persist(batch);
   }
 
   /** Handles inputs as one step: now, or after the present step. */
@@ -276,6 +290,10 @@ export class RaftDriver {
   }
 
   #persist(batch: Persist): void {
+    if (this.#held) {
+      this.#held.batch = batch;
+      return;
+    }
     const { clock, storage, listener, replay } = this.#init;
     const { sequence } = batch;
     const startedMs = clock.monotonic();
@@ -306,7 +324,7 @@ export class RaftDriver {
   #storeResults(): void {
     const { storage, replay } = this.#init;
     const [before, results] = [this.#hard, replay?.results];
-    if (before === undefined || results === undefined) return;
+    if (before === undefined || results === undefined || this.#held) return;
     const outlines = this.#outlinesFor(before);
     if (results === before.results && outlines === before.outlines) return;
     // During a write or after a halt, the storage may lack applied entries, but none up to the stored commit index.
@@ -468,6 +486,7 @@ export interface RaftNodeInit {
   readonly isVolatile: boolean;
   readonly storage: GroupLog;
   readonly crashNote: CrashNote | undefined;
+  readonly resultsNote: ResultsNote | undefined;
   /** SHA-256. */
   readonly hash: Hash;
   /** True if the former data of this node is damaged: it joins the group, and never bootstraps it. */
@@ -491,12 +510,13 @@ export function createRaftNode(init: RaftNodeInit, id: MemberId): RaftNode {
   // An observer cannot raise the term of another instance that it moves to.
   const isKnown = storage.stored !== undefined || predecessor?.joins === predecessor?.instance;
   const isNewcomer = kind === "observer" && !isKnown;
+  const stored = init.resultsNote?.withResults(storage.stored) ?? storage.stored;
   return new RaftNode({
     id,
     kind,
     limits,
     random,
-    stored: init.crashNote?.withCommit(storage.stored) ?? storage.stored,
+    stored: init.crashNote?.withCommit(stored) ?? stored,
     freshInstance: instanceName(clock.now(), encodeHex(random.bytes(12)), isVolatile),
     named,
     isVolatile,

@@ -125,6 +125,8 @@ export class PeerLinks {
   /** When a part of a large frame last arrived, or a full link last drained. */
   #congestedMs = Number.NEGATIVE_INFINITY;
   #isHalted = false;
+  /** Until `start` is called, no bond is dialled or accepted. */
+  #hasStarted = false;
   #closed = false;
 
   constructor(init: PeerLinksInit) {
@@ -142,6 +144,7 @@ export class PeerLinks {
     const { context, discovery, identity, grant, allow, preferred, listener } = this.#init;
     const { clock, gate } = context;
     const isObserver = this.#init.memberKind === "observer";
+    this.#hasStarted = true;
     if (isObserver && preferred) {
       this.#stopComparing = every(clock, bondLimits.compareMs, () => this.#preferBetter());
     }
@@ -634,7 +637,7 @@ export class PeerLinks {
   #refusal(link: GroupLink, now: number) {
     const { peer } = link;
     if (this.#closed) return "left";
-    if (this.#init.memberKind === "observer") return "not-found";
+    if (!this.#hasStarted || this.#init.memberKind === "observer") return "not-found";
     if (this.#plan.isBanned(peer, now)) return "not-found";
     if (!this.#has(this.#toRead, peer, link)) return "not-allowed";
     if (this.#plan.prefersOwn(peer)) return "duplicate";
@@ -717,7 +720,7 @@ export class PeerLinks {
   }
 
   #dial(): void {
-    if (this.#closed) return;
+    if (!this.#hasStarted || this.#closed) return;
     this.#timer?.cancel();
     const now = this.#now;
     const scoreOf = this.#init.preferred && ((peer: PeerId) => this.#scoreOf(peer));

@@ -130,6 +130,11 @@ export class ApplyQueue<Result> {
     return this.#position;
   }
 
+  /** The term of the last entry that was applied. */
+  get term(): number {
+    return this.#term;
+  }
+
   /** The size of the entries that wait to be applied, in bytes. */
   get waitingBytes(): number {
     return this.#waitingBytes;

@@ -1,6 +1,9 @@
 import { MosaikError } from "@mosaik/primitives";
+import type { RawDefinition } from "../machine/machine-definition.ts";
 import type { HashRecord } from "../raft/log.ts";
 import type { StoredState } from "../raft/node.ts";
+
+type Machine = Pick<RawDefinition, "name" | "explainChangedResults">;
 
 /**
  * Keeps a restart from changing the past. A member stores the hash of its results in its log. After a crash it applies
@@ -9,13 +12,13 @@ import type { StoredState } from "../raft/node.ts";
  * Until it has, the stored hash stays as it is, and no snapshot may be taken. So the old release can still run.
  */
 export class ReplayCheck {
-  readonly #machine: string;
+  readonly #machine: Machine;
   readonly #accepted: string | undefined;
   #results: HashRecord;
   #isPending: boolean;
 
   /** @param accepted - The code of a difference that an operator has accepted. */
-  constructor(machine: string, stored: StoredState | undefined, accepted: string | undefined) {
+  constructor(machine: Machine, stored: StoredState | undefined, accepted: string | undefined) {
     this.#machine = machine;
     this.#accepted = accepted;
     this.#results = stored?.hard.results ?? noResults;
@@ -32,8 +35,10 @@ export class ReplayCheck {
     return this.#isPending;
   }
 
-  /** Takes the hash after an entry with commands. Returns an error if the member must not start. */
-  applied(results: HashRecord): MosaikError | undefined {
+  /** Takes the hash after an entry. Returns an error if the member must not start. */
+  applied(results: HashRecord, hasCommands: boolean): MosaikError | undefined {
+    // While the check is pending, every entry counts, because this release may find no commands where there were some.
+    if (!hasCommands && !this.#isPending) return undefined;
     if (this.#isPending) {
       if (results.position !== this.#results.position) return undefined;
       // The code names the stored results, so an option that is left in place accepts no change of later results. It
@@ -59,8 +64,14 @@ export class ReplayCheck {
 
   #refusal(code: string): MosaikError {
     const { position } = this.#results;
+    const explanation = this.#machine.explainChangedResults?.(position);
+    if (explanation !== undefined)
+      return new MosaikError("INCOMPATIBLE", explanation, {
+        detail: "machine",
+        data: { position },
+      });
     const message =
-      `the machine "${this.#machine}" gives other results than it gave before for its stored commands up to position ${position}, ` +
+      `the machine "${this.#machine.name}" gives other results than it gave before for its stored commands up to position ${position}, ` +
       "so this member does not start. Its data is unchanged, and the old release can run again. If you have changed the rules, " +
       "raise `version` and pass the old definition as `previous`. If not, `apply` depends on more than its state and command. " +
       `To let the new results replace those that callers were given, join with acceptChangedResults: "${code}"`;

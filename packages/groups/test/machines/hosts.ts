@@ -79,6 +79,13 @@ export class Host {
     this.disk.crash("dropped");
     this.#node = undefined;
   }
+
+  /** Ends the process, while the machine keeps all that it has written. */
+  kill(): void {
+    this.#network.kill(this.node);
+    this.disk.kill();
+    this.#node = undefined;
+  }
 }
 
 type Three<Item> = [Item, Item, Item];

@@ -37,6 +37,14 @@ describe.each(forms)("with `%s`", (form) => {
       expect(await read(await host.start(old))).toBe(90);
     }));
 
+  it("changed rules are refused if the process has ended right after its only command", () =>
+    withHosts(async ({ host }) => {
+      await (await host.start(old)).execute("withdraw", 10);
+      host.kill();
+      await expect(host.start(changed)).rejects.toMatchObject(refusal);
+      expect(await read(await host.start(old))).toBe(90);
+    }));
+
   it("changed rules are refused after a crash, even if the replay starts from a snapshot", () =>
     withHosts(async (network) => {
       const { host } = network;

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import type { NodeInit } from "../../../discovery/test/simulated-network.ts";
 import { modelEngine } from "../../src/engine/disk/memory/index.ts";
+import { deleteEntry } from "../../src/engine/entry-operations.ts";
 import { call } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
 import { defineMap, keyspaceClient } from "../../src/index.ts";
@@ -14,7 +15,7 @@ import { type DataNodeWiring, wiredDataNode } from "../../src/internal.ts";
 import { builtInKinds, latestLevel } from "../../src/server/kinds.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
 import { type Cluster, inCluster, leaderOf, type Server } from "../cluster.ts";
-import { newWrite, nextLevel, nextRelease } from "./next-release.ts";
+import { newWrite, nextLevel, nextRelease, releaseAfterNext } from "./next-release.ts";
 
 const Stock = defineMap("stock", { schema: v.number() });
 const next = { registry: nextRelease };
@@ -123,6 +124,48 @@ test("a backup of an earlier level rises to the level of its destination", () =>
     await restore(upgraded, backup);
     expect(await (await upgraded.open(Stock)).get("nail")).toBe(1);
     expect(levelOf(upgraded)).toBe(nextLevel);
+  }));
+
+test.each(["closed", "killed"])(
+  "data nodes that were %s jump over two levels at once, and replay their journals by the old rules",
+  (how) =>
+    inCluster(async (cluster) => {
+      const nodes = await cluster.dataNodes();
+      const client = await cluster.client();
+      const stock = await client.open(Stock);
+      await stock.set("nail", 1);
+      const deleteMissing = () => client.data.client.run(call(Stock, deleteEntry, "missing"));
+      expect(await deleteMissing()).toBe(false);
+      if (how === "closed") await Promise.all(nodes.map((node) => node.close()));
+      else for (const node of nodes) cluster.kill(node);
+
+      const later = { registry: releaseAfterNext };
+      const upgraded = await Promise.all(nodes.map((node) => cluster.restart(node, {}, later)));
+      await cluster.until(() => upgraded.every((node) => levelOf(node) === nextLevel + 1), 60_000);
+      expect(await stock.get("nail")).toBe(1);
+      // What the skipped level has brought is in force too.
+      expect(await deleteMissing()).toBe(true);
+      expect(await client.data.client.run(call(Stock, newWrite, null))).toBe(nextLevel + 1);
+
+      const [first] = upgraded;
+      if (first === undefined) return expect.unreachable();
+      await first.close();
+      await expect(cluster.restart(first, {}, next)).rejects.toThrow("knows only level");
+    }),
+);
+
+test("a backup jumps over two levels at once", () =>
+  inCluster(async (cluster) => {
+    const old = await startInspectable(cluster, { founders: 1 });
+    await (await old.open(Stock)).set("nail", 1);
+    const backup = await backUp(old);
+    await old.close();
+    const options = { registry: releaseAfterNext, founders: 1 };
+    const upgraded = await startInspectable(cluster, options, { seededWith: "none" });
+    await untilSettled(cluster, upgraded);
+    await restore(upgraded, backup);
+    expect(await (await upgraded.open(Stock)).get("nail")).toBe(1);
+    expect(levelOf(upgraded)).toBe(nextLevel + 1);
   }));
 
 test("a set moves only to a space that has reached the level of its source", { tags: "slow" }, () =>

@@ -48,8 +48,10 @@ function withChanges(kind: Kind): Kind {
   return { ...kind, operations: [...kept, changedDelete, newWrite, newRead] };
 }
 
+const nextKinds = [...builtInKinds.map(withChanges), newKind];
+
 /** A made-up next release. It also changes a rule: from its level on, deleting a missing key of a map returns true. */
-export const nextRelease: Registry = new Registry(
-  [...builtInKinds.map(withChanges), newKind],
-  nextLevel,
-);
+export const nextRelease: Registry = new Registry(nextKinds, nextLevel);
+
+/** The release after that, which has one more level. */
+export const releaseAfterNext: Registry = new Registry(nextKinds, nextLevel + 1);

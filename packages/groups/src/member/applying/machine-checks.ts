@@ -23,7 +23,7 @@ interface MachineChecksInit {
   readonly replay: ReplayCheck | undefined;
   /** Called if the replay has given other results than the member gave before. */
   readonly refuse: (error: MosaikError) => void;
-  /** Called if the member differs from the majority. */
+  /** Called if the member differs from the majority, which makes its stored results worthless. */
   readonly halt: (reason: string) => void;
 }
 
@@ -72,7 +72,7 @@ export class MachineChecks implements Disposable {
   advanced(hasAppliedCommands: boolean): void {
     const { replica, replay, refuse } = this.#init;
     const { results } = replica;
-    const refusal = hasAppliedCommands ? replay?.applied(results) : undefined;
+    const refusal = replay?.applied(results, hasAppliedCommands);
     if (refusal) return refuse(refusal);
     if (replay?.isPending) return;
     // Before the first command, members with different releases have different initial states.
@@ -102,13 +102,12 @@ export class MachineChecks implements Disposable {
   }
 
   #compare(subject: HashSubject): ConsistencyCheck {
-    const { context, peers, facts, replay, halt } = this.#init;
+    const { context, peers, facts, halt } = this.#init;
     return new ConsistencyCheck({
       ...peers,
       subject,
       clock: context.clock,
       wrong: (position) => {
-        replay?.withdraw();
         const what = subject === "results" ? "results up to" : "state at";
         halt(`the majority disagrees with its ${what} position ${position}: ${causes}`);
       },

@@ -63,17 +63,17 @@ export class MachineRunner<Command, Result, Query, Answer> {
   #isBacklogFull = false;
   /** True if commands were applied while the member was offline, and the machine has not been told yet. */
   #hasReplayed = false;
+  /** The term of the last entry with commands, until the hash of its results has been noted. */
+  #unnotedTerm: number | undefined;
 
   constructor(init: MachineRunnerInit<Command, Result, Query, Answer>) {
     const { context, identity, definition, storage, stored, log, listener } = init;
     this.#init = init;
-    if (!init.isVolatile && !definition.isBuiltIn)
-      this.replay = new ReplayCheck(definition.name, storage.stored, init.acceptChangedResults);
-    const snapshotIndex = storage.stored?.snapshot?.index ?? 0;
-    // Without a replay that could be refused, `join` has nothing to wait for.
-    this.startup = new Startup(
-      this.replay ? Math.max(snapshotIndex, this.replay.results.position) : 0,
-    );
+    if (!init.isVolatile) {
+      const found = init.resultsNote?.withResults(storage.stored) ?? storage.stored;
+      this.replay = new ReplayCheck(definition, found, init.acceptChangedResults);
+    }
+    this.startup = new Startup(this.#startupPosition);
     this.outlines = new UsedOutlines(definition, storage.stored?.hard.outlines);
     this.replica = new Replica(
       definition,
@@ -91,7 +91,11 @@ export class MachineRunner<Command, Result, Query, Answer> {
       queue: this.#queue,
       replay: this.replay,
       refuse: (error) => listener.refused(error),
-      halt: (reason) => listener.failed(reason),
+      halt: (reason) => {
+        this.replay?.withdraw();
+        init.resultsNote?.clear();
+        listener.failed(reason);
+      },
     });
   }
 
@@ -122,6 +126,14 @@ export class MachineRunner<Command, Result, Query, Answer> {
   /** True if the next release will replay the commands in the log, unless the state is saved first. */
   get keepsResults(): boolean {
     return this.replay !== undefined;
+  }
+
+  /**
+   * True if the member must neither write to its log nor meet other members until `startup` is done. Either could raise
+   * the level of the machine, and if the replay is then refused, the release that wrote the log could not run again.
+   */
+  get replaysInIsolation(): boolean {
+    return this.#mayBeRefused && this.#init.definition.latestLevel !== undefined;
   }
 
   start(): void {
@@ -194,11 +206,20 @@ export class MachineRunner<Command, Result, Query, Answer> {
         broken: (reason, cause) => listener.failed(reason, cause),
       },
       snapshots: {
-        isOnHold: () => !definition.isBuiltIn && !this.checks.isTrusted,
+        isOnHold: () => (definition.isBuiltIn ? this.#mayBeRefused : !this.checks.isTrusted),
         saved: (meta, bytes) => this.#snapshotSaved(meta, bytes),
         missed: (error) => this.#snapshotMissed(error),
       },
     });
+  }
+
+  /** The position up to which this release could refuse the stored state. `join` waits until the machine is there. */
+  get #startupPosition(): number {
+    const { definition, storage } = this.#init;
+    if (this.replay === undefined) return 0;
+    if (this.replay.isPending) return this.replay.results.position;
+    // An application's machine may turn out not to know the version of its snapshot.
+    return definition.isBuiltIn ? 0 : (storage.stored?.snapshot?.index ?? 0);
   }
 
   get #isReplaying(): boolean {
@@ -221,6 +242,7 @@ export class MachineRunner<Command, Result, Query, Answer> {
 
   #applied(applied: Applied<Result>): void {
     this.#hasReplayed ||= this.#isReplaying;
+    if (!this.#mayBeRefused) this.#unnotedTerm = this.#queue.term;
     this.#init.listener.applied(applied);
   }
 
@@ -229,8 +251,16 @@ export class MachineRunner<Command, Result, Query, Answer> {
       this.#hasReplayed = false;
       this.replica.versions?.replayed();
     }
+    this.#noteResults();
     this.#reviewBacklog();
     this.#init.listener.advanced();
+  }
+
+  /** Called once for each batch of entries, before the callers of its commands go on. */
+  #noteResults(): void {
+    if (this.replay === undefined || this.#unnotedTerm === undefined) return;
+    this.#init.resultsNote?.write(this.replay.results, this.#unnotedTerm);
+    this.#unnotedTerm = undefined;
   }
 
   #restored(): void {

@@ -203,6 +203,10 @@ export function keyspaceMachine(
     isBuiltIn: true,
     latestLevel: registry.latestLevel,
     authorOf: (command) => (command.kind === "frame" ? command.peer : undefined),
+    explainChangedResults: (position) =>
+      `this release cannot repeat the writes that the space "${space}" has acknowledged up to position ${position} of its journal, ` +
+      "so the data node does not start. Its data is unchanged. Stop the rollout, start this data node with the release " +
+      "that it ran before, and report this as a bug of mosaik",
     create: () => new KeyspaceMachine(memoryEngine(), registry, host),
     ...(engine && {
       open: async (files: MachineFiles) => DiskMachine.open(await engine(files), registry, host),
