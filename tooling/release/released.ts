@@ -14,7 +14,10 @@ export interface ReleasedCommit {
   readonly recordingSha256?: string;
 }
 
-/** The released commits, oldest first. */
+/** The version of the stored formats in the working tree. Raise it with the first change of a stored format after a release. */
+export const latestFormatVersion = 1;
+
+/** The released commits, oldest first. `pnpm run version` adds each new release. */
 export const releasedCommits: readonly ReleasedCommit[] = [
   {
     commit: "3c0ec4f5effd60ccaf0b15f7066fcc292c84f2aa",

@@ -71,6 +71,6 @@ test.each(["", ", because …"])("an explanation needs a reason: %j", (ending) =
   expect(changed(released.replace("): Ballot", "): void"), patch(summary))).toEqual(["elect"]);
 });
 
-test("before the first release there is nothing to compare with", () => {
+test("a new package has no released report, and loses no line", () => {
   expect(unexplainedChanges(name, { released: "", present: released }, [])).toEqual([]);
 });

@@ -16,7 +16,7 @@ const changesets = await readChangesets(process.cwd());
 const inherited = inheritedChangesets(packages, changesets);
 const broken = brokenPackages(packages, [...changesets, ...inherited.values()]);
 
-/** A package has no report if it has no `/internal`, and no released report before its first release. */
+/** A package has no report if it has no `/internal`, and no released report until it has been published. */
 async function readReport(folder: string, name: string): Promise<string> {
   const file = join(folder, reportFile(name));
   return existsSync(file) ? readFile(file, "utf8") : "";
