@@ -18,7 +18,9 @@ jobs:
             run: export MOSAIK_COMPLETE=1 && pnpm test && pnpm test:slow
           - name: integration tests, complete
             run: MOSAIK_COMPLETE=1 pnpm test:integration
-          - name: upgrade and outside validators
+          - name: upgrade from the last release
+            run: pnpm upgrade-test
+          - name: outside validators
             run: sudo apt-get update && tooling/scripts/install-validators.sh && pnpm test:nightly
           - name: new seeds of all scenarios
             run: pnpm sim sweep --minutes 300 --from "$FROM"
@@ -48,5 +50,6 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+          fetch-depth: 0 # the last release is built from its commit
       - uses: ./.github/actions/install
       - run: ${{ matrix.run }}

@@ -19,8 +19,6 @@ export class PauseMeter implements Model {
   readonly #writtenAt = new Map<number, number>();
   readonly #counts = new Set<number>();
   #longestMs = { writes: 0, commands: 0, items: 0 };
-  /** The highest version of the protocol that the group of the state machine has had. */
-  version = 0;
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -33,7 +31,6 @@ export class PauseMeter implements Model {
       if (this.#counts.has(line.count))
         this.#cluster.journal.violations.push(`the state machine has counted ${line.count} twice`);
       this.#counts.add(line.count);
-      this.version = Math.max(this.version, line.version);
     }
     if (of !== "items") this.#writtenAt.set(process, at);
     const series = of === "items" ? `${line.producer} to ${process}` : of;

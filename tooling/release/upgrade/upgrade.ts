@@ -4,8 +4,7 @@ import type { Release } from "../../../packages/mosaik/test/soak/release.ts";
 import { runSoak } from "../../../packages/mosaik/test/soak/run.ts";
 import { storm } from "../../../packages/mosaik/test/soak/storm.ts";
 import type { Scene, SoakStory } from "../../../packages/mosaik/test/soak/story.ts";
-import { expectDifferences } from "./differences.ts";
-import { next } from "./next-release.ts";
+import { LevelCheck } from "./levels.ts";
 import { PauseMeter, type Pauses } from "./pauses.ts";
 
 /**
@@ -62,8 +61,6 @@ interface Step extends Pauses {
 
 /** The result of an upgrade under load. */
 interface UpgradeReport {
-  readonly from: string;
-  readonly to: string;
   readonly steps: readonly Step[];
   /** How often the workloads have done each thing. */
   readonly counts: Readonly<Record<string, number>>;
@@ -94,15 +91,18 @@ export async function upgrade(options: UpgradeOptions): Promise<UpgradeReport> {
       const [set] = cluster.models.flatMap((model) => model.set ?? []);
       await cluster.setWriting(true);
       if (set !== undefined) await new Mover(cluster, node).move(set);
-      if (to === next) await expectDifferences(scene, meter);
       await sleep(loadMs);
-      for (const planned of plan) steps.push(await restart(scene, meter, planned, options));
+      const levels = new LevelCheck(cluster, to);
+      for (const planned of plan) {
+        steps.push(await restart(scene, meter, planned, options));
+        await levels.expectLevel();
+      }
       await scene.audit();
     },
   };
   const { violations, counts } = await runSoak(story, { release: from, seed: 1 });
   const longPauses = steps.flatMap(longPausesOf);
-  return { from: from.name, to: to.name, steps, counts, violations, longPauses };
+  return { steps, counts, violations, longPauses };
 }
 
 async function restart(
@@ -114,19 +114,16 @@ async function restart(
   const { cluster } = scene;
   const host = cluster[of][index];
   if (host === undefined) throw new RangeError(`the ${of} have no process ${index}`);
-  const isMadeUp = options.to === next;
   let restartMs = 0;
   const pauses = await meter.during(async () => {
     const stoppedAt = cluster.now;
     await host.stop(how);
     // A start takes a whole processor, which on separate machines would not be missing in the handover.
     await meter.expectWrites();
-    if (isMadeUp && how === "kill") await expectDifferences(scene, meter);
     host.release = options[release];
     await host.start();
     await Promise.all([cluster.settle(), meter.expectWrites()]);
     restartMs = Math.round(cluster.now - stoppedAt);
-    if (isMadeUp) await expectDifferences(scene, meter);
     await sleep(options.loadMs);
   });
   const step = `${host.name} ${how === "kill" ? "crashes" : "closes"} and starts as ${host.release.name}`;

@@ -125,14 +125,12 @@ async function runDataNode(
 }
 
 function replicaOf(status: GroupStatus): Replica {
-  const { online, state, reason, instance, version, alarms, role, term, members, settings } =
-    status;
+  const { online, state, reason, instance, alarms, role, term, members, settings } = status;
   const replica = {
     online,
     state,
     reason,
     instance,
-    version,
     machineVersion: status.machineVersion,
     alarms: alarms.map((one) => one.reason),
   };

@@ -92,8 +92,6 @@ export interface Replica {
   readonly state: string;
   readonly reason: string | undefined;
   readonly instance: string;
-  /** The version of the protocol on which the members have agreed (rule R20 of groups). */
-  readonly version: number;
   /** The level of the store's rules. */
   readonly machineVersion: number | undefined;
   readonly alarms: readonly string[];
@@ -147,7 +145,7 @@ export interface CallLine {
 /** A client's write or a data node's command was acknowledged, or a data node has received an item. Data nodes go by their ports. */
 type PulseLine = { readonly kind: "pulse"; readonly process: number; readonly at: number } & (
   | { readonly of: "writes" }
-  | { readonly of: "commands"; readonly count: number; readonly version: number }
+  | { readonly of: "commands"; readonly count: number }
   | { readonly of: "items"; readonly producer: number }
 );
 

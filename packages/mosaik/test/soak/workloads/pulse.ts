@@ -51,8 +51,7 @@ export async function pulseOfDataNode(
     const counter = await node.groups.join(Counter, { key, founders });
     await every(founders * pauseMs, closing, async () => {
       const count = await counter.execute("add", 1);
-      const { version } = counter.status.value;
-      report({ kind: "pulse", of: "commands", process, count, version, at: now() });
+      report({ kind: "pulse", of: "commands", process, count, at: now() });
     });
   };
   await Promise.all([
@@ -73,12 +72,12 @@ async function every(ms: number, until: AbortSignal, step: () => unknown): Promi
   }
 }
 
-/** Makes a write that passes through the log and then fails on every data node, and returns the message of its error. */
-export async function takeSoldOutItem(node: Node): Promise<string> {
+/** Makes a write that passes through the log and then fails on every data node, whose releases may word the error differently. */
+async function takeSoldOutItem(node: Node): Promise<void> {
   try {
     await (await node.open(Stock)).increment("sold out", -1);
   } catch (error) {
-    if (isMosaikError(error, "REJECTED")) return error.message;
+    if (isMosaikError(error, "REJECTED")) return;
     throw error;
   }
   throw new Error("a counter has fallen below its minimum");
