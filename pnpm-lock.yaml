@@ -1121,12 +1121,21 @@ importers:
       '@changesets/read':
         specifier: 1.0.1
         version: 1.0.1
+      '@electric-sql/pglite':
+        specifier: 0.6.4
+        version: 0.6.4
       '@microsoft/api-extractor':
         specifier: 7.60.2
         version: 7.60.2(@types/node@24.10.1)
+      '@mosaik/adapters':
+        specifier: workspace:*
+        version: link:../../packages/adapters
       '@mosaik/discovery':
         specifier: workspace:*
         version: link:../../packages/discovery
+      '@mosaik/groups':
+        specifier: workspace:*
+        version: link:../../packages/groups
       '@mosaik/streams':
         specifier: workspace:*
         version: link:../../packages/streams

@@ -10,7 +10,8 @@ const named = (suffix: string): string => `{apps,bench,examples,packages,tooling
 const smoke = named(".smoke.test.ts");
 const integration = named(".integration.test.ts");
 const nightly = named(".nightly.test.ts");
-const release = "tooling/release/**/*.integration.test.ts";
+/** The frozen sets are opened with the sources, and need no packed packages. */
+const release = "tooling/release/{,!(frozen)/**/}*.integration.test.ts";
 /** These look at what a whole process shares, such as its default log or its memory, or they start whole programs. */
 const isolated = [
   "{apps,examples,tooling}/**/*.integration.test.ts",

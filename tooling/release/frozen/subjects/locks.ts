@@ -1,0 +1,68 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { mosaikIn } from "../cli.ts";
+import { longLeaseMs, type Subject, shortLeaseMs } from "../subject.ts";
+
+interface Facts {
+  readonly held: { readonly peer: string; readonly token: number; readonly sinceMs: number };
+  readonly releasedToken: number;
+  readonly abandonedToken: number;
+  readonly leaderToken: number;
+}
+
+/** What `mosaik data locks --json` prints. */
+interface Listing {
+  readonly locks: readonly {
+    readonly name: string;
+    readonly holder: { peer: string; token: number; leaseMs: number; since: string };
+  }[];
+}
+
+export const locks: Subject<Facts> = {
+  async write({ client, part }) {
+    const released = await client.lock(`${part}.released`);
+    await released.release();
+    const abandoned = await client.lock(`${part}.abandoned`, { leaseMs: shortLeaseMs });
+    const { token } = await client.lock(`${part}.held`, { leaseMs: longLeaseMs });
+    const held = { peer: client.peer, token, sinceMs: Date.now() };
+    const elected = Promise.withResolvers<number>();
+    client
+      .elect(
+        `${part}.leader`,
+        ({ token, signal }) => {
+          elected.resolve(token);
+          return once(signal, "abort");
+        },
+        { leaseMs: shortLeaseMs },
+      )
+      .catch(elected.reject);
+    return {
+      held,
+      releasedToken: released.token,
+      abandonedToken: abandoned.token,
+      leaderToken: await elected.promise,
+    };
+  },
+
+  async check({ client, part, isRestored }) {
+    if (isRestored) return;
+    await assert.rejects(client.lock(`${part}.held`, { waitMs: 0 }), { code: "TIMEOUT" });
+  },
+
+  async resume(place, facts) {
+    const { client, part } = place;
+    await using released = await client.lock(`${part}.released`);
+    assert.ok(released.token > facts.releasedToken);
+    await using abandoned = await client.lock(`${part}.abandoned`);
+    assert.ok(abandoned.token > facts.abandonedToken);
+    assert.ok((await client.elect(`${part}.leader`, ({ token }) => token)) > facts.leaderToken);
+    if (place.isRestored) return;
+
+    const listing: Listing = JSON.parse(await mosaikIn(place, ["data", "locks", "--json"]));
+    const holder = listing.locks.find(({ name }) => name === `${part}.held`)?.holder;
+    assert.ok(holder, "the held lock is not listed");
+    const { peer, token, sinceMs } = facts.held;
+    assert.deepEqual([holder.peer, holder.token, holder.leaseMs], [peer, token, longLeaseMs]);
+    assert.ok(Math.abs(Date.parse(holder.since) - sinceMs) < 60_000, `held since ${holder.since}`);
+  },
+};
