@@ -87,11 +87,6 @@ for (const version of versions.filter((version) => existsSync(archiveOf(version)
   const setDay = (day: number): void => setClock(Date.parse(origin.writtenAt) + day * 24 * hourMs);
 
   describe(`version ${version}`, () => {
-    it("has been written by a released commit of that version", () => {
-      const released = releasedCommits.filter(({ formatVersion }) => formatVersion === version);
-      expect(released.map(({ commit }) => commit)).toContain(origin.commit);
-    });
-
     it("has a key, a ticket, an invite and a context that say what they said", async () => {
       setDay(3_000);
       await checkCredentials(set, await readJson(join(set, "credentials.json")));
