@@ -44,6 +44,7 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "groups/src/raft/codec.ts",
     "groups/src/raft/log.ts",
     "groups/src/replica/replica.ts",
+    "groups/src/replica/results-note.ts",
     "groups/src/replica/sessions.ts",
     "primitives/src/binary/layout.ts",
     "primitives/src/binary/writer.ts",

@@ -9,6 +9,7 @@ import { formatMark } from "../../../packages/groups/src/machine/plain-state/for
 import { encodeStart } from "../../../packages/groups/src/machine/versioned-command.ts";
 import { encodeCommandFrames } from "../../../packages/groups/src/peers/frames.ts";
 import { ownRecords } from "../../../packages/groups/src/replica/replica.ts";
+import { encodeResultsNote } from "../../../packages/groups/src/replica/results-note.ts";
 import { encodeRecord } from "../../../packages/groups/src/replica/stored-state.ts";
 import { encodeHead, framed } from "../../../packages/groups/src/snapshots/snapshot-file.ts";
 import { firstChain, sealMark, sealRecord } from "../../../packages/groups/src/storage/records.ts";
@@ -81,6 +82,7 @@ export async function storedSamples(sources: Sources): Promise<[string, Shape][]
     "start of a machine version 1": hex(encodeStart(2)),
     [`snapshot head version ${snapshot}`]: hex(framed(encodeHead(head))),
     [`group state version ${state}`]: hex(...ownRecords(replicated), ...sessionRecords),
+    "results note version 1": hex(encodeResultsNote({ position: 1, term: 2, hash: 3 })),
     "checkpoint version 1": hex(encodeRecord({ meta } as never, [bytes], sha256)), // its head is in the report as a type
     [`plain state version ${formatMark.at(-1)}`]: hex(
       ...encodeState({ ...richValue, list: [null, undefined, true, false, Number.NaN, "é\ud800"] }),

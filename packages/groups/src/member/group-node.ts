@@ -225,6 +225,7 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #machineFailed(reason: string, cause: unknown): void {
     if (isMosaikError(cause, "STORAGE_FAILED")) this.#storageFailed(cause);
+    else if (isMosaikError(cause, "INCOMPATIBLE", "format")) this.#refuse(cause);
     else if (cause instanceof UnknownVersion)
       this.#refuse(new MosaikError("INCOMPATIBLE", cause.message, { detail: "machine", cause }));
     else this.halt(reason, cause);

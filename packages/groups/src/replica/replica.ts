@@ -521,8 +521,13 @@ export class SnapshotRestore<Machine extends Pick<AnyMachine, "restore">> implem
   }
 
   #head(record: Uint8Array): boolean {
+    const [found = 0] = record;
+    if (found > format) {
+      const message = `the state has format ${found}, and this release reads format ${format}: install the release that wrote it`;
+      throw new MosaikError("INCOMPATIBLE", message, { detail: "format" });
+    }
     this.#position = decodeTotal(record, (reader) => {
-      if (reader.u8() !== format) return undefined;
+      if (reader.u8() === 0) return undefined;
       const position = reader.position();
       this.#hash.words = [reader.u32(), reader.u32()];
       this.#sessions.begin(reader.position());

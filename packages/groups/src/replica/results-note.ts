@@ -82,7 +82,8 @@ export class ResultsNote {
   }
 }
 
-function encodeResultsNote({ position, term, hash }: NotedResults): Uint8Array {
+/** The content of the file. */
+export function encodeResultsNote({ position, term, hash }: NotedResults): Uint8Array {
   const writer = new ByteWriter(2 * notedBytes);
   // The second copy reveals damage, and costs less than a hash.
   for (let copy = 0; copy < 2; copy++) writer.position(position).position(term).position(hash);

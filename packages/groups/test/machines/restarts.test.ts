@@ -109,6 +109,31 @@ describe.each(forms)("with `%s`", (form) => {
   );
 });
 
+it("a member whose snapshot has a later format is refused, and keeps its data", () =>
+  withHosts(async ({ host }) => {
+    const machine = account({ form: "initial" });
+    await (await host.start(machine)).execute("withdraw", 10);
+    await host.close(); // takes the snapshot
+    const storage = memoryStorage({ disk: host.disk });
+    const open: typeof storage.open = async (opening) => {
+      const log = await storage.open(opening);
+      const openSnapshot = log.openSnapshot.bind(log);
+      log.openSnapshot = async () => {
+        const source = await openSnapshot();
+        if (source === undefined) return expect.unreachable();
+        const read = source.read.bind(source);
+        // The format is the first byte after the length of the first record.
+        return Object.assign(source, { read: async (at: number) => (await read(at)).with(4, 2) });
+      };
+      return log;
+    };
+    await expect(host.start(machine, { storage: { ...storage, open } })).rejects.toMatchObject({
+      code: "INCOMPATIBLE",
+      message: expect.stringContaining("the state has format 2"),
+    });
+    expect(await read(await host.start(machine))).toBe(90);
+  }));
+
 it.each([
   ["initial", "create"],
   ["initial", "open"],
