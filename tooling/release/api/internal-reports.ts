@@ -3,7 +3,7 @@
 /** The folder of the reports that `pnpm api` writes. */
 export const internalReports = "tooling/release/api/internal";
 
-/** The folder into which `pnpm run version` copies those reports. It does not exist before the first release. */
+/** The folder into which `pnpm run version` copies those reports. */
 export const releasedReports = "tooling/release/api/released";
 
 /** The name of a package's report in either folder. */
