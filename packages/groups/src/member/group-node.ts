@@ -572,6 +572,7 @@ export class GroupNode<Command, Result, Query, Answer> {
       clock: this.#init.context.clock,
       log: this.#log,
       replay: this.machine.replay,
+      mayDelayResults: this.definition.isBuiltIn,
       outlines: this.machine.outlines,
       listener: this.#driverListener(),
     });

@@ -68,8 +68,10 @@ export interface DriverInit {
   readonly clock: Clock;
   readonly log: Logger;
   readonly listener: DriverListener;
-  /** Has the hash of the results, if that is to be stored with each write. */
+  /** Has the hash of the results, if that is to be stored. */
   readonly replay?: { readonly results: HashRecord } | undefined;
+  /** True to store that hash only twice a second, and not with each write, which makes single commands 5 % faster. */
+  readonly mayDelayResults?: boolean | undefined;
   /** The outlines that are stored together with that hash. */
   readonly outlines?: UsedOutlines;
 }
@@ -96,6 +98,8 @@ export class RaftDriver {
   /** The hard state that was last given to the storage. */
   #hard: HardState | undefined;
   #resultsTimer: Timer | undefined;
+  /** True if the results have waited for so long that the next write must have them. */
+  #areResultsDue = false;
   /** Start of the write in progress. */
   #writingSinceMs: number | undefined;
   /** Waiters for a snapshot in a batch that is still to be written. */
@@ -208,8 +212,9 @@ export class RaftDriver {
     if (this.#init.replay === undefined || this.#mailbox.closed) return;
     this.#resultsTimer ??= this.#init.clock.after(resultsWriteMs, () => {
       this.#resultsTimer = undefined;
-      if (this.#writingSinceMs === undefined) this.#storeResults();
-      else this.resultsChanged();
+      if (this.#writingSinceMs === undefined) return this.#storeResults();
+      this.#areResultsDue = true;
+      this.resultsChanged();
     });
   }
 
@@ -301,8 +306,11 @@ export class RaftDriver {
     // A leader that has to hear from others must be able to do so while it writes.
     const inBackground = this.#pacer !== undefined && this.#pacer.needed > 0;
     // A batch has all entries that the storage lacks, so the results are never ahead of the stored log.
+    const mayWait = this.#init.mayDelayResults && !this.#areResultsDue;
+    const results = mayWait ? this.#hard?.results : replay?.results;
+    this.#areResultsDue = false;
     const hard = replay
-      ? { ...batch.hard, results: replay.results, outlines: this.#outlinesFor(batch.hard) }
+      ? { ...batch.hard, results, outlines: this.#outlinesFor(batch.hard) }
       : batch.hard;
     this.#hard = hard;
     this.#written = storage.append({ ...batch, hard, inBackground }).then(

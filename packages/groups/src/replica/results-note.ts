@@ -15,7 +15,7 @@ const notedBytes = 24;
 /**
  * Keeps the hash of the results that a member has just given to its callers.
  *
- * The log gets a hash only with its next write, because a sync of its own would double the time of a command. This
+ * The log gets a hash only with a later write, because a sync of its own would double the time of a command. This
  * small file covers the commands in between. It is never synced, so it outlives the process but not the machine.
  */
 export class ResultsNote {

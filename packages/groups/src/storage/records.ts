@@ -70,7 +70,7 @@ export interface RecordChange {
   readonly hard?: HardState | undefined;
   /** A commit index above 0. It stands in for `hard` if the rest of the hard state is unchanged. */
   readonly commit?: number | undefined;
-  /** The results of the hard state, if `commit` stands in for it. */
+  /** The results of the hard state, if they have changed and `commit` stands in for it. */
   readonly results?: HashRecord | undefined;
   /** The newly installed snapshot. */
   readonly snapshot?: SnapshotRecord | undefined;

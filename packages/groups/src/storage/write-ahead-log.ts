@@ -195,7 +195,7 @@ class WriteAheadLog implements GroupLog {
       const change = {
         hard: isKnown ? undefined : hard,
         commit: isKnown ? hard.commit : undefined,
-        results: isKnown ? hard.results : undefined,
+        results: isKnown && hard.results !== before.results ? hard.results : undefined,
         snapshot,
         resets: snapshot && true,
         truncateFrom,

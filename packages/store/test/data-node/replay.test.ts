@@ -83,6 +83,32 @@ test("the hash of the results outlives a power failure", () =>
     expect(await (await back.open(Stock)).get("nail")).toBe(42);
   }));
 
+test("the hash of the results is synced even if the disk is never idle", () =>
+  inCluster(async (cluster) => {
+    const disk = new MemoryDisk({
+      onCall: async ({ kind }) => {
+        if (kind === "sync") await cluster.sleep(37);
+        return "done" as const;
+      },
+    });
+    const node = await cluster.dataNode({ founders: 1, storage: memoryStorage({ disk }) });
+    const stocks = [];
+    for (let count = 0; count < 3; count++) stocks.push(await (await cluster.client()).open(Stock));
+    let answered = 0;
+    // Writes arrive faster than the disk syncs, so one write of the journal always follows the other.
+    for (let count = 0; count < 150; count++) {
+      stocks[count % 3]?.increment("nail", 1).then(
+        () => answered++,
+        () => {}, // the power has failed
+      );
+      await cluster.sleep(10);
+    }
+    cluster.kill(node);
+    disk.crash("dropped");
+    expect(answered).toBeGreaterThan(100);
+    await expect(cluster.restart(node, {}, changedInput)).rejects.toMatchObject(refusal);
+  }));
+
 test("a release that only rewords a refusal replays the journal", () =>
   inCluster(async (cluster) => {
     const node = await cluster.dataNode({ founders: 1 });
