@@ -186,6 +186,11 @@ export interface MemberWiring {
    * true, this node takes no part in a bootstrap. Default: every node that joins becomes a member.
    */
   readonly placed?: { readonly exists: Watch<boolean> } | undefined;
+  /**
+   * Until this promise resolves, the member replays its log, but appends nothing and meets nobody (R24). A node whose
+   * groups can only run together passes it, so that none raises its level before all have passed their replay.
+   */
+  readonly isolatedUntil?: Promise<void> | undefined;
   /** Facts that this member adds to its log lines and problems, such as `{ shard: 3 }`. Default: none. */
   readonly logFacts?: LogFacts | undefined;
 }

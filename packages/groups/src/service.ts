@@ -263,7 +263,7 @@ class GroupsService implements Groups {
     identity: GroupIdentity,
     limits: RaftLimits,
     participation: Participation,
-    { givesWay, placed, logFacts }: MemberWiring,
+    { givesWay, placed, isolatedUntil, logFacts }: MemberWiring,
   ): JoinedGroup {
     const { storage, machine, allow, prefer } = options;
     const definition: RawDefinition = this.#options.adaptMachine?.(machine) ?? machine;
@@ -299,6 +299,7 @@ class GroupsService implements Groups {
           joinsOnly,
           listener,
           placed,
+          isolatedUntil,
           limits,
           allow: { ...definition.allow, ...(read && { read }) },
           grant: options.grant,

@@ -130,12 +130,14 @@ export class GroupNode<Command, Result, Query, Answer> {
   }
 
   #meetOthers(): void {
-    if (!this.machine.replaysInIsolation) return this.bonds.start();
-    this.#driver.holdWrites();
-    this.machine.startup.done.then(
+    const { machine } = this;
+    const { isolatedUntil } = this.#init;
+    if (!machine.replaysInIsolation && isolatedUntil === undefined) return this.bonds.start();
+    this.#driver.suspend();
+    Promise.all([machine.startup.done, isolatedUntil]).then(
       () => {
         if (!this.#lifecycle.isRunning) return;
-        this.#driver.releaseWrites();
+        this.#driver.resume();
         this.bonds.start();
       },
       () => {}, // the member has stopped, and `join` reports why

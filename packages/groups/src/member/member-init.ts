@@ -19,6 +19,7 @@ export interface MemberInit extends RaftNodeInit {
   readonly allow: GroupPolicy;
   readonly grant?: Grant | undefined;
   readonly acceptChangedResults?: string | undefined;
+  readonly isolatedUntil?: Promise<void> | undefined;
   /** Ranks the members that an observer can have bonds with. By default, any member will do. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;

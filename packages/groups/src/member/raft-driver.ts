@@ -1,5 +1,5 @@
 import type { Clock, Logger, Timer } from "@mosaik/primitives";
-import { encodeHex } from "@mosaik/primitives/internal";
+import { encodeHex, invariant } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { loopDelayMinMs, resultsWriteMs } from "../config.ts";
 import type { MemberWiring } from "../groups.ts";
@@ -105,8 +105,8 @@ export class RaftDriver {
   /** Waiters for a snapshot in a batch that is still to be written. */
   #awaited: { readonly index: number; readonly resolve: () => void }[] = [];
   #started = false;
-  /** Present while nothing may be written. The core asks for one write at a time, which waits here. */
-  #held: { batch?: Persist } | undefined;
+  /** Present while the driver is suspended: the time of the core, and the one write that the core has asked for. */
+  #suspension: { readonly atMs: number; batch?: Persist } | undefined;
   /** Present while this member leads. */
   #pacer: AppendPacer | undefined;
   /** The last message that was sent, until the end of a step. */
@@ -186,15 +186,24 @@ export class RaftDriver {
     this.post();
   }
 
-  /** Writes nothing until {@link releaseWrites} is called. To the core, this is a slow disk. */
-  holdWrites(): void {
-    this.#held = {};
+  /**
+   * Lets the committed entries be applied, but writes nothing and stops the clock of the core. Its timeouts give a member
+   * time to meet the others (R19), so they must not pass while it has no bonds. It is called before {@link start}.
+   */
+  suspend(): void {
+    this.#suspension = { atMs: this.#now() };
   }
 
-  releaseWrites(): void {
-    const batch = this.#held?.batch;
-    this.#held = undefined;
-    if (batch && !this.#mailbox.closed) this.#persist(batch);
+  resume(): void {
+    invariant(this.#suspension !== undefined, "only a suspended driver resumes");
+    const { atMs, batch } = this.#suspension;
+    this.#suspension = undefined;
+    // The core is not told of this delay, because it says nothing about the load of the process.
+    const suspendedMs = this.#now() - atMs;
+    this.#loopDelayMs += suspendedMs;
+    this.#reportedDelayMs += suspendedMs;
+    if (batch) this.#persist(batch);
+    this.#schedule();
   }
 
   /** Handles inputs as one step: now, or after the present step. */
@@ -295,8 +304,8 @@ export class RaftDriver {
   }
 
   #persist(batch: Persist): void {
-    if (this.#held) {
-      this.#held.batch = batch;
+    if (this.#suspension) {
+      this.#suspension.batch = batch;
       return;
     }
     const { clock, storage, listener, replay } = this.#init;
@@ -332,7 +341,7 @@ export class RaftDriver {
   #storeResults(): void {
     const { storage, replay } = this.#init;
     const [before, results] = [this.#hard, replay?.results];
-    if (before === undefined || results === undefined || this.#held) return;
+    if (before === undefined || results === undefined || this.#suspension) return;
     const outlines = this.#outlinesFor(before);
     if (results === before.results && outlines === before.outlines) return;
     // During a write or after a halt, the storage may lack applied entries, but none up to the stored commit index.
@@ -424,6 +433,7 @@ export class RaftDriver {
    * not receive anything does not know whether the others were silent.
    */
   #now(): number {
+    if (this.#suspension) return this.#suspension.atMs;
     const now = Math.max(this.#tickedMs, this.#init.clock.monotonic() - this.#loopDelayMs);
     const lateMs = now - this.#tickAtMs;
     if (lateMs < loopDelayMinMs) return now;
@@ -432,6 +442,7 @@ export class RaftDriver {
   }
 
   #schedule(): void {
+    if (this.#suspension) return;
     const { node, clock } = this.#init;
     const due = node.nextDeadlineMs;
     // Moving the timer costs less than waking up for nothing, unless it is moved for every message.

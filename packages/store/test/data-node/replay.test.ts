@@ -70,6 +70,48 @@ test.each([
   }),
 );
 
+test("no space raises its level if another space of the data node is refused", () =>
+  inCluster(async (cluster) => {
+    const node = await cluster.dataNode({ founders: 1, space: ["default", "orders"] });
+    const photos = await node.open(defineMap("scans", { schema: v.string(), space: "orders" }));
+    for (let count = 0; count < 8; count++) await photos.set(String(count), "x".repeat(200_000));
+    const Orders = defineMap("orders", { schema: v.number(), space: "orders" });
+    await (await node.open(Orders)).increment("nail", 42);
+    cluster.kill(node);
+    await expect(cluster.restart(node, {}, changedInput)).rejects.toThrow('the space "orders"');
+    const back = await cluster.restart(node, {}, previous);
+    expect(await (await back.open(Orders)).get("nail")).toBe(42);
+  }));
+
+test.each([1_400, 3_000])(
+  "a copy of a lone data node waits one election timeout for other voters after a replay of %i ms",
+  (replayMs) =>
+    inCluster(async (cluster) => {
+      let isSlow = false;
+      const disk = new MemoryDisk({
+        onCall: async ({ kind, file }) => {
+          if (isSlow && kind === "read" && file?.startsWith("snapshot"))
+            await cluster.sleep(replayMs);
+          return "done" as const;
+        },
+      });
+      const options = { founders: 1, engine: undefined, storage: memoryStorage({ disk }) };
+      const first = await cluster.dataNode(options);
+      await (await first.open(Stock)).increment("nail", 1);
+      await first.close(); // takes the snapshot
+      const second = await cluster.restart(first);
+      await (await second.open(Stock)).increment("nail", 1);
+      cluster.kill(second);
+      disk.restore(disk.fork());
+      isSlow = true;
+      const copy = await cluster.restart(second);
+      await cluster.sleep(900);
+      expect(copy.dataNode.group.status.value.isLeader).toBe(false);
+      await cluster.until(() => copy.dataNode.group.status.value.isLeader, 1_000);
+      expect(await (await copy.open(Stock)).get("nail")).toBe(2);
+    }),
+);
+
 test("the hash of the results outlives a power failure", () =>
   inCluster(async (cluster) => {
     const disk = new MemoryDisk();

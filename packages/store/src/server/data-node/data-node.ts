@@ -97,6 +97,8 @@ interface SpaceInit extends DataNodeInit, Founding {
   readonly quotaBytes: number;
   /** On disk, whether the space is known to exist, so that this data node must not help to found it. */
   readonly exists: Watch<boolean>;
+  /** Resolves when the spaces that start together with this one have all replayed their journals. */
+  readonly isolatedUntil: Promise<void> | undefined;
   /** What this data node remembers of the spaces. */
   readonly records: () => readonly SpaceRecord[];
   /** Called when the status of the member has changed. */
@@ -165,6 +167,7 @@ export async function startSpace(init: SpaceInit): Promise<RunningSpace> {
   const group = await groups.join(machine, joining, {
     givesWay: ({ isOlder }) => running?.givesWay(isOlder) ?? false,
     placed: storage.durable ? { exists } : undefined,
+    isolatedUntil: init.isolatedUntil,
     logFacts: init.logFacts,
   });
   if (founders === "this-node") discovery.removeTags(loneFounder);

@@ -110,15 +110,19 @@ export class LocalReplicas {
   /** Starts the replicas of the last run, and those that this data node may found. */
   async open(): Promise<void> {
     const { groups, key, storage } = this.#init;
+    // If one space refuses its journal, no other may have raised its level, or no release could start this data node.
+    const replayed = Promise.withResolvers<void>();
+    const isolatedUntil = storage.durable && this.#spaces.length > 1 ? replayed.promise : undefined;
     const outcomes = await Promise.allSettled(
       this.#spaces.map(async (space) => {
         // A replica is started if its folder exists. The file `spaces` may be out of date, or may have been
         // removed.
         const hasFolder = await storage.has?.(groups.idOf(key, keyspaceMachineName(space)));
-        if (hasFolder || this.#mayFound(space)) await this.#start(space);
+        if (hasFolder || this.#mayFound(space)) await this.#start(space, { isolatedUntil });
       }),
     );
     for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
+    replayed.resolve();
     this.#isOpen = true;
     this.#raiseShares();
     this.review();
@@ -251,7 +255,7 @@ export class LocalReplicas {
 
   async #hold(space: string, bytes: number): Promise<void> {
     if (!this.#isOpen || !this.#spaces.includes(space) || this.stateOf(space) === "retired") return;
-    const replica = this.#held.get(space) ?? (await this.#start(space, bytes));
+    const replica = this.#held.get(space) ?? (await this.#start(space, { reservedBytes: bytes }));
     if (replica.reservedBytes !== undefined) replica.reservedBytes = bytes;
     this.#divideQuota();
   }
@@ -310,7 +314,13 @@ export class LocalReplicas {
     }
   }
 
-  async #start(space: string, reservedBytes?: number): Promise<LocalReplica> {
+  async #start(
+    space: string,
+    {
+      reservedBytes,
+      isolatedUntil,
+    }: { reservedBytes?: number; isolatedUntil?: Promise<void> | undefined } = {},
+  ): Promise<LocalReplica> {
     invariant(!this.#held.has(space), "a data node runs one replica of a space at a time");
     const init = this.#init;
     const logFacts = space === defaultSpace ? undefined : { space };
@@ -323,6 +333,7 @@ export class LocalReplicas {
       space,
       logFacts,
       exists,
+      isolatedUntil,
       quotaBytes: Math.floor(this.quotaBytes / this.#spaces.length),
       reporters: this.reporters,
       records: () => this.#records,
