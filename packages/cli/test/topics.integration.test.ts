@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createNode, defineTopic, type Node, rawCodec } from "mosaik";
+import { createNode, defineTopic, type Node, pattern, rawCodec } from "mosaik";
 import { jwtTickets } from "mosaik/tickets";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { asAuthority, emptyFolder, invoke } from "./invoke.ts";
@@ -30,9 +30,9 @@ const whenSubscribed = (act: () => unknown) => (text: string) =>
 test("a message has arrived when pub ends, and a refused message is an error", async () => {
   const received: unknown[] = [];
   const options = { onMessage: ({ value }: { value: unknown }) => received.push(value) };
-  await using _chat = await node.topics.subscribe(Chat, "room.*", options);
-  await using _audit = await node.topics.subscribe(Audit, ">", options);
-  await using _frames = await node.topics.subscribe(Frames, ">", options);
+  await using _chat = await node.topics.subscribe(Chat, pattern`room.*`, options);
+  await using _audit = await node.topics.subscribe(Audit, pattern`>`, options);
+  await using _frames = await node.topics.subscribe(Frames, pattern`>`, options);
   await golden(
     site,
     "topics-pub",
@@ -118,7 +118,9 @@ test("a ticket allows only the subjects that it grants", async () => {
     file,
   ];
   const subjects: string[] = [];
-  await guarded.topics.subscribe(Chat, ">", { onMessage: ({ subject }) => subjects.push(subject) });
+  await guarded.topics.subscribe(Chat, pattern`>`, {
+    onMessage: ({ subject }) => subjects.push(subject),
+  });
   expect(await invoke(pub("chat", "room.1", "1", ...client))).toMatchObject({ exitCode: 0 });
   expect((await invoke(pub("chat", "staff", "1", ...client))).err).toContain(
     "publish:topic:chat/staff",

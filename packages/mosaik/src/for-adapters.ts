@@ -142,4 +142,10 @@ export type {
   SignalDefinition,
 } from "@mosaik/store/jobs";
 export type { Consumer, StreamDefinition, Streams } from "@mosaik/streams";
-export { defineTopic, type TopicGap, type Topics } from "@mosaik/streams/topics";
+export {
+  defineTopic,
+  pattern,
+  type SubjectPattern,
+  type TopicGap,
+  type Topics,
+} from "@mosaik/streams/topics";

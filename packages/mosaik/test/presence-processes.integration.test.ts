@@ -4,7 +4,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { createNode, definePresence } from "../src/index.ts";
+import { createNode, definePresence, pattern } from "../src/index.ts";
 
 const Online = definePresence("online");
 
@@ -47,11 +47,11 @@ test("a server that is killed and restarted leaves no presence entry behind", {
   expect(joined).toMatchObject({ kind: "join", entry: { key: "ann" } });
   expect(await kill()).toEqual([null, "SIGKILL"]);
   expect(await nextEvent()).toMatchObject({ kind: "leave", entry: { key: "ann" } });
-  expect(await watcher.presence.list(Online, ">")).toEqual([]);
+  expect(await watcher.presence.list(Online, pattern`>`)).toEqual([]);
 
   start("bob");
   const bob = { key: "bob", peer: joined?.entry.peer };
   expect(await nextEvent()).toMatchObject({ kind: "join", entry: bob });
   expect(watch.entries()).toMatchObject([bob]);
-  expect(await watcher.presence.list(Online, ">")).toMatchObject([bob]);
+  expect(await watcher.presence.list(Online, pattern`>`)).toMatchObject([bob]);
 });

@@ -19,6 +19,7 @@ import {
   defineView,
   itemsOf,
   lanTimings,
+  pattern,
 } from "mosaik";
 import { jwtTickets } from "mosaik/tickets";
 import { defineZone, zones } from "mosaik/zones";
@@ -90,7 +91,7 @@ export async function start() {
     producer,
     sent: await producer.send({ cents: 1 }),
     consumer: node.streams.consume(Sales),
-    subscription: await node.topics.subscribe(Chat, ">"),
+    subscription: await node.topics.subscribe(Chat, pattern`>`),
     deliveries: node.streams.consume(Sales, { start: "initial-state" }).deliveries(),
     view: node.views.fold(Total),
     served: node.functions.serve(Double, (number) => 2 * number),

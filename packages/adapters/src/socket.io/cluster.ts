@@ -10,6 +10,7 @@ import {
   MosaikError,
   type PeerId,
   rawCodec,
+  type SubjectPattern,
   type Timer,
   TokenBucket,
   type TopicGap,
@@ -218,7 +219,7 @@ export class Cluster {
     }
   }
 
-  subscribe(subject: string): Interest {
+  subscribe(subject: string | SubjectPattern): Interest {
     const { node, topic, recovery } = this.#init;
     // The event log brings every message here. The topic then only reveals servers that do not use the log.
     const isNeeded = recovery === undefined || subject === subjects.all;

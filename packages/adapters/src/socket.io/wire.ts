@@ -1,4 +1,11 @@
-import { hashText, isBinary, MosaikError, parseJson, viewBytes } from "mosaik/internal/adapters";
+import {
+  hashText,
+  isBinary,
+  MosaikError,
+  parseJson,
+  pattern,
+  viewBytes,
+} from "mosaik/internal/adapters";
 import type { BroadcastFlags, BroadcastOptions, Room } from "socket.io-adapter";
 
 /** The sockets that a message is about. No rooms means all sockets of the namespace. */
@@ -72,7 +79,7 @@ export function optionsOf({ rooms, except, flags = {} }: Target): BroadcastOptio
 
 export const subjects = {
   /** The pattern of all subjects. */
-  all: ">",
+  all: pattern`>`,
   /** Every server subscribes to it. */
   servers: "servers",
   /** The replies and repeated questions to one server. */

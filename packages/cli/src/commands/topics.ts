@@ -2,7 +2,6 @@ import { buffer } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
 import type { Codec } from "@mosaik/primitives";
 import {
-  checkPattern,
   checkSubject,
   onSubscriberWarning,
   publishAndClose,
@@ -10,6 +9,7 @@ import {
 } from "@mosaik/streams/internal";
 import {
   defineTopic,
+  parseTrustedPattern,
   type TopicDefinition,
   type TopicGap,
   type Topics,
@@ -37,7 +37,7 @@ export async function subscribeToTopic(
   options: TopicFlags & { readonly limit?: number | undefined },
 ): Promise<void> {
   const topic = topicOf(name, options);
-  checkPattern(pattern);
+  const subjects = parseTrustedPattern(pattern);
   const printer = new Printer(environment, options, "ndjson");
   await withCustomNode(environment, options, startTopicNode, async (session) => {
     const { node, signal } = session;
@@ -60,7 +60,7 @@ export async function subscribeToTopic(
         count === undefined ? "may have missed messages" : `missed ${countOf(count, "message")}`;
       notice(environment, options, `${missed} from ${peerLabel(publisher)}: ${reason}`);
     };
-    const messages = await node.topics.subscribe(topic, pattern, { onGap, signal });
+    const messages = await node.topics.subscribe(topic, subjects, { onGap, signal });
     signal.throwIfAborted();
     if (refusal !== undefined) throw refusal;
     isSubscribed = true;

@@ -33,7 +33,8 @@ export interface TicketContent {
   readonly class?: string;
   /**
    * What the peer may do with shared data, such as `["add:queue:emails", "read:collection:prices.*"]`. Grants count in
-   * tickets that the `admit` rule of the nodes accepts. Default: none.
+   * tickets that the `admit` rule of the nodes accepts. To insert a value, such as the id of a user, use the tag
+   * `grant`. Default: none.
    */
   readonly grants?: readonly Grant[];
   /**

@@ -1,4 +1,4 @@
-import { createNode } from "mosaik";
+import { createNode, pattern } from "mosaik";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import { commands } from "vitest/browser";
 import { Double, DoubleAtCaller, Notes, Talk, Ticks } from "./definitions.ts";
@@ -44,7 +44,7 @@ describe.each([
     const tick = await page.streams.consume(Ticks)[Symbol.asyncIterator]().next();
     expect(tick.value).toEqual({ n: expect.any(Number) });
 
-    const answers = await page.topics.subscribe(Talk, "answer.*");
+    const answers = await page.topics.subscribe(Talk, pattern`answer.*`);
     await page.topics.publish(Talk, "question.1", "one");
     expect((await answers[Symbol.asyncIterator]().next()).value).toMatchObject({ value: "ONE" });
 

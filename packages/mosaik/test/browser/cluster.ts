@@ -1,4 +1,4 @@
-import { createGroupKey, createNode, formatGroupKey, lanTimings, type Node } from "mosaik";
+import { createGroupKey, createNode, formatGroupKey, lanTimings, type Node, pattern } from "mosaik";
 import { memoryStorage } from "mosaik/advanced";
 import {
   Double,
@@ -63,7 +63,7 @@ first.functions.serve(DoubleAtCaller, (number, { caller, call }) =>
   call(Double, number, { peers: ({ peer }) => peer === caller.peer }),
 );
 
-await first.topics.subscribe(Talk, "question.*", {
+await first.topics.subscribe(Talk, pattern`question.*`, {
   onMessage: ({ subject, value }) =>
     first.topics.publish(Talk, subject.replace("question", "answer"), value.toUpperCase()),
 });

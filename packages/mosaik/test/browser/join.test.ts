@@ -1,4 +1,4 @@
-import { createNode, lanTimings, type Node, parseGroupKey } from "mosaik";
+import { createNode, lanTimings, type Node, parseGroupKey, pattern } from "mosaik";
 import { fileStorage, memoryStorage } from "mosaik/advanced";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
@@ -75,7 +75,7 @@ describe("a page in a network of processes", () => {
   });
 
   it("publishes to a process and subscribes to it, from the first message on", async () => {
-    const answers = await page.topics.subscribe(Talk, "answer.*");
+    const answers = await page.topics.subscribe(Talk, pattern`answer.*`);
     await page.topics.publish(Talk, "question.1", "one");
     await page.topics.publish(Talk, "question.2", "two");
     const heard: string[] = [];

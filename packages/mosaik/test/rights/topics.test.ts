@@ -2,7 +2,7 @@ import { TopicsSection } from "@mosaik/streams/internal";
 import type { TopicDefinition } from "@mosaik/streams/topics";
 import type { Grant } from "@mosaik/transport";
 import { expect, it } from "vitest";
-import { defineTopic } from "../../src/index.ts";
+import { defineTopic, parseTrustedPattern } from "../../src/index.ts";
 import { insiders, Scene, type SceneNode } from "./scene.ts";
 
 const Chat = defineTopic<string>("chat");
@@ -19,7 +19,7 @@ function visit(scene: Scene, ...grants: Grant[]): Promise<SceneNode> {
 /** Subscribes, and collects the subjects of messages and the reasons of losses. */
 async function hear(node: SceneNode, pattern: string, topic: TopicDefinition<string> = Chat) {
   const heard: string[] = [];
-  await node.topics.subscribe(topic, pattern, {
+  await node.topics.subscribe(topic, parseTrustedPattern(pattern), {
     onMessage: ({ subject }) => heard.push(subject),
     onGap: ({ reason }) => heard.push(reason),
   });

@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { SubjectPattern } from "../topics/subject-tags.ts";
 import type { PresenceDefinition } from "./define-presence.ts";
 
 /**
@@ -83,7 +84,8 @@ export interface Presence {
    * Adds an entry for a key under a subject. The entry lasts until you close it or this node stops.
    * Once the call has resolved, `list` shows the entry on every connected node.
    *
-   * @param subject - Tokens separated by dots, such as `room.42`, without wildcards.
+   * @param subject - Tokens separated by dots, such as `room.42`, without wildcards. To insert a
+   * value, write `` subject`room.${id}` ``.
    * @param key - Any text of 1 to 1,024 characters, such as the id of a user.
    * @param options - `signal` closes the entry when it aborts. If the call is still waiting then,
    * it resolves with the closed entry.
@@ -106,7 +108,7 @@ export interface Presence {
     options?: { readonly signal?: AbortSignal | undefined },
   ): Promise<TrackedEntry<Input>>;
   /**
-   * Lists the entries whose subjects match a pattern, from all connected nodes and in no particular
+   * Lists the entries under a subject or a pattern, from all connected nodes and in no particular
    * order. This takes one round trip to the nodes that track entries.
    *
    * The result may lack the entries of a node that has not answered within
@@ -114,10 +116,10 @@ export interface Presence {
    * that node is being set up or its entries are still arriving). It also lacks the entries of a node that denies this node access,
    * which is logged as a warning.
    *
-   * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
-   * tokens.
-   * @throws `TypeError` or `RangeError` if the pattern is invalid. `CLOSED` if the node is closed.
-   * The reason of `signal` if it aborts.
+   * @param subjects - One subject as a string, or several as a pattern, such as
+   * `` pattern`room.*` ``. A string cannot have wildcards.
+   * @throws `TypeError` or `RangeError` if the subject is invalid or has a wildcard. `CLOSED` if the
+   * node is closed. The reason of `signal` if it aborts.
    * @example
    * ```ts
    * const entries = await node.presence.list(Online, "room.42");
@@ -126,19 +128,22 @@ export interface Presence {
    */
   list<Metadata, Input>(
     definition: PresenceDefinition<Metadata, Input>,
-    pattern: string,
+    subjects: string | SubjectPattern,
     options?: PresenceReadOptions,
   ): Promise<PresenceEntry<Metadata>[]>;
   /**
-   * Watches the entries whose subjects match a pattern. Resolves when the current entries have
+   * Watches the entries under a subject or a pattern. Resolves when the current entries have
    * arrived, as `list` does. The watch yields a `join` for each of them, and then every change.
    *
-   * @throws `TypeError` or `RangeError` if the pattern is invalid. `CLOSED` if the node is closed.
+   * @param subjects - One subject as a string, or several as a pattern, such as
+   * `` pattern`room.*` ``. A string cannot have wildcards.
+   * @throws `TypeError` or `RangeError` if the subject is invalid or has a wildcard. `CLOSED` if the
+   * node is closed.
    * @example
    * ```ts
    * await node.presence.track(Online, "room.42", "ann", { typing: false });
    *
-   * for await (const { kind, entry } of await node.presence.watch(Online, "room.*")) {
+   * for await (const { kind, entry } of await node.presence.watch(Online, pattern`room.*`)) {
    *   console.log(kind, entry.key, entry.subject); // join ann room.42
    *   if (entry.key === "ann") break;
    * }
@@ -146,7 +151,7 @@ export interface Presence {
    */
   watch<Metadata, Input>(
     definition: PresenceDefinition<Metadata, Input>,
-    pattern: string,
+    subjects: string | SubjectPattern,
     options?: PresenceReadOptions,
   ): Promise<PresenceWatch<Metadata>>;
 }

@@ -12,7 +12,8 @@ import { listedPresencesMax, presenceLimits } from "../topics/config.ts";
 import { decodeTopicValue } from "../topics/define-topic.ts";
 import { type Exchange, exchange } from "../topics/exchange.ts";
 import type { TopicIdentity } from "../topics/rights.ts";
-import { checkPattern, checkSubject } from "../topics/subjects.ts";
+import { type SubjectPattern, textOfSubjects } from "../topics/subject-tags.ts";
+import { checkSubject } from "../topics/subjects.ts";
 import type { Topics } from "../topics/topics.ts";
 import { version } from "../version.ts";
 import type { PresenceDefinition } from "./define-presence.ts";
@@ -82,11 +83,11 @@ class PresenceService implements Presence {
 
   async list<Metadata, Input>(
     definition: PresenceDefinition<Metadata, Input>,
-    pattern: string,
+    subjects: string | SubjectPattern,
     options: PresenceReadOptions = {},
   ): Promise<PresenceEntry<Metadata>[]> {
     checkOptions("list()", options, { signal: true });
-    const watch = await this.watch(definition, pattern, options);
+    const watch = await this.watch(definition, subjects, options);
     options.signal?.throwIfAborted();
     this.#checkOpen();
     const entries = watch.entries();
@@ -97,11 +98,11 @@ class PresenceService implements Presence {
 
   async watch<Metadata, Input>(
     definition: PresenceDefinition<Metadata, Input>,
-    pattern: string,
+    subjects: string | SubjectPattern,
     options: PresenceReadOptions = {},
   ): Promise<EntryWatch<Metadata>> {
     checkPresence(definition);
-    checkPattern(pattern);
+    const pattern = textOfSubjects(subjects);
     checkOptions("watch()", options, { signal: true });
     const { signal } = options;
     this.#checkOpen();

@@ -25,6 +25,7 @@ export { presence } from "../presence/service.ts";
 export type { TopicsOptions, TopicsTuning } from "./config.ts";
 export { defineTopic, type TopicDefinition, type TopicOptions } from "./define-topic.ts";
 export type { TopicPolicy } from "./rights.ts";
+export { parseTrustedPattern, pattern, type SubjectPattern, subject } from "./subject-tags.ts";
 export type { TopicGap, TopicGapReason } from "./subscriber/incoming.ts";
 export type {
   TopicMessage,

@@ -1,8 +1,7 @@
 // Subjects such as `room.42.typing`, and patterns in which `*` stands for one token and a final `>` for one or more.
-import { checkType } from "@mosaik/primitives/internal";
+import { checkType, quoteText, tokenSource as token } from "@mosaik/primitives/internal";
 import { subjectLengthMax, subjectTokensMax } from "./config.ts";
 
-const token = String.raw`[^\s.*>\p{Cc}\p{Cs}]+`;
 const leadingTokens = `{0,${subjectTokensMax - 1}}`;
 const subjectForm = new RegExp(String.raw`^${token}(?:\.${token})${leadingTokens}$`, "u");
 const patternForm = new RegExp(
@@ -25,7 +24,7 @@ export function isPattern(text: string): boolean {
  *
  * @throws `TypeError` if it is not a string; `RangeError` if it is not a subject.
  */
-export function checkSubject(subject: string): void {
+export function checkSubject(subject: unknown): asserts subject is string {
   if (typeof subject === "string" && isSubject(subject)) return;
   refuse("subject", subject, '"*" and ">" are wildcards, which only patterns may have');
 }
@@ -40,11 +39,10 @@ export function checkPattern(pattern: string): void {
   refuse("pattern", pattern, '"*" must be a whole token, and ">" the whole last token');
 }
 
-function refuse(what: string, text: string, wildcardRule: string): never {
+function refuse(what: string, text: unknown, wildcardRule: string): never {
   checkType(`the ${what}`, 'a string such as "room.42"', text, typeof text === "string");
-  const shown = JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}…` : text);
   throw new RangeError(
-    `invalid ${what} ${shown}: expected 1 to ${subjectTokensMax} non-empty tokens separated by dots, such as "room.42", with at most ${subjectLengthMax} characters and no whitespace or control characters; ${wildcardRule}`,
+    `invalid ${what} ${quoteText(String(text))}: expected 1 to ${subjectTokensMax} non-empty tokens separated by dots, such as "room.42", with at most ${subjectLengthMax} characters and no whitespace or control characters; ${wildcardRule}`,
   );
 }
 

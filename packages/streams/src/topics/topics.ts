@@ -15,7 +15,8 @@ import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { Exchange, exchange } from "./exchange.ts";
 import { burstTooLarge } from "./publisher/overflow.ts";
-import { checkPattern, checkSubject } from "./subjects.ts";
+import { type SubjectPattern, textOfSubjects } from "./subject-tags.ts";
+import { checkSubject } from "./subjects.ts";
 import { BufferedSubscription } from "./subscriber/buffered-subscription.ts";
 import { Buffers } from "./subscriber/buffers.ts";
 import {
@@ -92,6 +93,7 @@ export class Topics {
    * before the process exits, or the queued messages are lost.
    *
    * @param subject - Tokens separated by dots, such as `room.42`, without wildcards or whitespace.
+   * To insert a value, write `` subject`room.${id}` ``.
    * @throws `RangeError` if the subject is invalid, `INVALID_VALUE` if the value does not match the
    * schema, `TOO_LARGE` if it exceeds 4 MiB, `OVERLOADED` if 512 MiB of earlier messages are still
    * waiting (`tuning.topics.burstBytes`), and `CLOSED` if the node is closed. In each case nothing
@@ -126,18 +128,18 @@ export class Topics {
   }
 
   /**
-   * Subscribes to the subjects that match a pattern. Once this has resolved, the subscription
+   * Subscribes to a subject or a pattern. Once this has resolved, the subscription
    * receives everything that a connected node publishes, or is told that it has missed messages.
    * The call waits 2 seconds for a publisher that does not answer, or up to 15 seconds while the
    * first link to that publisher is being set up. If `signal` aborts or the node closes meanwhile,
    * the call resolves with a subscription that has ended.
    *
-   * @param pattern - A subject in which `*` matches one token, and a final `>` matches one or more
-   * tokens.
-   * @throws `RangeError` if the pattern is invalid, and `CLOSED` if the node is closed.
+   * @param subjects - One subject as a string, or several as a pattern, such as
+   * `` pattern`room.*` ``. A string cannot have wildcards.
+   * @throws `RangeError` if the subject is invalid or has a wildcard, and `CLOSED` if the node is closed.
    * @example
    * ```ts
-   * const rooms = await node.topics.subscribe(Chat, "room.*");
+   * const rooms = await node.topics.subscribe(Chat, pattern`room.*`);
    * await node.topics.publish(Chat, "room.42", { text: "hello" });
    * for await (const { subject, value } of rooms) {
    *   console.log(subject, value.text); // room.42 hello
@@ -147,11 +149,11 @@ export class Topics {
    */
   async subscribe<Value, Input = Value>(
     definition: TopicDefinition<Value, Input>,
-    pattern: string,
+    subjects: string | SubjectPattern,
     options: TopicSubscribeOptions<Value> = {},
   ): Promise<TopicSubscription<Value>> {
     checkTopic(definition);
-    checkPattern(pattern);
+    const pattern = textOfSubjects(subjects);
     checkSubscribeOptions(options);
     const { onMessage, signal } = options;
     const subscriber = this[exchange].subscriber(definition);

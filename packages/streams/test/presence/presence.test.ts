@@ -8,6 +8,8 @@ import {
   definePresence,
   defineTopic,
   type PresenceWatch,
+  parseTrustedPattern,
+  pattern,
   presence,
   type TopicsTuning,
   topics,
@@ -55,7 +57,7 @@ test("a list shows the matching entries of all nodes, and a key can have several
   const laptop = await b.presence.track(Online, "room.1", "ann", { status: "busy" });
   await a.presence.track(Online, "lobby", "bob", idle);
 
-  const entries = await b.presence.list(Online, "room.*");
+  const entries = await b.presence.list(Online, pattern`room.*`);
   expect(new Set(entries)).toEqual(
     new Set([
       { id: phone.id, subject: "room.1", key: "ann", metadata: idle, peer: a.peer },
@@ -68,7 +70,7 @@ test("a watch reports the present entries, and then each change once", async (ne
   const [a, b] = [await network.node(), await network.node()];
   const ann = await a.presence.track(Online, "room.1", "ann", idle);
   const lines = record(await b.presence.watch(Online, "room.1"));
-  await b.presence.watch(Online, ">"); // its snapshot repeats the entry
+  await b.presence.watch(Online, pattern`>`); // its snapshot repeats the entry
   for (const change of [() => ann.update(idle), () => ann.update({ status: "busy" }), ann.close]) {
     await change();
     await network.sleep(50);
@@ -185,7 +187,9 @@ test("a node can track as much as a snapshot can carry, and no more", async (net
   await expect(track()).rejects.toMatchObject({ code: "TOO_LARGE" });
 
   const patterns = ["room.1", "room.*", "*.1", "*.*", ">"];
-  const lists = await Promise.all(patterns.map((pattern) => b.presence.list(Online, pattern)));
+  const lists = await Promise.all(
+    patterns.map((text) => b.presence.list(Online, parseTrustedPattern(text))),
+  );
   expect(lists.map(({ length }) => length)).toEqual([32, 32, 32, 32, 32]);
   await entries[0]?.close();
   await track();
@@ -211,8 +215,8 @@ test("a signal rejects a call that waits, and ends a watch that has begun", asyn
   const a = await network.node();
   const controller = new AbortController();
   const { signal } = controller;
-  const lines = record(await a.presence.watch(Online, ">", { signal }));
-  const listing = a.presence.list(Online, ">", { signal });
+  const lines = record(await a.presence.watch(Online, pattern`>`, { signal }));
+  const listing = a.presence.list(Online, pattern`>`, { signal });
   controller.abort(new Error("enough"));
   await expect(listing).rejects.toThrow("enough");
   await network.sleep(1);
@@ -227,19 +231,19 @@ test("bad arguments are refused at the call, and change nothing", async (network
   await expect(presence.track(Online, "room.1", 7 as never, idle)).rejects.toThrow(TypeError);
   await expect(presence.track(Online, "room.1", "", idle)).rejects.toThrow(RangeError);
   await expect(presence.track(Online, "room.1", "\ud800", idle)).rejects.toThrow(RangeError);
-  await expect(presence.list(Online, "room..1")).rejects.toThrow(/invalid pattern/);
+  await expect(presence.list(Online, "room..1")).rejects.toThrow(/invalid subject/);
   await expect(presence.list(defineTopic("online") as never, ">")).rejects.toThrow(
     /definePresence/,
   );
   await expect(ann.update(7 as never)).rejects.toMatchObject({ code: "INVALID_VALUE" });
   const large = { status: "x".repeat(17_000) };
   await expect(ann.update(large)).rejects.toMatchObject({ code: "TOO_LARGE" });
-  expect(await presence.list(Online, ">")).toMatchObject([{ key: "ann", metadata: idle }]);
+  expect(await presence.list(Online, pattern`>`)).toMatchObject([{ key: "ann", metadata: idle }]);
 
   await ann.close();
   await expect(ann.update(idle)).rejects.toMatchObject({ code: "CLOSED" });
   await node.close();
-  await expect(presence.list(Online, ">")).rejects.toMatchObject({ code: "CLOSED" });
+  await expect(presence.list(Online, pattern`>`)).rejects.toMatchObject({ code: "CLOSED" });
 });
 
 test("the entries of a closing node leave at once, even if it still waits for a silent peer", async (network) => {
@@ -337,13 +341,13 @@ test("a refused watch shows none of the entries that an allowed list brings", as
   const a = await network.node({ grants: { "*": ["subscribe:presence:online/room.7.*"] } });
   const b = await network.node();
   const ann = await a.presence.track(Online, "room.7.x", "ann", idle);
-  const lines = record(await b.presence.watch(Online, "room.>"));
+  const lines = record(await b.presence.watch(Online, pattern`room.>`));
   expect(await b.presence.list(Online, "room.7.x")).toHaveLength(1);
   await network.sleep(50);
   await ann.close();
   await network.sleep(50);
 
-  expect(await b.presence.list(Online, "room.>")).toEqual([]);
+  expect(await b.presence.list(Online, pattern`room.>`)).toEqual([]);
   expect(lines).toEqual([]);
 });
 
@@ -353,7 +357,7 @@ test("a list that is aborted before its refusal arrives takes no entries from a 
   await a.presence.track(Online, "room.7.x", "ann", idle);
   const lines = record(await b.presence.watch(Online, "room.7.x"));
   const controller = new AbortController();
-  const listing = b.presence.list(Online, "room.>", { signal: controller.signal });
+  const listing = b.presence.list(Online, pattern`room.>`, { signal: controller.signal });
   await network.sleep(1);
   controller.abort(new Error("enough"));
   await expect(listing).rejects.toThrow("enough");
@@ -367,7 +371,7 @@ test("a node reports that it refuses more subjects of a peer than it can remembe
   const b = await network.node({ grants: { "*": ["publish:presence:online/lobby"] } });
   for (let room = 0; room <= 64; room++)
     await a.presence.track(Online, `room.${room}`, "ann", idle);
-  await b.presence.watch(Online, ">");
+  await b.presence.watch(Online, pattern`>`);
   await network.sleep(50);
   expect(b.status.value.problems).toMatchObject([{ name: "limit.reached" }]);
 });

@@ -9,6 +9,7 @@ import {
 } from "../../../discovery/test/simulated-network.ts";
 import {
   defineTopic,
+  parseTrustedPattern,
   type TopicGap,
   type TopicSubscribeOptions,
   type TopicsTuning,
@@ -68,7 +69,7 @@ export async function collect(
 ) {
   const values: number[] = [];
   const losses: TopicGap[] = [];
-  await node.topics.subscribe(Numbers, pattern, {
+  await node.topics.subscribe(Numbers, parseTrustedPattern(pattern), {
     onMessage: ({ value }) => values.push(value),
     onGap: (loss) => losses.push(loss),
     ...options,

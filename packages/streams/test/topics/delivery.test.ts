@@ -2,7 +2,7 @@ import { rawCodec } from "@mosaik/primitives";
 import { InMemoryMeter } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { topicsMetrics } from "../../src/internal.ts";
-import { defineTopic } from "../../src/topics/index.ts";
+import { defineTopic, parseTrustedPattern } from "../../src/topics/index.ts";
 import { collect, inCluster, Numbers, range } from "./cluster.ts";
 
 describe("a topic on one node", () => {
@@ -18,7 +18,7 @@ describe("a topic on one node", () => {
           value.fill(9);
         };
         await topics.subscribe(Bytes, "a", { onMessage });
-        await topics.subscribe(Bytes, pattern, { onMessage });
+        await topics.subscribe(Bytes, parseTrustedPattern(pattern), { onMessage });
         await topics.publish(Bytes, "a", Uint8Array.of(1));
         expect(seen).toEqual([1, 1]);
       }),
@@ -42,7 +42,7 @@ describe("a topic on one node", () => {
       await expect(topics.publish(Numbers, "room.*", 1)).rejects.toThrow(RangeError);
       await expect(topics.publish(Numbers, 42 as never, 1)).rejects.toThrow(TypeError);
       await expect(topics.publish("numbers" as never, "a", 1)).rejects.toThrow(/defineTopic/);
-      await expect(topics.subscribe(Numbers, "room.>.x")).rejects.toThrow(RangeError);
+      await expect(topics.subscribe(Numbers, "room..x")).rejects.toThrow(RangeError);
       await expect(topics.subscribe(Numbers, "a", { onMesage() {} } as never)).rejects.toThrow(
         /did you mean "onMessage"/,
       );

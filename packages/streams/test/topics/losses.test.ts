@@ -1,7 +1,12 @@
 import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineTopic, type TopicGap, type TopicSubscription } from "../../src/topics/index.ts";
+import {
+  defineTopic,
+  parseTrustedPattern,
+  type TopicGap,
+  type TopicSubscription,
+} from "../../src/topics/index.ts";
 import { offerKinds } from "../../src/topics/registrars.ts";
 import { TopicProtocol } from "../../src/topics/wire.ts";
 import { collect, inCluster, type Node, Numbers, range } from "./cluster.ts";
@@ -11,7 +16,7 @@ const block = new Uint8Array(50_000);
 
 async function countBlocks(node: Node, pattern: string) {
   const counts = { received: 0, missed: 0 };
-  await node.topics.subscribe(Blocks, pattern, {
+  await node.topics.subscribe(Blocks, parseTrustedPattern(pattern), {
     onMessage: () => counts.received++,
     onGap: ({ count = Number.NaN }) => (counts.missed += count),
   });

@@ -34,6 +34,8 @@ const keySpaceKinds: readonly ResourceKind[] = [
  * A grant on a topic or on presence may be narrowed to a subject, or to the subjects with a prefix:
  * `subscribe:topic:chat/room.42` or `publish:topic:chat/user.ann.*`.
  *
+ * To insert a value, such as the id of a user, use the tag `grant`.
+ *
  * Four grants name no resource: `list:data` shows the names of everything in the key space, `keep:data` lets a node be
  * a data node and includes every right in the key space, `operate:node` allows actions on nodes, and reading and
  * changing all collections, queues and event logs, and `*` grants everything.
@@ -113,11 +115,19 @@ export function checkGrants(name: string, grants: unknown): asserts grants is re
   if (!Array.isArray(grants) || grants.some((grant) => typeof grant !== "string")) {
     throw new TypeError(`${name} must be a list of grants, such as ["read:collection:prices"]`);
   }
-  const invalid = grants.find((grant) => expand(grant).length === 0);
-  if (invalid === undefined) return;
+  for (const grant of grants) checkGrant(name, grant);
+}
+
+/**
+ * Checks one grant that a caller gave.
+ *
+ * @throws `RangeError` if the text is not a grant.
+ */
+export function checkGrant(name: string, text: string): asserts text is Grant {
+  if (expand(text).length > 0) return;
   const forms = [...included.keys()].map((head) => `${head}NAME`).concat(Object.keys(wholeGrants));
   throw new RangeError(
-    `${name} has "${invalid}", which is not a grant: expected one of ${forms.join(", ")}. A NAME may end in * to match a prefix`,
+    `${name} has "${text}", which is not a grant: expected one of ${forms.join(", ")}. A NAME may end in * to match a prefix`,
   );
 }
 

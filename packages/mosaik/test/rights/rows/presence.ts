@@ -1,4 +1,4 @@
-import { definePresence } from "../../../src/index.ts";
+import { definePresence, pattern } from "../../../src/index.ts";
 import { insiders, type Scene, type SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
 
@@ -12,7 +12,7 @@ async function sees(
   owner: { node: SceneNode; definition: typeof Online },
 ): Promise<Attempt> {
   const entry = await owner.node.presence.track(owner.definition, "room.1", "ann", 0);
-  const watch = await reader.node.presence.watch(reader.definition, "room.*");
+  const watch = await reader.node.presence.watch(reader.definition, pattern`room.*`);
   return async () => {
     const now = scene.clock.now();
     await entry.update(now);
@@ -43,7 +43,7 @@ function tracking(needs: Row["needs"], how: string, definition: typeof Online): 
     async setUp(scene) {
       const grants = { "*": ["publish:presence:online"] } as const;
       const node = await scene.start(needs === "insiders" ? { grants } : {});
-      const watch = await node.presence.watch(definition, "room.*");
+      const watch = await node.presence.watch(definition, pattern`room.*`);
       return async (visitor) => {
         // It is never updated, so it must be removed and not merely fall silent.
         const entry = await visitor.presence.track(Online, "room.1", "ann", 0);
@@ -70,7 +70,7 @@ export const rows: readonly Row[] = [
     async setUp(scene) {
       const node = await scene.start();
       await node.presence.track(Online, "room.1", "ann", 0);
-      return (visitor) => async () => (await visitor.presence.list(Online, ">")).length > 0;
+      return (visitor) => async () => (await visitor.presence.list(Online, pattern`>`)).length > 0;
     },
   },
 ];

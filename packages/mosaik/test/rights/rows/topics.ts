@@ -1,4 +1,4 @@
-import { defineTopic } from "../../../src/index.ts";
+import { defineTopic, pattern } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
 
@@ -6,7 +6,7 @@ const Chat = defineTopic<number>("chat");
 
 async function listen({ topics }: SceneNode): Promise<number[]> {
   const heard: number[] = [];
-  await topics.subscribe(Chat, "room.*", { onMessage: ({ value }) => heard.push(value) });
+  await topics.subscribe(Chat, pattern`room.*`, { onMessage: ({ value }) => heard.push(value) });
   return heard;
 }
 

@@ -6,6 +6,7 @@ import {
   defineTopic,
   type PresenceEntry,
   type PresenceEvent,
+  parseTrustedPattern,
   type TopicGap,
   type TopicMessage,
   type TopicSubscription,
@@ -216,7 +217,7 @@ export class AppProcess implements Program {
 
   async #iterate(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
     const { reader, pattern } = facts;
-    const subscription = await this.node.topics.subscribe(Notes, pattern, {
+    const subscription = await this.node.topics.subscribe(Notes, parseTrustedPattern(pattern), {
       bufferBytes: reader === "loop" ? 4 * 1024 * 1024 : 1_024,
       onGap: (loss) => this.#noteLoss(facts, loss),
     });
@@ -236,7 +237,7 @@ export class AppProcess implements Program {
   #handle(facts: SubscriptionFacts): Promise<TopicSubscription<Note>> {
     const { journal, dice } = this.#stage;
     const { reader, pattern, number } = facts;
-    return this.node.topics.subscribe(Notes, pattern, {
+    return this.node.topics.subscribe(Notes, parseTrustedPattern(pattern), {
       onMessage: (message) => {
         const { serial } = message.value;
         const run = journal.publications[serial]?.run ?? this.facts;
@@ -354,7 +355,7 @@ export class AppProcess implements Program {
     journal.watches.push(facts);
     this.#trace(`begins watch ${facts.number} of ${pattern}`);
     await this.#call("watch", async () => {
-      const watch = await this.node.presence.watch(Online, pattern);
+      const watch = await this.node.presence.watch(Online, parseTrustedPattern(pattern));
       facts.resolved = journal.now();
       this.#closers.add(async () => {
         this.#trace(`closes watch ${facts.number}`);
@@ -408,7 +409,7 @@ export class AppProcess implements Program {
     const call = { run: this.facts, pattern, called: journal.now(), connected: this.#connected() };
     this.#trace(`lists ${pattern}`);
     await this.#call("list", async () => {
-      const entries = await this.node.presence.list(Online, pattern);
+      const entries = await this.node.presence.list(Online, parseTrustedPattern(pattern));
       const view = new Map(entries.map(({ metadata }) => [metadata.serial, metadata.revision]));
       journal.lists++;
       this.#trace(`has listed ${pattern}: ${[...view.keys()].slice(0, 30)}`);
