@@ -23,6 +23,6 @@ export {
   TopicsSection,
   topicsMetrics,
 } from "./topics/diagnostics.ts";
-export { checkPattern, checkSubject } from "./topics/subjects.ts";
+export { checkSubject } from "./topics/subjects.ts";
 export { onSubscriberWarning, publishAndClose } from "./topics/tools.ts";
 export type { TopicWarning } from "./topics/warnings.ts";
