@@ -15,8 +15,10 @@ import type { PeerInfo } from "./discovery.ts";
  * ends sooner. If it fails then, its last answer stands, and the node reports the problem
  * `rule.failing`. The last answer also stands for a peer that has changed only its offers.
  *
- * So refuse a peer by returning `false`, and never by throwing. Return `{ until }` if access must
- * end when the rule cannot answer.
+ * For streams, topics and functions, a bare `true` outlasts errors for at most five minutes, but
+ * timeouts and retryable errors of mosaik never end it. In a group it has no such limit, so refuse a
+ * peer by returning `false`. Return `{ until }` to choose how long access lasts when the rule cannot
+ * answer.
  *
  * @example
  * ```ts

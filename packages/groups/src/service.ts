@@ -247,8 +247,9 @@ class GroupsService implements Groups {
   ): Promise<void> {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
     for (const right of ["read", "write"] as const) {
-      const rule = allow[right];
-      if (rule === undefined || (await this.#context.gate.decide(me, { rule }, "new"))) continue;
+      const needed = { rule: allow[right], outlastsErrors: true };
+      if (needed.rule === undefined || (await this.#context.gate.decide(me, needed, "new")))
+        continue;
       // An observer need not write. It has asked all the same, so that its commands can be refused at once.
       if (right === "write" && participation === "observer") continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";

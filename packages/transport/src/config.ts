@@ -356,6 +356,8 @@ export const renewals = {
   lapseMs: 15_000 + decidingMsMax,
   /** The age up to which a new link relies on an answer whose renewals fail. */
   newLinkMs: 60_000,
+  /** The longest time for which a bare `true` outlasts errors that may be refusals. A database restarts within it. */
+  errorsMs: 300_000,
 } as const;
 
 /**

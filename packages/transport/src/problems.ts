@@ -15,7 +15,7 @@ export const ClockRefusesTicket = defineProblem("clock.refuses-ticket", {
   remedy: "set its date and time",
 });
 
-/** An asynchronous rule cannot renew its answers, so a peer that it would refuse by now keeps its access. */
+/** An asynchronous rule cannot renew its answers, so a peer may keep access that it should lose, or lose access that it should keep. */
 export const RuleFailing = defineProblem("rule.failing", {
   severity: "warning",
   title: (_, node) => `A rule about peers is failing on ${node}`,

@@ -114,6 +114,20 @@ test("a renewal notices within 26 skipped seconds that a rule has changed its mi
   expect(producer.trySend(2)).toBe("offline");
 });
 
+test.each([1, 5])(
+  "a rule that refuses by throwing removes a consumer within five minutes, skipped in %i steps",
+  async (steps) => {
+    let isCustomer = true;
+    const { cluster, producer } = await subscribeBehind(() => async () => {
+      if (!isCustomer) throw new Error("no customer found");
+      return true;
+    });
+    isCustomer = false;
+    for (let step = 0; step < steps; step++) await cluster.advance((5 * minute) / steps);
+    expect(producer.trySend(2)).toBe("offline");
+  },
+);
+
 test("an answer that nobody uses is forgotten in skipped time too", async () => {
   await using node = await createTestNode({ services: { zones: zones() } });
   let isAllowed = true;

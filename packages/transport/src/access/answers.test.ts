@@ -161,10 +161,72 @@ describe("the renewal of an answer", () => {
     expect(state).toMatchObject({ asked: 5, interruptions: 0 });
   });
 
-  it.each([hang, reject, fail])("leaves the last answer if it fails (%#)", async (next) => {
-    const { world, state } = await allowed(next);
-    await world.run(300_000);
+  it.each([reject, fail])(
+    "leaves a bare yes for four to five minutes of errors (%#)",
+    async (next) => {
+      const { world, state, allows, reports } = await allowed(next);
+      await world.run(270_000);
+      expect(state.interruptions).toBe(0);
+      await world.run(30_000);
+      expect(allows(peer())).toBe(false);
+      expect(reports[0]).toContain("return `{ until }` instead of `true`");
+      state.rule = async () => true;
+      await world.run(16_000);
+      expect(allows(peer())).toBe(true);
+    },
+  );
+
+  it.each([
+    hang,
+    () => Promise.reject(new MosaikError("NO_QUORUM", "down")),
+    () => Promise.reject(new MosaikError("TIMEOUT", "slow")),
+    () => Promise.reject(new DOMException("slow", "TimeoutError")),
+  ])("never ends a yes with a timeout or a retryable error (%#)", async (outage) => {
+    const { world, state } = await allowed(outage);
+    // Nor does the outage use up the time for errors, or finish what one error has begun.
+    for (const [next, ms] of [
+      [outage, 600_000],
+      [reject, 30_000],
+      [outage, 600_000],
+    ] as const) {
+      state.rule = next;
+      await world.run(ms);
+    }
     expect(state.interruptions).toBe(0);
+  });
+
+  it("ends a bare yes although timeouts come between the errors", async () => {
+    const { world, state, allows } = await allowed(reject);
+    state.rule = () => (state.asked % 2 === 0 ? hang() : reject());
+    await world.run(301_000);
+    expect(allows(peer())).toBe(false);
+  });
+
+  it("counts the time of errors anew after each answer", async () => {
+    const { world, state } = await allowed(reject);
+    state.rule = async () => state.asked % 16 === 0 || reject();
+    await world.run(900_000);
+    expect(state.interruptions).toBe(0);
+  });
+
+  it("leaves an answer with `until` until then, however long it throws", async () => {
+    const { world, state, allows } = await allowed(reject, async (_, now) => ({
+      until: new Date(now + 900_000),
+    }));
+    await world.run(899_000);
+    expect(state.interruptions).toBe(0);
+    await world.run(1_000);
+    expect(allows(peer())).toBe(false);
+  });
+
+  it("ends a bare yes only for the right that does not outlast errors, if two share a rule", async () => {
+    const { world, gate, state, right, allows } = await allowed(async () => true);
+    const lasting = { ...right, outlastsErrors: true };
+    await gate.decide(peer(), lasting);
+    gate.onReview(() => gate.allows(peer(), lasting));
+    state.rule = reject;
+    await world.run(900_000);
+    expect([allows(peer()), gate.allows(peer(), lasting)]).toEqual([false, true]);
   });
 
   it("does not interrupt a peer whose rule answers from a cache at first", async () => {
@@ -327,6 +389,7 @@ it("a synchronous `admit` keeps no refused peer in memory, and no peer that has 
     clock: new World({ seed: 1 }).clock(),
     watch,
     keepsUnused: true,
+    outlastsErrors: true,
     answered: () => {},
   });
   const ask = (name: string, ticket: string): PeerId => {

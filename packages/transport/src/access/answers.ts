@@ -6,6 +6,9 @@
 //   renewal          The same question again, or one about an allowed peer that has changed only its offers. Nothing
 //                    waits for it, and after a failure the last answer stands.
 //
+// Many lookups say no by throwing, as `findUniqueOrThrow` does, and such an error looks like an outage. So a bare `true`,
+// which has no end of its own, stands only for five minutes of errors.
+//
 // No timer starts a renewal. It begins when somebody uses an answer that is due, and the services use the answers about
 // their open links in every review. So a rule is left alone once its producer, function or group has closed.
 import {
@@ -67,6 +70,8 @@ interface Evaluation {
   readonly at: Moment;
   /** The reading of {@link RenewalWatch.awakeMs} at that time. */
   readonly awakeMs: number;
+  /** How far that reading has advanced since the evaluation before. */
+  readonly gapMs: number;
   /** True if it was due before the last review, which means that the peer was not in use. */
   readonly isLate: boolean;
   /** Resolves when the rule has answered or failed, and is `undefined` from then on. */
@@ -80,6 +85,8 @@ interface Standing {
   /** The answer that counts, and when it was asked for. */
   answer: Answer;
   answerAt: Moment;
+  /** The first evaluation since that answer whose error may have been a refusal. */
+  firstError?: Evaluation | undefined;
   /** True once the rule has returned a promise about this peer. Until then, it is asked every time. */
   isAsynchronous: boolean;
   /** True if the peer has shown its tickets again since the latest evaluation began. */
@@ -96,6 +103,8 @@ interface AnswersInit {
   readonly watch: RenewalWatch;
   /** True if asynchronous answers are remembered although nobody uses them. */
   readonly keepsUnused: boolean;
+  /** True if a bare `true` stands for as long as its renewals fail. */
+  readonly outlastsErrors: boolean;
   /** Called after an asynchronous answer, unless that has only confirmed a yes or a no. */
   readonly answered: () => void;
 }
@@ -123,9 +132,9 @@ export class Answers {
     if (kind === undefined) return known?.answer ?? noAnswer;
 
     const { awakeMs } = this.#init.watch;
-    const isLate =
-      awakeMs - (known?.latest.awakeMs ?? awakeMs) > renewals.everyMs + reviewIntervalMs;
-    const latest = { kind, at: now, awakeMs, isLate, pending: undefined };
+    const gapMs = awakeMs - (known?.latest.awakeMs ?? awakeMs);
+    const isLate = gapMs > renewals.everyMs + reviewIntervalMs;
+    const latest = { kind, at: now, awakeMs, gapMs, isLate, pending: undefined };
     const standing = known ?? this.#add(question, latest);
     if (!standing.isAsynchronous || compareVersions(question, standing.question) >= 0)
       standing.question = question;
@@ -297,17 +306,33 @@ export class Answers {
     const isTooLate = kind === "first" && answer.until > 0 && answer.until <= clock.now();
     standing.answer = isTooLate ? { ...answer, until: 0 } : answer;
     standing.answerAt = at;
+    standing.firstError = undefined;
     if (answer.failure === undefined) watch.answered(standing);
     else watch.failed(standing, { peer: standing.question.peer, error: answer.failure });
   }
 
   #fail(standing: Standing, error: unknown, log: ErrorLogger): void {
     const facts = { peer: standing.question.peer, error };
-    if (outlastsFailure(standing, error)) return this.#init.watch.failed(standing, facts);
-    const message = "a rule about peers has failed, so the peer is refused";
+    let message = "a rule about peers has failed, so the peer is refused";
+    if (outlastsFailure(standing, error)) {
+      this.#init.watch.failed(standing, facts);
+      if (isOutage(error)) return;
+      standing.firstError ??= standing.latest;
+      if (!this.#hasWornOut(standing.answer, standing.firstError)) return;
+      message =
+        "a rule about peers has kept throwing for minutes, so the peer is refused: if access must outlast a longer outage, return `{ until }` instead of `true`";
+    }
     standing.answer = this.#refuse(log, message, facts);
     standing.answerAt = standing.latest.at;
     if (isVerdict(error)) this.#init.watch.answered(standing);
+  }
+
+  /** True if an answer must end with this error, because the next error could come after its time. */
+  #hasWornOut({ until }: Answer, firstError: Evaluation): boolean {
+    if (this.#init.outlastsErrors || until !== Number.POSITIVE_INFINITY) return false;
+    // The rule may have begun to throw right after the question before.
+    const throwingMs = firstError.gapMs + elapsedMs(firstError.at, this.#now());
+    return throwingMs + renewals.lapseMs + 2 * reviewIntervalMs >= renewals.errorsMs;
   }
 
   #read({ peer, tickets }: Question, decision: unknown, log: ErrorLogger): Answer {
@@ -381,7 +406,13 @@ function isVerdict(error: unknown): boolean {
   return isMosaikError(error, "VERIFICATION_FAILED");
 }
 
-/** True if the last answer stands although the latest evaluation has failed. */
+/** True for an error that cannot be meant as a refusal. `AbortSignal.timeout()` causes a `TimeoutError`. */
+function isOutage(error: unknown): boolean {
+  if (isMosaikError(error)) return error.retryable || error.code === "TIMEOUT";
+  return error instanceof Error && error.name === "TimeoutError";
+}
+
+/** True if the last answer can stand although the latest evaluation has failed. */
 function outlastsFailure({ latest, answer, isAsynchronous }: Standing, error: unknown): boolean {
   if (isVerdict(error)) return false;
   return isAsynchronous && latest.kind === "renewal" && answer !== noAnswer;

@@ -33,6 +33,11 @@ export interface Right<Peer = Applicant> {
    * a single call.
    */
   readonly throws?: boolean;
+  /**
+   * @internal If true, a bare `true` of the rule outlasts errors for any time, and not only for five minutes. It is for
+   * rules that may read the data that they guard, because a cluster that they had dissolved would never heal.
+   */
+  readonly outlastsErrors?: boolean;
 }
 
 /**
@@ -152,6 +157,10 @@ export class NodeGate implements Gate {
   /** The tickets that this node and its connected peers have last shown. */
   readonly #shown = new Map<PeerId, readonly string[]>();
   readonly #answers = new WeakMap<Rule<never>, Answers>();
+  /** The answers for rights with `outlastsErrors`. They are apart, because one function may serve both kinds of rights. */
+  readonly #lastingAnswers = new WeakMap<Rule<never>, Answers>();
+  /** The answers of `admit`. */
+  readonly #admissions: Answers | undefined;
   readonly #watch: RenewalWatch;
   /**
    * For each ticket that a peer shows, the time until which it makes the peer an operator. This
@@ -167,12 +176,13 @@ export class NodeGate implements Gate {
     this.#init = init;
     this.#watch = new RenewalWatch(init.problems);
     this.checksGrants = admit !== undefined || grants !== undefined;
-    this.admission = { rule: admit as Rule<Applicant> | undefined }; // the gate adds the tickets
+    const rule = admit as Rule<Applicant> | undefined; // the gate adds the tickets
+    this.admission = { rule, outlastsErrors: true };
     this.#configured = new Map(
       Object.entries(grants ?? {}).map(([peer, given]) => [peer, new GrantSet(given)]),
     );
     this.#nextReview = new OncePerTurn(init.clock, () => this.review());
-    if (admit !== undefined) this.#answersOf(admit, init.log);
+    this.#admissions = admit && this.#answersOf(admit, this.admission);
   }
 
   get hasOnlySecret(): boolean {
@@ -197,15 +207,14 @@ export class NodeGate implements Gate {
 
   pending<Peer extends Applicant>(
     { peer }: Peer,
-    { rule, grant }: Right<Peer>,
+    right: Right<Peer>,
     link?: object | "new",
   ): Promise<void> | undefined {
-    const parts = partsOf(rule).flatMap((part) => this.#answers.get(part) ?? []);
+    const parts = partsOf(right.rule).flatMap((part) => this.#answersFor(right).get(part) ?? []);
     const isRefused = parts.some((part) => part.hasRefused(peer, link));
     const open = isRefused ? [] : parts.flatMap((part) => part.pending(peer, link) ?? []);
     if (open.length > 1) return Promise.all(open).then(() => {});
-    const { admit } = this.#init;
-    return open[0] ?? (grant && admit && this.#answers.get(admit)?.pending(peer));
+    return open[0] ?? (right.grant && this.#admissions?.pending(peer));
   }
 
   async decide<Peer extends Applicant>(
@@ -243,13 +252,12 @@ export class NodeGate implements Gate {
 
   /** Notes the tickets that this node or a connected peer shows from now on. */
   show(peer: PeerId, tickets: readonly string[]): void {
-    const { admit } = this.#init;
     const isChange = this.#shown.has(peer);
     // A node's first ticket ends what the secret alone has allowed, even if it has no rules.
     const mayEndSecret = isChange && peer === this.#init.local && this.hasOnlySecret;
     this.#shown.set(peer, tickets);
     this.#operatorEnds.delete(peer);
-    if (admit !== undefined) this.#answers.get(admit)?.noteShown(peer);
+    this.#admissions?.noteShown(peer);
     if (mayEndSecret || (isChange && this.#stopReviews !== undefined)) this.#nextReview.schedule();
   }
 
@@ -288,7 +296,7 @@ export class NodeGate implements Gate {
 
     // Each part has its own answers, so a part that fails or hangs cannot hide the no of another.
     const question = this.#questionAbout(who, now);
-    const parts = partsOf(rule).map((part) => this.#answersOf(part, log));
+    const parts = partsOf(rule).map((part) => this.#answersOf(part, right));
     const answers = parts.map((part) => part.about(question, log, right.throws));
     if (!answers.every((answer) => this.#isYes(who.peer, answer, now, doubtMs))) return false;
     if (link === undefined) return true;
@@ -345,11 +353,10 @@ export class NodeGate implements Gate {
 
   /** What `admit` says about a peer. It sees tickets only, so a new catalog entry alone is no reason to ask again. */
   #admissionOf(who: Applicant, now: number): Answer | undefined {
-    const { admit, log } = this.#init;
-    if (admit === undefined) return undefined;
+    if (this.#admissions === undefined) return undefined;
     const { peer, tickets = noTickets, version } = who;
     const holder = this.#shown.has(peer) ? { peer } : { peer, tickets, version };
-    return this.#answersOf(admit, log).about(this.#questionAbout(holder, now), log);
+    return this.#admissions.about(this.#questionAbout(holder, now), this.#init.log);
   }
 
   #questionAbout(who: Applicant, now: number): Question {
@@ -361,11 +368,17 @@ export class NodeGate implements Gate {
     return this.#init.revocations?.withoutRevoked(tickets, now) ?? tickets;
   }
 
-  #answersOf(rule: Rule<never>, log: Pick<Logger, "error">): Answers {
-    const known = this.#answers.get(rule);
+  #answersFor({ outlastsErrors }: Right<never>): WeakMap<Rule<never>, Answers> {
+    return outlastsErrors ? this.#lastingAnswers : this.#answers;
+  }
+
+  #answersOf(rule: Rule<never>, right: Right<never>): Answers {
+    const known = this.#answersFor(right).get(rule);
     if (known !== undefined) return known;
     const { clock, admit } = this.#init;
-    if (rule.warning !== undefined) log.error(rule.warning, {});
+    const { log = this.#init.log, outlastsErrors = false } = right;
+    const isNew = !this.#answers.has(rule) && !this.#lastingAnswers.has(rule);
+    if (isNew && rule.warning !== undefined) log.error(rule.warning, {});
     this.#startReviews();
     const asked = rule as Rule<Question>; // it gets the applicant that came with it
     const answers = new Answers({
@@ -373,21 +386,21 @@ export class NodeGate implements Gate {
       clock,
       watch: this.#watch,
       // Clients choose whom to dial by the grants of peers that are not connected, and cannot wait for those.
-      keepsUnused: rule === admit,
+      keepsUnused: outlastsErrors && rule === admit,
+      outlastsErrors,
       answered: () => this.#nextReview.schedule(),
     });
-    this.#answers.set(rule, answers);
+    this.#answersFor(right).set(rule, answers);
     return answers;
   }
 
   /** Nothing expires on a node that has no rules and no operators, so it needs no timer. */
   #startReviews(): void {
-    const { clock, admit, local } = this.#init;
+    const { clock, local } = this.#init;
     this.#stopReviews ??= every(clock, reviewIntervalMs, () => {
       this.#watch.tick(this.#init.takeSkippedMs?.());
       // No connection keeps this node's own grants in use.
-      if (admit && this.#answers.get(admit)?.has(local))
-        this.#admissionOf({ peer: local }, clock.now());
+      if (this.#admissions?.has(local)) this.#admissionOf({ peer: local }, clock.now());
       this.review();
     });
   }

@@ -33,7 +33,7 @@ export class RenewalWatch {
   failed(answer: Renewed, facts: LogFacts): void {
     this.#failing.add(answer);
     const message =
-      "a rule about peers throws or does not answer, so its last answers stand, and new peers are refused";
+      "a rule about peers throws or does not answer, so new peers are refused, and the others depend on its last answers";
     this.#problems?.set(RuleFailing, {}, message, facts);
   }
 

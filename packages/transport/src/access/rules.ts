@@ -54,8 +54,9 @@ export interface Rule<Peer> {
  *
  * A rule may return a promise. A new or changed peer is refused if that promise rejects or takes
  * longer than 10 seconds. The rule is asked again every 15 seconds, and if it fails then, its last
- * answer stands. So refuse a peer by returning `false`, and return `{ until }` if access must end
- * when the rule cannot answer.
+ * answer stands. For streams, topics and functions, a bare `true` outlasts errors for at most five
+ * minutes. As `admit` or in a group it has no such limit, so refuse a peer by returning `false`.
+ * Return `{ until }` to choose how long access lasts when the rule cannot answer.
  */
 export type TicketRule = Rule<TicketHolder>;
 

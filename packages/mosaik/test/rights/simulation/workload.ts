@@ -1,3 +1,4 @@
+import { MosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { z } from "zod";
@@ -9,6 +10,9 @@ import { plantedBugs } from "./planted-bugs.ts";
 
 /** A link for calls closes when it has been idle for this long. */
 const idleLinkMs = 60_000;
+
+/** The rules whose bare `true` outlasts errors for any time: `admit`, and those on the paths of groups. */
+const lastingRules = new Set(["admit", "observe", "bond"]);
 
 const Unrelated = defineTopic("unrelated", { schema: z.number() });
 
@@ -84,7 +88,11 @@ class RulesRun implements WorkloadRun {
   }
 
   #createRule(name: string): TicketRule {
-    const model: ModelledRule = { ...rulePlanOf(this.#dice), until: [] };
+    const model: ModelledRule = {
+      ...rulePlanOf(this.#dice, this.#plan),
+      until: [],
+      outlastsErrors: lastingRules.has(name),
+    };
     this.#sim.trace(`a rule of ${name}: ${JSON.stringify(model)}`);
     const rule: TicketRule = async ({ peer }, now) => {
       const guest = this.#guests.findIndex((machine) => machine.peer === peer);
@@ -99,6 +107,8 @@ class RulesRun implements WorkloadRun {
           return false;
         case "throws":
           throw new Error("the database refuses connections");
+        case "unavailable":
+          throw new MosaikError("UNAVAILABLE", "no data node answers");
         case "hangs":
           return new Promise(() => {});
         case "yes":
