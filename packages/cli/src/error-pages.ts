@@ -190,7 +190,8 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "forbidden-key": "use another key",
   "not-admitted":
     "pass your own key and its ticket with --key-file and --ticket-file, or use --authority-key; never use the key of a running node (only node, relay and gateway read MOSAIK_KEY_FILE)",
-  "diagnostics-key": "add --read-key-file or --authority-key",
+  "diagnostics-key":
+    "add --read-key-file or --authority-key, or run the command as the node's user on its machine",
   "diagnostics-grant":
     "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",
   "different-network": "check --network: the names must match exactly",

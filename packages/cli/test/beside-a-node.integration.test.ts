@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { discovery } from "@mosaik/discovery";
 import { issueTicket, jwtTickets } from "@mosaik/discovery/tickets";
 import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
@@ -118,13 +119,15 @@ test("the quota of a data node does not end up in a ticket", async () => {
 });
 
 test.each([
-  ["false", "allowed"],
-  ["true", "NOT_ALLOWED"],
-])("with MOSAIK_BEHIND_PROXY=%s, inspecting over loopback is %s", async (value, expected) => {
+  [{ MOSAIK_BEHIND_PROXY: "false" }, "allowed"],
+  [{ MOSAIK_BEHIND_PROXY: "true" }, "NOT_ALLOWED"],
+  [{ MOSAIK_AUTHORITY: issuer }, "NOT_ALLOWED"],
+  [{ MOSAIK_AUTHORITY: issuer, MOSAIK_TRUST_LOOPBACK: "true" }, "allowed"],
+])("with %j, inspecting over loopback is %s", async (env, expected) => {
   const stop = new AbortController();
   const started = Promise.withResolvers<string>();
   const running = invoke(["node", "--network", network], {
-    env: { MOSAIK_BEHIND_PROXY: value, MOSAIK_TAG: "name=db-1" },
+    env: { ...env, MOSAIK_TAG: "name=db-1" },
     signal: stop.signal,
     onOut: started.resolve,
   });
@@ -145,6 +148,31 @@ test.each([
     (error) => error.code,
   );
   expect(outcome).toBe(expected);
+});
+
+test("a node behind a proxy refuses to trust local addresses", async () => {
+  const { exitCode, err } = await machine().run("node --behind-proxy --trust-loopback");
+  expect(exitCode).toBe(2);
+  expect(err).toContain("every visitor of the proxy");
+});
+
+test("the user of a node with an authority reads it, even with another read key", async () => {
+  await using node = await createNode({ ...local, authorities: [issuer] });
+  const env = { MOSAIK_READ_KEY: "7d1b6a0c93e54f28b7a1c4d0e9f35a62" };
+  const { exitCode, out } = await machine().run(`status --json --seed ${node.addresses[0]}`, env);
+  expect([exitCode, JSON.parse(out).problems]).toEqual([0, []]);
+});
+
+test("a command that has only a local address is told which option lets it in", async () => {
+  // A composed node does not know the key of its user, like a node without a writable home directory.
+  await using node = await composeNode({
+    network,
+    authorities: [issuer],
+    transport: libp2pTransport({ listen: local.listen, mdns: false }),
+    services: { discovery: discovery(), diagnostics: diagnostics() },
+  });
+  const { err } = await machine().run(`status --seed ${node.addresses[0]}`);
+  expect(err).toContain("`diagnostics: { loopback: true }` (--trust-loopback)");
 });
 
 test("the verbosity that MOSAIK_VERBOSE=0 gives turns no logs on", async () => {

@@ -1,5 +1,7 @@
+import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { promisify } from "node:util";
 import { noMachine } from "@mosaik/groups";
 import { fileStorage } from "@mosaik/groups/node";
 import { createGroupKey, createNode, lanTimings } from "mosaik";
@@ -129,12 +131,17 @@ test("a group in memory is recovered without an authority, but only by the survi
   await vi.waitUntil(isAlone, { timeout: 60_000 });
 
   const recover = ["groups", "recover", group.id, "--yes", "--network", "kiosk", "--seed", seed];
-  // A command that is given a read key does not show the key of its user.
-  const input = "acf34345b4d512bec12999285075b726";
-  const refused = await invoke([...recover, "--read-key-file", "-"], { input });
-  expect(refused.err).toContain("or the same user on the machine of");
-  expect(refused.err).toContain("do not restart it");
+  // The key of a user is in the home directory, so another home makes another user.
+  const bin = join(import.meta.dirname, "../src/bin.ts");
+  const refused = promisify(execFile)(
+    process.execPath,
+    ["--conditions=mosaik-source", bin, ...recover],
+    { cwd: emptyFolder, env: { HOME: join(emptyFolder, "other-user"), MOSAIK_MDNS: "off" } },
+  );
+  await expect(refused).rejects.toThrow(/or the same user on the machine of.*do not restart it/s);
   expect(group.status.value.online).toBe(false);
-  expect((await invoke(recover)).exitCode).toBe(0);
+  // A read key takes none of the user's rights away.
+  const input = "acf34345b4d512bec12999285075b726";
+  expect((await invoke([...recover, "--read-key-file", "-"], { input })).exitCode).toBe(0);
   expect(group.status.value.online).toBe(true);
 });

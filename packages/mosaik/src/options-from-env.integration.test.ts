@@ -47,7 +47,16 @@ test("variables override the defaults, and empty ones do not count", () => {
 });
 
 test.each([
+  [{ MOSAIK_TRUST_LOOPBACK: "true" }, { loopback: true }],
+  [{ MOSAIK_BEHIND_PROXY: "true" }, { loopback: false }],
+  [{ MOSAIK_BEHIND_PROXY: "false" }, undefined],
+])("%j gives the diagnostics %j", (env, diagnostics) => {
+  expect(optionsFromEnv({ network: "shop" }, env).diagnostics).toEqual(diagnostics);
+});
+
+test.each([
   [{ MOSAIK_NETWORK: "" }, "MOSAIK_NETWORK is not set"],
+  [{ MOSAIK_TRUST_LOOPBACK: "1", MOSAIK_BEHIND_PROXY: "1" }, "every visitor of the proxy"],
   [{ MOSAIK_DATA: "ssd" }, 'MOSAIK_DATA is "ssd": expected disk, memory or none'],
   [{ MOSAIK_DATA: "disk" }, "needs a folder: set MOSAIK_DIR"],
   [{ MOSAIK_FOUNDERS: "0" }, 'MOSAIK_FOUNDERS is "0"'],

@@ -47,6 +47,7 @@ const variableNames = [
   "SPACE",
   "TAG",
   "TICKET_FILE",
+  "TRUST_LOOPBACK",
 ];
 
 /**
@@ -61,7 +62,7 @@ const variableNames = [
  * | `MOSAIK_SECRET`, `MOSAIK_SECRET_FILE`, `MOSAIK_SECRET_ENV` | `secret`, given directly, as a file, or as the name of another variable |
  * | `MOSAIK_DIR`, `MOSAIK_DATA`, `MOSAIK_SPACE`, `MOSAIK_REPLICAS`, `MOSAIK_FOUNDERS`, `MOSAIK_QUOTA` | `dir`, `data` (`disk`, `memory` or `none`), `space`, `replicas`, `founders`, `quotaBytes` (such as `20G`) |
  * | `MOSAIK_KEY_FILE`, `MOSAIK_TICKET_FILE`, `MOSAIK_ADMIT`, `MOSAIK_AUTHORITY` | `secretKey`, `tickets`, `admit` (the issuers of tickets for joining), `authorities` |
- * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
+ * | `MOSAIK_READ_KEY`, `MOSAIK_READ_KEY_FILE`, `MOSAIK_READ_KEY_ENV`, `MOSAIK_TRUST_LOOPBACK`, `MOSAIK_BEHIND_PROXY` | `diagnostics` |
  * | `MOSAIK_REPLACE_AFTER` | `tuning.data.replaceAfterMs` (such as `90s` or `5m`) |
  * | `MOSAIK_LEAVE_ON_CLOSE` | `leaveOnClose` |
  * | `MOSAIK_JOIN_ONLY` | `joinOnly` |
@@ -94,7 +95,7 @@ export function optionsFromEnv(
   const read = new EnvReader(env);
   const diagnostics = withoutUndefined({
     readKey: read.secret("READ_KEY"),
-    loopback: read.boolean("BEHIND_PROXY") ? false : undefined,
+    loopback: loopbackOf(read),
   });
   const { data: defaultData, ...otherDefaults } = defaults;
   const dir = read.text("DIR");
@@ -273,6 +274,15 @@ function dataOf(
   if (dir === undefined)
     throw invalid('MOSAIK_DATA is "disk", which needs a folder: set MOSAIK_DIR');
   return undefined;
+}
+
+function loopbackOf(read: EnvReader): boolean | undefined {
+  const isTrusted = read.boolean("TRUST_LOOPBACK");
+  if (!read.boolean("BEHIND_PROXY")) return isTrusted;
+  if (!isTrusted) return false;
+  throw invalid(
+    "MOSAIK_TRUST_LOOPBACK would let every visitor of the proxy read the diagnostics: unset it, or MOSAIK_BEHIND_PROXY",
+  );
 }
 
 function secretKeyOf(read: EnvReader): Uint8Array | undefined {

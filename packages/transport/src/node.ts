@@ -550,6 +550,7 @@ async function startNode<const M extends ServiceFactories>(
     clock,
     log: log.child("diagnostics"),
     invitedKey,
+    isOpenNetwork: init.openNetwork,
     givenLog,
   });
   const own = log.child("transport");

@@ -6,6 +6,7 @@ import { describe, expect, it, test } from "vitest";
 import { diagnosticsLimits } from "../src/config.ts";
 import { DiagnosticsProtocol } from "../src/diagnostics/wire.ts";
 import {
+  type ComposeNodeOptions,
   ConnectionsSection,
   composeNode,
   type DiagnosticsClient,
@@ -78,7 +79,16 @@ const tally: ServiceFactory<TallyService> = {
 };
 
 const readKey = "acf34345b4d512bec12999285075b726";
+const otherReadKey = "7c1e9a40b35fd8266e04c7f1a9b28d53";
+const userKey = (digit: string) => ({
+  localKey: async () => `${digit}3a8f0175cb94d26078f3ad1c5e96b42`,
+});
 const authority = ed25519.identity(new Uint8Array(32).fill(1));
+
+type Access = Pick<
+  ComposeNodeOptions,
+  "admit" | "grants" | "tickets" | "authorities" | "openNetwork"
+>;
 
 class Nodes {
   readonly world = new World({ seed: 1 });
@@ -93,6 +103,7 @@ class Nodes {
     options: DiagnosticsOptions = {},
     seeds: readonly string[] = [],
     clock: Clock = this.world.clock(),
+    access: Partial<Access> = { authorities: [authority.peer] },
   ) {
     return this.world.settle(
       composeNode({
@@ -100,14 +111,14 @@ class Nodes {
         transport: this.memory.transport(),
         tags: [name],
         seeds,
-        authorities: [authority.peer],
+        ...access,
         services: { tally, diagnostics: diagnostics(options) },
         tuning: { system: { clock, random: this.world.random(name), ed25519 } },
       }),
     );
   }
 
-  async pair(options: DiagnosticsOptions = {}) {
+  async pair(options: DiagnosticsOptions = { loopback: true }) {
     const [one, two] = [await this.node("one"), await this.node("two", options)];
     await this.world.settle(one.tally.context.connect(two.addresses[0] ?? ""));
     return { one, two };
@@ -453,23 +464,63 @@ describe("an inspection", () => {
 describe("the entrance", () => {
   const refused = { code: "NOT_ALLOWED", detail: "diagnostics-key" };
 
-  it("is open to this machine for reading, unless that is switched off", async () => {
-    const open = new Nodes();
-    const { one, two } = await open.pair();
-    const inspection = await open.world.settle(one.diagnostics.inspect(two.peer));
-    expect(inspection.mayAct).toBe(false);
-    const shut = new Nodes();
-    const pair = await shut.pair({ loopback: false });
-    await expect(
-      shut.world.settle(pair.one.diagnostics.inspect(pair.two.peer)),
-    ).rejects.toMatchObject(refused);
+  /** Starts a node, and a client that has a local address, as all nodes in memory do. */
+  async function visit(
+    options: DiagnosticsOptions,
+    access: Access,
+    ofClient: DiagnosticsOptions = {},
+  ) {
+    const nodes = new Nodes();
+    const { world } = nodes;
+    const node = await nodes.node("node", options, [], world.clock(), access);
+    const client = await nodes.node("client", ofClient);
+    await world.settle(client.connect(node.addresses[0] ?? ""));
+    return { world, node, inspect: () => world.settle(client.diagnostics.inspect(node.peer)) };
+  }
+
+  it("is open to a local address on a node without any key, unless that is switched off", async () => {
+    const [open, shut] = [await visit({}, {}), await visit({ loopback: false }, {})];
+    expect(await open.inspect()).toMatchObject({ mayAct: false, mayReadData: false });
+    await expect(shut.inspect()).rejects.toMatchObject(refused);
+  });
+
+  it.each<[string, DiagnosticsOptions, Access]>([
+    ["a read key", { readKey }, {}],
+    ["admit", {}, { admit: () => true }],
+    ["grants", {}, { grants: {} }],
+    ["a ticket", {}, { tickets: ["{}"] }],
+    ["authorities", {}, { authorities: [authority.peer] }],
+    ["openNetwork", {}, { openNetwork: true }],
+  ])(
+    "of a node with %s is open to its user, and to a local address only on request",
+    async (_, options, access) => {
+      const own = { ...options, ...userKey("a") };
+      const refusal = (await visit(own, access, userKey("b"))).inspect();
+      await expect(refusal).rejects.toMatchObject(refused);
+      await expect(refusal).rejects.toThrow("`diagnostics: { loopback: true }` (--trust-loopback)");
+      expect((await (await visit(own, access, userKey("a"))).inspect()).closed).toBe(false);
+      expect((await (await visit({ ...own, loopback: true }, access)).inspect()).closed).toBe(
+        false,
+      );
+    },
+  );
+
+  it("closes to a local address when the node gets its first ticket", async () => {
+    const { world, node, inspect } = await visit({}, {});
+    const inspection = await inspect();
+    node.tally.context.showTickets(["{}"]);
+    await world.run(100);
+    expect(inspection.closed).toBe(true);
+  });
+
+  it("is open to the read key although the keys of the users are damaged", async () => {
+    const options = { readKey, localKey: async () => "" };
+    expect((await (await visit(options, {}, options)).inspect()).closed).toBe(false);
   });
 
   it("lets clients on this machine read content only with the key of their user", async () => {
     const nodes = new Nodes();
-    const keyOf = (digit: string): string => `${digit}3a8f0175cb94d26078f3ad1c5e96b42`;
-    const userKey = (digit: string) => ({ localKey: async () => keyOf(digit) });
-    const node = await nodes.node("node", { readKey, ...userKey("a") });
+    const node = await nodes.node("node", { readKey, loopback: true, ...userKey("a") });
     const ask = async (options: DiagnosticsOptions, key?: string): Promise<unknown> => {
       const client = await nodes.node("client", options);
       await nodes.world.settle(client.tally.context.connect(node.addresses[0] ?? ""));
@@ -486,10 +537,11 @@ describe("the entrance", () => {
     expect([
       await ask({}),
       await ask(userKey("b")),
-      await ask({}, keyOf("c")),
+      await ask({}, otherReadKey),
       await ask({}, readKey),
     ]).toEqual([code, code, code, code]);
-    expect(await ask(userKey("a"))).toBe("private");
+    for (const key of [undefined, readKey, otherReadKey])
+      expect(await ask(userKey("a"), key)).toBe("private");
     const own = await nodes.world.settle(node.diagnostics.inspect(node.peer));
     expect(await nodes.world.settle(own.read(Content))).toBe("private");
   });
@@ -503,9 +555,7 @@ describe("the entrance", () => {
     const lacking = { code: "NOT_ALLOWED", detail: "diagnostics-grant" };
     await expect(nodes.world.settle(inspection.act(Add, 1))).rejects.toMatchObject(lacking);
     await expect(nodes.world.settle(inspection.read(Content))).rejects.toMatchObject(lacking);
-    const wrong = one.diagnostics.inspect(two.peer, {
-      readKey: "7c1e9a40b35fd8266e04c7f1a9b28d53",
-    });
+    const wrong = one.diagnostics.inspect(two.peer, { readKey: otherReadKey });
     await expect(nodes.world.settle(wrong)).rejects.toMatchObject(refused);
   });
 
@@ -662,6 +712,30 @@ describe("a forwarded connection", () => {
     expect((await world.settle(client.read(NodeSection))).tags).toContain("three");
     await expect(world.settle(client.read(Content))).rejects.toMatchObject(refused);
     await expect(world.settle(client.act(Add, 1))).rejects.toMatchObject(refused);
+  });
+
+  it.each([
+    ["its read key, although the forwarder also knows its user", readKey, "b", true],
+    ["its user, although its read key is wrong", otherReadKey, "a", true],
+    ["neither, although the forwarder knows its user and the read key", otherReadKey, "b", false],
+  ])("gives a client the rights of %s", async (_, key, userOfTarget, mayRead) => {
+    const nodes = new Nodes();
+    const { world } = nodes;
+    const tool = await nodes.node("tool", { readKey: key, ...userKey("a") });
+    const forwarder = await nodes.node("forwarder", { readKey, ...userKey("a") });
+    const target = await nodes.node("target", {
+      readKey,
+      loopback: true,
+      ...userKey(userOfTarget),
+    });
+    for (const node of [tool, target])
+      await world.settle(node.connect(forwarder.addresses[0] ?? ""));
+    const inspecting = world.settle(tool.diagnostics.inspect(target.peer, { via: forwarder.peer }));
+    const refused = { code: "NOT_ALLOWED" };
+    if (!mayRead) return await expect(inspecting).rejects.toMatchObject(refused);
+    const client = await inspecting;
+    expect((await world.settle(client.read(NodeSection))).tags).toContain("target");
+    await expect(world.settle(client.read(Content))).rejects.toMatchObject(refused);
   });
 
   it("tells a node without diagnostics from a forwarder without them", async () => {

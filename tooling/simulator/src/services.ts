@@ -31,7 +31,11 @@ export function simulatedServices(machine: Machine, sim: Simulation): ServiceFac
       return storage.destroy(group);
     },
   };
-  const services = { groups: groups({ storage: onDisk }), diagnostics: diagnostics() };
+  const services = {
+    groups: groups({ storage: onDisk }),
+    // A simulated node has no file with the key of its user, so it lets tools in by their address.
+    diagnostics: diagnostics({ loopback: true }),
+  };
   if (!machine.isDataNode) return services;
   const { dataNodes, isDurable, snapshotEntries, seedsPointOneWay } = conditions;
   const isOnlySeed = seedsPointOneWay && machine.number === 0;

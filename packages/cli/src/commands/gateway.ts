@@ -31,11 +31,12 @@ export async function runGateway(
   const printer = new Printer(environment, options, "ndjson");
   const token = await readTokens(environment, options);
   const exposed = await importExposed(environment, module);
-  const { http = "127.0.0.1:8080", health, metrics } = options;
+  const { http = "127.0.0.1:8080", health, metrics, trustLoopback: loopback } = options;
+  const diagnostics = loopback === undefined ? {} : { loopback };
   await withCustomNode(
     environment,
     { ...options, tag: options.tag ?? ["gateway"] },
-    (init) => createNode({ ...init, data: false }),
+    (init) => createNode({ ...init, data: false, diagnostics }),
     async ({ node, signal }) => {
       const gateway = gatewayOf(node, {
         ...exposed,

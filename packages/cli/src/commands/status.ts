@@ -60,6 +60,9 @@ export async function showStatus(
       () => [[{ text: state, style: stateStyles[state] }, { text: `: ${text}` }]],
       `${state}: ${text}`,
     );
+    // The title does not say that this command lacks a key, and would make people look for a fault in the nodes.
+    const refusal = problems.find(({ id }) => id === "access refused");
+    if (refusal !== undefined) notice(environment, options, `hint: ${refusal.remedy}`);
     if (state !== "healthy") throw new Exit(exitCodes.unhealthy);
   });
 }

@@ -15,13 +15,13 @@ import {
   type Topics,
   topics,
 } from "@mosaik/streams/topics";
-import { composeNode, diagnostics } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { countOf } from "mosaik/internal";
 import { readArgument } from "../config/input.ts";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { type BaseInit, type CliNode, withCustomNode } from "../network/join.ts";
+import { type BaseInit, type CliNode, cliDiagnostics, withCustomNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { parsePayload, printPayload } from "../output/values.ts";
@@ -124,7 +124,7 @@ export async function publishToTopic(
 function startTopicNode(init: BaseInit): Promise<CliNode & { readonly topics: Topics }> {
   return composeNode({
     ...init,
-    services: { discovery: discovery(), diagnostics: diagnostics(), topics: topics() },
+    services: { discovery: discovery(), diagnostics: cliDiagnostics(), topics: topics() },
   });
 }
 

@@ -170,6 +170,10 @@ function serving(command: Command) {
       "--metrics <address>",
       "serve /metrics for Prometheus on this address, such as 127.0.0.1:9464",
     )
+    .option(
+      "--trust-loopback",
+      "let every client with a local address read the diagnostics without a key",
+    )
     .addOption(
       new Option("--log-format <format>", "format of the log on stderr (default: text)").choices([
         "text",
@@ -190,7 +194,7 @@ export function runningNode(command: Command) {
       "allow web pages from this origin to connect, such as https://app.example; repeatable",
       collect,
     )
-    .option("--behind-proxy", "do not trust loopback connections (use behind a reverse proxy)");
+    .option("--behind-proxy", "never trust a local address, even on a node without any key");
 }
 
 /** Parsed options of {@link runningNode}. */

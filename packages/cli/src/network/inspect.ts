@@ -131,7 +131,9 @@ export function unseenOf(
     };
   }
   const isRefused = failed.some(({ error }) => isMosaikError(error, "NOT_ALLOWED"));
-  const hint = isRefused ? "add the read key: --read-key-file" : "mosaik doctor";
+  const hint = isRefused
+    ? "add the read key with --read-key-file, or give nodes on this machine that have no proxy `diagnostics: { loopback: true }` (--trust-loopback)"
+    : "mosaik doctor";
   return { withoutDiagnostics, text, hint };
 }
 

@@ -10,6 +10,7 @@ import {
   diagnostics,
   type NodeHandle,
   parseInvite,
+  type ServiceFactory,
   type TransportFactory,
 } from "@mosaik/transport";
 import { DialsSection, dialFailure, isInvite } from "@mosaik/transport/internal";
@@ -288,9 +289,11 @@ export async function withCustomNode<Node extends CliNode>(
   }
 }
 
-/** The key that the programs of this user share on this machine, read when a node needs it. */
-async function findLocalKey(): Promise<string | undefined> {
-  return (await import("@mosaik/primitives/internal/node")).localKey();
+/** The diagnostics service of a command's node. It has the key that the programs of this user share on this machine. */
+export function cliDiagnostics(): ServiceFactory<DiagnosticsService> {
+  return diagnostics({
+    localKey: async () => (await import("@mosaik/primitives/internal/node")).localKey(),
+  });
 }
 
 /** Starts a node for inspecting others and for using the shared data, which offers nothing itself. */
@@ -299,7 +302,7 @@ function startCliNode(init: BaseInit): Promise<ClientNode> {
     ...init,
     services: {
       discovery: discovery(),
-      diagnostics: diagnostics({ localKey: findLocalKey }),
+      diagnostics: cliDiagnostics(),
       ...keyspaceClient(),
     },
   });

@@ -438,7 +438,7 @@ function noOtherCause(one: NodeReport, two: NodeReport): ConnectivityCause {
     certainty: "likely",
     text: "at least one of the nodes cannot be inspected, and the other reports no cause",
     remedy:
-      "add diagnostics() to that node if it was composed without it; otherwise pass the read key, or run this on its machine",
+      "add diagnostics() to that node if it was composed without it; otherwise pass the read key, or run this as its user on its machine",
   };
 }
 

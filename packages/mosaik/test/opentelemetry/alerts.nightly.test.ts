@@ -48,8 +48,6 @@ async function scrapeStory(): Promise<Record<string, number>[]> {
       data: "memory",
       transport: network.memory.transport(),
       log: silentLogger,
-      // Without a key the watch would read that of this machine from the disk, which takes real time.
-      diagnostics: { readKey: "7c1e94b05ad3f2688e40b9d715c6a32f" },
       telemetry: openTelemetry({ meterProvider }),
       tuning: { system: { clock, random: network.world.random("node") } },
     });

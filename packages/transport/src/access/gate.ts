@@ -67,6 +67,8 @@ export interface Right<Peer = Applicant> {
 export interface Gate {
   /** True if peers have only the grants that they were given, because the node has `admit` or `grants`. */
   readonly checksGrants: boolean;
+  /** @internal True if this node has `admit`, `grants`, `authorities` or tickets, and so tells its peers apart. */
+  readonly hasFinerKeys: boolean;
   /**
    * True if the network's secret is the only credential that this node knows of: it has a secret, and no `admit`,
    * `grants`, `authorities` or tickets. Every connected peer has proved that secret.
@@ -185,12 +187,16 @@ export class NodeGate implements Gate {
     this.#admissions = admit && this.#answersOf(admit, this.admission);
   }
 
-  get hasOnlySecret(): boolean {
-    const { hasSecret = false, operators, local } = this.#init;
+  get hasFinerKeys(): boolean {
+    const { operators, local } = this.#init;
     const hasAuthorities = operators !== undefined && operators.authorities.length > 0;
     // Tickets are handed out before they are required, and a node may have lost its `admit` by mistake.
     const hasTickets = (this.#shown.get(local) ?? noTickets).length > 0;
-    return hasSecret && !this.checksGrants && !hasAuthorities && !hasTickets;
+    return this.checksGrants || hasAuthorities || hasTickets;
+  }
+
+  get hasOnlySecret(): boolean {
+    return this.#init.hasSecret === true && !this.hasFinerKeys;
   }
 
   allows<Peer extends Applicant>(who: Peer, right: Right<Peer>, link?: object | "new"): boolean {
@@ -253,12 +259,12 @@ export class NodeGate implements Gate {
   /** Notes the tickets that this node or a connected peer shows from now on. */
   show(peer: PeerId, tickets: readonly string[]): void {
     const isChange = this.#shown.has(peer);
-    // A node's first ticket ends what the secret alone has allowed, even if it has no rules.
-    const mayEndSecret = isChange && peer === this.#init.local && this.hasOnlySecret;
+    // A node's first ticket ends what the secret or a local address alone has allowed, even if it has no rules.
+    const mayBeFirst = isChange && peer === this.#init.local && !this.hasFinerKeys;
     this.#shown.set(peer, tickets);
     this.#operatorEnds.delete(peer);
     this.#admissions?.noteShown(peer);
-    if (mayEndSecret || (isChange && this.#stopReviews !== undefined)) this.#nextReview.schedule();
+    if (mayBeFirst || (isChange && this.#stopReviews !== undefined)) this.#nextReview.schedule();
   }
 
   /** Forgets the tickets of a peer whose last connection has closed. */

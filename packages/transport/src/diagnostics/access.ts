@@ -7,6 +7,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { Right } from "../access/gate.ts";
 import { checkGenerated } from "../secrets.ts";
+import type { EnterMessage } from "./wire.ts";
 
 /** The right to run the actions of a node and to read all its content. */
 export const operating = { grant: "operate:node" } as const satisfies Right;
@@ -22,8 +23,44 @@ export function proofKey(text: string | undefined): Uint8Array | undefined {
   return deriveKey(encodeUtf8(key), "mosaik/inspection/1");
 }
 
-/** The proof that a client knows a key. It is valid for one link only. */
-export function proofOf(key: Uint8Array, challenge: Challenge): Uint8Array {
+/**
+ * The keys that open diagnostics. Neither makes a client an operator, because the node knows these keys itself and
+ * could use them on every other node. The same user may run only what was added with `addSameUserAction`.
+ */
+export interface DiagnosticsKeys {
+  readonly readKey?: Uint8Array | undefined;
+  /** The key that the programs of one user share on a machine. */
+  readonly localKey?: Uint8Array | undefined;
+}
+
+/** The message that proves all keys of a client. It is valid for one link only. */
+export function enterWith(
+  { readKey, localKey }: DiagnosticsKeys,
+  challenge: Challenge,
+): EnterMessage {
+  const [proof, secondProof] = [readKey, localKey].flatMap((key) =>
+    key ? [proofOf(key, challenge)] : [],
+  );
+  return { kind: "enter", ...(proof && { proof }), ...(secondProof && { secondProof }) };
+}
+
+/** Those of a node's keys that a client has proved. */
+export function provenKeys(
+  { readKey, localKey }: DiagnosticsKeys,
+  { proof, secondProof }: EnterMessage,
+  challenge: Challenge,
+): DiagnosticsKeys {
+  const ifProven = (key: Uint8Array | undefined): Uint8Array | undefined => {
+    if (key === undefined) return undefined;
+    const expected = proofOf(key, challenge);
+    return [proof, secondProof].some((given) => given && equalBytes(given, expected))
+      ? key
+      : undefined;
+  };
+  return { readKey: ifProven(readKey), localKey: ifProven(localKey) };
+}
+
+function proofOf(key: Uint8Array, challenge: Challenge): Uint8Array {
   return proveKey(key, 1, challenge);
 }
 
@@ -31,36 +68,8 @@ export function proofOf(key: Uint8Array, challenge: Challenge): Uint8Array {
 export interface AccessRules {
   /** The read key. Without it, no client can get access with a read key. */
   readonly readKey: Uint8Array | undefined;
-  /** True if clients on this machine may read without a key. */
-  readonly loopback: boolean;
-}
-
-/**
- * Why a client may read diagnostics: it runs as the same user on this machine, it knows the read key, or it only
- * connects from this machine. None of them makes it an operator, because the node knows these keys itself and could use
- * them on every other node. The same user may run only what was added with `addSameUserAction`.
- */
-export type Entrance = "same-user" | "read-key" | "same-machine";
-
-/**
- * Returns the way in which a client may get access, if any. `localKey` is the key of this machine's
- * user.
- */
-export function entranceOf(
-  rules: AccessRules,
-  client: {
-    readonly proof: Uint8Array | undefined;
-    readonly isHere: boolean;
-    readonly localKey: Uint8Array | undefined;
-  },
-  challenge: Challenge,
-): Entrance | undefined {
-  const { proof, isHere, localKey } = client;
-  const knows = (key: Uint8Array | undefined): boolean =>
-    key !== undefined && proof !== undefined && equalBytes(proof, proofOf(key, challenge));
-  if (isHere && knows(localKey)) return "same-user";
-  if (knows(rules.readKey)) return "read-key";
-  return rules.loopback && isHere ? "same-machine" : undefined;
+  /** Whether clients with a local address may read without a key, or `undefined` if the program has not chosen. */
+  readonly loopback: boolean | undefined;
 }
 
 /**

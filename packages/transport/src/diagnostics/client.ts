@@ -20,7 +20,7 @@ import {
 import { diagnosticsLimits } from "../config.ts";
 import type { CloseReason } from "../protocol.ts";
 import type { ServiceContext } from "../service.ts";
-import { proofOf } from "./access.ts";
+import { type DiagnosticsKeys, enterWith } from "./access.ts";
 import { applyDelta, leastBytesOf, type Plain } from "./delta.ts";
 import type { Action, DiagnosticEvent, MissedEvents, Section, Transfer } from "./diagnostics.ts";
 import { routeFrames, TransferStream } from "./transfer.ts";
@@ -71,7 +71,7 @@ type PendingRequests = Map<number, PendingDiagnosticsRequest>;
 export function connectClient(
   link: DiagnosticsLink,
   { networkId: network, peer, random, clock }: ServiceContext,
-  key: Uint8Array | undefined,
+  keys: DiagnosticsKeys,
   to?: PeerId,
 ): Promise<DiagnosticsClient> {
   const nonce = random.bytes(32);
@@ -89,8 +89,7 @@ export function connectClient(
             diallerNonce: nonce,
             acceptorNonce: message.nonce,
           };
-          const proof = key === undefined ? {} : { proof: proofOf(key, challenge) };
-          link.send({ kind: "enter", ...proof });
+          link.send(enterWith(keys, challenge));
         } else if (!isOpen && message.kind === "welcome") {
           isOpen = true;
           resolve(new DiagnosticsClient(link, message, pending, clock, to));

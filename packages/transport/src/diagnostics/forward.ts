@@ -1,7 +1,7 @@
 import type { PeerId } from "@mosaik/primitives";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
-import { proofOf } from "./access.ts";
+import { type DiagnosticsKeys, enterWith } from "./access.ts";
 import { leastBytesOf, type Plain } from "./delta.ts";
 import { type DiagnosticsLink, type DiagnosticsMessage, DiagnosticsProtocol } from "./wire.ts";
 
@@ -15,14 +15,14 @@ export interface Forwarding {
  * Opens the diagnostics of a peer for a client that cannot reach it, and passes that peer's messages to the client.
  * The hello says so, and the peer then ignores all rights of this node.
  *
- * @param key - The read key, if the client has proved that it knows the key too.
+ * @param keys - The keys of this node that the client has proved to know too.
  * @throws the errors of `ServiceContext.open`.
  */
 export async function forward(
   context: ServiceContext,
   client: DiagnosticsLink,
   peer: PeerId,
-  key: Uint8Array | undefined,
+  keys: DiagnosticsKeys,
 ): Promise<Forwarding> {
   const link = await context.open(DiagnosticsProtocol, peer);
   const nonce = context.random.bytes(32);
@@ -38,7 +38,7 @@ export async function forward(
         diallerNonce: nonce,
         acceptorNonce: message.nonce,
       };
-      toPeer({ kind: "enter", ...(key && { proof: proofOf(key, challenge) }) });
+      toPeer(enterWith(keys, challenge));
     },
     closed: ({ name, text }) => client.close(name === "refused" ? name : "going-away", text),
   });

@@ -35,6 +35,8 @@ interface RegisteredAction {
 export class DiagnosticsRegistry implements Diagnostics {
   /** The read key from an invite, for connecting to the diagnostics of other nodes. */
   readonly invitedKey: string | undefined;
+  /** True if the node has `openNetwork`. */
+  readonly isOpenNetwork: boolean;
   /** The newest events. */
   readonly events = new EventRing(diagnosticsLimits.eventsMax);
   readonly problemRegistry: ProblemRegistry;
@@ -52,9 +54,11 @@ export class DiagnosticsRegistry implements Diagnostics {
     readonly clock: Clock;
     readonly log: Logger;
     readonly invitedKey?: string | undefined;
+    readonly isOpenNetwork?: boolean | undefined;
     readonly givenLog?: Logger | undefined;
   }) {
     this.invitedKey = init.invitedKey;
+    this.isOpenNetwork = init.isOpenNetwork ?? false;
     this.#clock = init.clock;
     this.#log = init.log;
     this.givenLog = init.givenLog;

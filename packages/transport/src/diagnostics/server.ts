@@ -2,13 +2,19 @@ import { type Clock, isMosaikError, type PeerId, type Timer } from "@mosaik/prim
 import { TokenBucket } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { ServiceContext } from "../service.ts";
-import { type AccessRules, type Entrance, entranceOf, isLoopback, operating } from "./access.ts";
+import {
+  type AccessRules,
+  type DiagnosticsKeys,
+  isLoopback,
+  operating,
+  provenKeys,
+} from "./access.ts";
 import { difference, type Plain } from "./delta.ts";
 import { type Forwarding, forward } from "./forward.ts";
 import type { DiagnosticsRegistry } from "./registry.ts";
 import type { DiagnosticsResponder, DiagnosticsResponse } from "./responder.ts";
 import { routeFrames, TransferStream } from "./transfer.ts";
-import type { DiagnosticsLink, DiagnosticsMessage } from "./wire.ts";
+import type { DiagnosticsLink, DiagnosticsMessage, EnterMessage } from "./wire.ts";
 
 /**
  * An unfinished request, which is a followed section, followed events, or an answer that is due
@@ -80,8 +86,10 @@ export class DiagnosticsServer {
   #hello: MessageOfKind<"hello"> | undefined;
   #onward: Forwarding | undefined;
   #hasEntered = false;
-  /** `undefined` for a client that was let in only because it is an operator. */
-  #entrance: Entrance | undefined;
+  /** The keys of this node that the client has proved to know. It has the rights of each. */
+  #proven: DiagnosticsKeys = {};
+  /** True if the link comes from an address of this machine. */
+  #isLocal = false;
   #reviewing: Disposable | undefined;
   #isDeciding = false;
 
@@ -177,7 +185,7 @@ export class DiagnosticsServer {
   }
 
   async #enter(
-    { proof }: Extract<DiagnosticsMessage, { kind: "enter" }>,
+    message: EnterMessage,
     { nonce: diallerNonce, to, isForwarded }: MessageOfKind<"hello">,
   ): Promise<void> {
     const { networkId: network, peer, connections, gate } = this.#context;
@@ -189,13 +197,13 @@ export class DiagnosticsServer {
       acceptorNonce: this.#nonce,
     };
     const connection = connections.value.get(this.#link.peer);
-    const isHere =
-      !isForwarded && (connection?.isFromHere || isLoopback(connection?.address ?? ""));
-    const localKey = isHere && proof !== undefined ? await this.#localKey() : undefined;
+    this.#isLocal = connection?.isFromHere || isLoopback(connection?.address ?? "");
+    const localKey =
+      this.#isLocal && message.proof !== undefined ? await this.#localKey() : undefined;
     // A client that has only just shown its ticket must not be refused while that is being verified.
     await gate.decide({ peer: this.#link.peer }, operating);
     if (this.#link.closed) return;
-    this.#entrance = entranceOf(this.#rules, { proof, isHere, localKey }, challenge);
+    this.#proven = provenKeys({ readKey: this.#rules.readKey, localKey }, message, challenge);
     const mayAct = !isForwarded && (this.#isOperator() || this.#isSecretEnough());
     if (!this.#mayRead()) return this.#refuse();
     this.#deadline?.cancel();
@@ -204,25 +212,43 @@ export class DiagnosticsServer {
     this.#reviewing = gate.onReview(() => this.#review());
     const { sections, actions } = this.#responder;
     // Where grants are checked, they alone decide, for each request.
-    const mayReadData = mayAct || gate.checksGrants || this.#entrance !== "same-machine";
+    const mayReadData = mayAct || gate.checksGrants || this.#hasKey();
     this.#link.send({ kind: "welcome", mayAct, mayReadData, sections, actions });
   }
 
   async #forward(to: PeerId): Promise<void> {
-    const key = this.#entrance === "read-key" ? this.#rules.readKey : undefined;
     try {
-      this.#onward = await forward(this.#context, this.#link, to, key);
+      this.#onward = await forward(this.#context, this.#link, to, this.#proven);
     } catch (error) {
       this.#link.close(isMosaikError(error, "UNSUPPORTED") ? "unserved" : "going-away");
     }
   }
 
   #mayRead(): boolean {
-    return this.#entrance !== undefined || this.#isOperator() || this.#isSecretEnough();
+    return this.#hasKey() || this.#isAddressEnough() || this.#isOperator();
+  }
+
+  #hasKey(): boolean {
+    const { readKey, localKey } = this.#proven;
+    return readKey !== undefined || localKey !== undefined || this.#isSecretEnough();
+  }
+
+  /**
+   * True if the client may read because of its local address. Behind a proxy, every visitor has such an address, so
+   * by default it counts only on a node that neither tells its peers apart nor is open to strangers.
+   */
+  #isAddressEnough(): boolean {
+    if (!this.#isLocal || this.#hello?.isForwarded) return false;
+    const { loopback, readKey } = this.#rules;
+    const isGuarded =
+      readKey !== undefined || this.#context.gate.hasFinerKeys || this.#registry.isOpenNetwork;
+    return loopback ?? !isGuarded;
   }
 
   #refuse(): void {
-    const text = `access denied: a valid read key, or the grant "${operating.grant}", is required`;
+    const text =
+      `access denied: a valid read key, or the grant "${operating.grant}", is required; ` +
+      "a local address is enough only if the node has `diagnostics: { loopback: true }` (--trust-loopback)";
     this.#link.close("refused", text);
   }
 
@@ -269,7 +295,7 @@ export class DiagnosticsServer {
 
   /** True for a client with the key of this machine's user. If grants are checked, that key does not count. */
   #isSameUserEnough(): boolean {
-    return this.#entrance === "same-user" && !this.#context.gate.checksGrants;
+    return this.#proven.localKey !== undefined && !this.#context.gate.checksGrants;
   }
 
   #read(request: MessageOfKind<"read">): void {

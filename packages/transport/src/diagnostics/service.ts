@@ -31,9 +31,11 @@ export interface DiagnosticsOptions {
    */
   readonly readKey?: string;
   /**
-   * Allows clients on this machine to read everything except application data without a key.
-   * Default: `true`. **Set it to `false` behind a reverse proxy on this machine, because every
-   * client that comes through the proxy looks local.**
+   * Allows every client with an address of this machine to read everything except application data
+   * without a key. **Behind a reverse proxy on this machine, that is every visitor.** A node from
+   * `createNode` needs no such option to let in the programs of its own user, unless that user has no
+   * writable home directory. Default: `false` on a node with a `readKey`, `admit`, `grants`, tickets,
+   * `authorities` or `openNetwork`, and otherwise `true`.
    */
   readonly loopback?: boolean;
   /**
@@ -55,12 +57,13 @@ const optionNames: OptionNames<DiagnosticsOptions> = {
 export interface InspectPeerOptions {
   /**
    * The read key of the peer. Operators do not need it. Default: the key in an invite among this
-   * node's seeds, then this node's own `readKey`, then the local key.
+   * node's seeds, then this node's own `readKey`. A node from `createNode` also proves which user runs
+   * it, and has the rights of both.
    */
   readonly readKey?: string | undefined;
   /**
-   * @internal A peer that forwards the connection, which then allows neither actions nor application data. It needs the
-   * read key of both peers, unless the network's secret is their only key.
+   * @internal A peer that forwards the connection, which then allows neither actions nor application data. It needs a
+   * key that both peers accept, unless the network's secret is their only key.
    */
   readonly via?: PeerId | undefined;
   readonly signal?: AbortSignal;
@@ -82,25 +85,41 @@ const inspectNames: OptionNames<InspectPeerOptions> = { readKey: true, via: true
  * const node = await composeNode({
  *   network: "shop",
  *   transport: libp2pTransport({ listen: ["127.0.0.1:0"] }),
- *   services: { diagnostics: diagnostics({ loopback: false }) },
+ *   services: { diagnostics: diagnostics() },
  * });
  * ```
  */
 export function diagnostics(options: DiagnosticsOptions = {}): ServiceFactory<DiagnosticsService> {
   const known = hideOptions(optionNames, ["localKey"]);
   checkOptions("diagnostics", options, known);
-  const { readKey, loopback = true } = options;
+  const { readKey, loopback } = options;
   const { localKey = async () => undefined } = options;
   const rules = { readKey: proofKey(readKey), loopback };
   return {
     package: { name: "@mosaik/transport", version },
     dependencies: [],
     create(context) {
-      // The key may come from a real disk, which virtual time must not overtake.
-      const loadKey = async () => proofKey(await context.clock.load(localKey()));
+      const loadKey = () => loadLocalKey(context, localKey);
       return new DiagnosticsService(context, { rules, localKey: loadKey }, readKey);
     },
   };
+}
+
+/** A damaged key counts as none, because it must not lock out a client that also has the read key. */
+async function loadLocalKey(
+  { clock, log }: ServiceContext,
+  find: () => Promise<string | undefined>,
+): Promise<Uint8Array | undefined> {
+  // The key may come from a real disk, which virtual time must not overtake.
+  const text = await clock.load(find());
+  try {
+    return proofKey(text);
+  } catch {
+    log.warn(
+      "the key of this machine's user is damaged: delete ~/.config/mosaik/local-key to get a new key",
+    );
+    return undefined;
+  }
 }
 
 /** The diagnostics of a running node: see {@link diagnostics}. */
@@ -166,8 +185,8 @@ export class DiagnosticsService {
     checkOptions("inspect()", options, hideOptions(inspectNames, ["via"]));
     const { signal, via } = options;
     const { context, registry } = this.#resources;
-    const given = proofKey(options.readKey ?? registry.invitedKey ?? this.#ownKey);
-    const key = given ?? (await this.#resources.localKey());
+    const readKey = proofKey(options.readKey ?? registry.invitedKey ?? this.#ownKey);
+    const keys = { readKey, localKey: await this.#resources.localKey() };
     signal?.throwIfAborted();
     if (this.#closed) throw new MosaikError("CLOSED", "the node is closed");
     const open = () => context.open(DiagnosticsProtocol, via ?? peer, signal ? { signal } : {});
@@ -180,7 +199,7 @@ export class DiagnosticsService {
       const message = "the node that would forward the connection has no diagnostics service";
       throw new MosaikError("UNAVAILABLE", message, { detail: "unreachable", cause });
     });
-    const client = await abortable(connectClient(link, context, key, via && peer), signal, () =>
+    const client = await abortable(connectClient(link, context, keys, via && peer), signal, () =>
       link.close("cancelled"),
     );
     for (const other of this.#clients) if (other.closed) this.#clients.delete(other);

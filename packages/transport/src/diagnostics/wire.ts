@@ -64,7 +64,12 @@ const schema = v.variant("kind", [
     isForwarded: v.optional(v.boolean()),
   }),
   v.object({ kind: v.literal("challenge"), nonce: bytes32 }),
-  v.object({ kind: v.literal("enter"), proof: v.optional(bytes32) }),
+  // A client proves up to two keys. Some releases read only `proof`, so that is for the read key if there is one.
+  v.object({
+    kind: v.literal("enter"),
+    proof: v.optional(bytes32),
+    secondProof: v.optional(bytes32),
+  }),
   v.object({
     kind: v.literal("welcome"),
     mayAct: v.boolean(),
@@ -98,6 +103,9 @@ const schema = v.variant("kind", [
 
 /** A message of {@link DiagnosticsProtocol}. */
 export type DiagnosticsMessage = v.InferOutput<typeof schema>;
+
+/** The message with the proofs of a client. */
+export type EnterMessage = Extract<DiagnosticsMessage, { kind: "enter" }>;
 
 /** A data frame has the id of its transfer in this many bytes, big-endian, and then a part of the stream. */
 export const transferIdBytes = 4;

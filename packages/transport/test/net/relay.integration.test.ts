@@ -33,7 +33,7 @@ async function start(
     openNetwork: more.secret === undefined,
     ...more,
     transport: libp2pTransport(options),
-    services: { echo: echo(), diagnostics: diagnostics() },
+    services: { echo: echo(), diagnostics: diagnostics({ loopback: true }) },
   });
   nodes.push(node);
   return node;

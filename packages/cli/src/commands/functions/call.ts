@@ -10,7 +10,7 @@ import { functionId } from "@mosaik/functions/internal";
 import { isMosaikError } from "@mosaik/primitives";
 import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { parseTypedValue } from "@mosaik/store/internal";
-import { composeNode, diagnostics } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import { readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
@@ -19,6 +19,7 @@ import { CliError } from "../../errors.ts";
 import {
   type BaseInit,
   type CliNode,
+  cliDiagnostics,
   type NodeSession,
   withCustomNode,
 } from "../../network/join.ts";
@@ -35,7 +36,7 @@ type FunctionNode = CliNode & { readonly functions: Functions };
 function startFunctionNode(init: BaseInit): Promise<FunctionNode> {
   return composeNode({
     ...init,
-    services: { discovery: discovery(), diagnostics: diagnostics(), functions: functions() },
+    services: { discovery: discovery(), diagnostics: cliDiagnostics(), functions: functions() },
   });
 }
 

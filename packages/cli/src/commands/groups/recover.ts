@@ -107,7 +107,7 @@ function notTheSameUser(name: string, peer: PeerId, cause: unknown): CliError {
   const member = peerLabel(peer);
   const message = `recovering ${name} needs the grant "operate:node", or the same user on the machine of ${member}`;
   const hint =
-    `run this command on that machine, as the user who runs ${member} and without a read key; if that node has ` +
+    `run this command on that machine, as the user who runs ${member}; if that node has ` +
     "`admit` or `grants`, add --authority-key or a ticket with that grant; do not restart it, because it keeps the state in memory";
   return new CliError("NOT_ALLOWED", message, { cause, hint, detail: "diagnostics-grant" });
 }

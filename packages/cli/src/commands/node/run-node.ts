@@ -144,12 +144,21 @@ function placeOfData(flags: RunFlags): NonNullable<RunFlags["data"]> {
   return place;
 }
 
+/** Whether a local address opens the diagnostics, if the options say so. @throws `USAGE` if they contradict each other. */
+function loopbackOf({ trustLoopback, behindProxy }: NodeFlags): boolean | undefined {
+  if (!behindProxy) return trustLoopback;
+  if (!trustLoopback) return false;
+  const message = "--trust-loopback would let every visitor of the proxy read the diagnostics";
+  throw new CliError("USAGE", message, { hint: "leave out --trust-loopback or --behind-proxy" });
+}
+
 async function startNode(
   environment: Environment,
   options: RunFlags,
   data: NonNullable<RunFlags["data"]>,
 ): Promise<CliNode> {
   const { dir, founders, relay } = options;
+  const loopback = loopbackOf(options);
   const listen = relay ? "for-peers-and-pages" : "for-peers";
   const init = await baseInit(
     environment,
@@ -169,7 +178,7 @@ async function startNode(
     quotaBytes: options.quota,
     tuning: { data: { replaceAfterMs: options.replaceAfter } },
     diagnostics: {
-      loopback: !options.behindProxy,
+      ...(loopback !== undefined && { loopback }),
       ...(readKey !== undefined && { readKey }),
     },
   });

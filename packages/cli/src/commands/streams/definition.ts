@@ -9,12 +9,17 @@ import {
 } from "@mosaik/primitives";
 import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { defineStream, type StreamDefinition, type Streams, streams } from "@mosaik/streams";
-import { composeNode, diagnostics } from "@mosaik/transport";
+import { composeNode } from "@mosaik/transport";
 import type { InspectFlags } from "../../config/options.ts";
 import { isInZone } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import type { BaseInit, CliNode, NodeSession } from "../../network/join.ts";
+import {
+  type BaseInit,
+  type CliNode,
+  cliDiagnostics,
+  type NodeSession,
+} from "../../network/join.ts";
 import { readStreams } from "./list.ts";
 
 /** A node that can also produce and consume streams. */
@@ -24,7 +29,7 @@ type StreamNode = CliNode & { readonly streams: Streams };
 export function startStreamNode(init: BaseInit): Promise<StreamNode> {
   return composeNode({
     ...init,
-    services: { discovery: discovery(), diagnostics: diagnostics(), streams: streams() },
+    services: { discovery: discovery(), diagnostics: cliDiagnostics(), streams: streams() },
   });
 }
 

@@ -249,7 +249,7 @@ function dark({ nodes, groups, nameOf }: NetworkSnapshot, known: Peers): FoundPr
         title: `${failed.length} of ${countOf(nodes.length, "node")} cannot be inspected`,
         evidence: `${listOf(failed.map(({ peer }) => nameOf(peer)))}: ${failure}`,
         remedy: isRefused
-          ? "pass the nodes' read key; until then, their problems cannot be detected"
+          ? "pass the nodes' read key, or give nodes on this machine that have no proxy `diagnostics: { loopback: true }` (--trust-loopback); until then, their problems cannot be detected"
           : "other nodes are connected to them, so look for a starved or frozen process there, or for overload or a bad connection here",
         causedBy: failed.map(({ peer }) => peer),
         graceMs: isRefused ? answerMs : silentMs,
