@@ -135,8 +135,11 @@ export function inspectable(thrown: unknown): unknown {
 
 /** What can still be told about a value that is not inspectable, after a colon. Empty if nothing can. */
 function remainsOf(value: unknown): string {
+  // Its object fields may hold credentials.
+  const ownFields = (key: string, part: unknown) =>
+    key !== "" && typeof part === "object" ? undefined : part;
   try {
-    return `: ${value instanceof Error ? value.message : JSON.stringify(value)}`;
+    return `: ${value instanceof Error ? value.message : JSON.stringify(value, ownFields)}`;
   } catch {
     return "";
   }

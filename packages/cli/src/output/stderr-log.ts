@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
 import { createLogger, type LogFacts, type Logger } from "@mosaik/primitives";
-import { sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
+import { redactFacts, sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
 
 /** Log levels, the most severe first. */
 export const logLevels: readonly string[] = ["error", "warn", "info", "debug"];
@@ -30,7 +30,7 @@ function logOf(level: string, lineOf: LineFormat): Logger {
   const rank = logLevels.indexOf(level);
   return createLogger((own, from, message, facts) => {
     if (logLevels.indexOf(own) <= rank)
-      process.stderr.write(`${lineOf(own, from, message, facts)}\n`);
+      process.stderr.write(`${lineOf(own, from, message, redactFacts(facts))}\n`);
   }, "mosaik");
 }
 

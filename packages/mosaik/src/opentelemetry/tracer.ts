@@ -5,7 +5,7 @@ import {
   type TraceContext,
   type Tracer,
 } from "@mosaik/primitives";
-import { inspectable, summarizeValue } from "@mosaik/primitives/internal";
+import { inspectable, redactError, summarizeValue } from "@mosaik/primitives/internal";
 import * as api from "@opentelemetry/api";
 import { exceptionOf } from "./exception.ts";
 import {
@@ -142,7 +142,8 @@ class StartedSpan implements Span {
     const error = inspectable(thrown);
     this.#span.setAttribute("error.type", type ?? typeOf(error));
     if (error === undefined) return void this.#span.setStatus({ code: api.SpanStatusCode.ERROR });
-    const exception = error instanceof Error ? exceptionOf(error) : summarizeValue(error, 1_024);
+    const exception =
+      error instanceof Error ? exceptionOf(error) : summarizeValue(redactError(error), 1_024);
     const message = typeof exception === "string" ? exception : exception.message;
     this.#span.recordException(exception);
     this.#span.setStatus({ code: api.SpanStatusCode.ERROR, message });

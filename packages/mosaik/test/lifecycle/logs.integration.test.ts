@@ -1,9 +1,10 @@
 import { Console } from "node:console";
 import { Writable } from "node:stream";
+import { inspect } from "node:util";
 import { freePort } from "@mosaik/testing/internal/processes";
 import { DialsSection } from "@mosaik/transport/internal";
 import { pino } from "pino";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import winston from "winston";
 import { z } from "zod";
 import {
@@ -138,6 +139,60 @@ test("the default log prints the stack and the cause of an error", async () => {
   expect(warn.mock.calls[0]?.[2]).toMatch(
     /\n +at .*chargeCard.*\n {2}caused by "the card has expired"\n/s,
   );
+});
+
+/** Like the error of axios, it has the request in its fields and in its JSON. */
+class HttpError extends Error {
+  readonly code = "ERR_BAD_RESPONSE";
+  readonly config = { method: "post", headers: { Authorization: "Bearer sk_live_123" } };
+  readonly response = { status: 503, config: this.config };
+
+  toJSON(): object {
+    return { message: this.message, config: this.config };
+  }
+}
+
+const loggers: Record<string, (stream: Writable) => NodeOptions["log"]> = {
+  pino: (stream) => pino(stream),
+  winston: (stream) =>
+    winston.createLogger({ transports: [new winston.transports.Stream({ stream })] }),
+  "the console": (stream) => new Console(stream),
+  "a custom logger": (stream) =>
+    createLogger((...line) => stream.write(inspect(line, { depth: null }) + JSON.stringify(line))),
+  "the default log": (stream) => {
+    const warn = vi.spyOn(console, "warn").mockImplementation(new Console(stream).warn);
+    onTestFinished(() => warn.mockRestore());
+    return undefined;
+  },
+};
+
+test.each(Object.entries(loggers))("%s gets no credential from an error", async (_, create) => {
+  const { stream, lines } = sink();
+  const log = create(stream);
+  const failure = new HttpError("status code 503");
+  for (const thrown of [
+    failure,
+    new Error("status code 503", { cause: failure }),
+    new AggregateError([failure], "status code 503"),
+    { ...failure, message: "status code 503" },
+  ]) {
+    await failWith(log, () => {
+      throw thrown;
+    });
+    const text = lines.splice(0).join("");
+    expect(text).toContain("status code 503");
+    expect(text).not.toContain("sk_live_123");
+  }
+});
+
+test("a serializer of pino finds the class and the shape of an error", async () => {
+  const { stream, lines } = sink();
+  const err = (error: unknown) =>
+    error instanceof HttpError && [error.config.method.toUpperCase(), error.response.status];
+  await failWith(pino({ serializers: { err } }, stream), () => {
+    throw new HttpError("status code 503");
+  });
+  expect(JSON.parse(lines[0] ?? "").err).toEqual(["[OMITTED]", 503]);
 });
 
 test.each([null, pino, { log() {}, warn() {} }])("%o is refused as a log", async (log) => {

@@ -1,6 +1,7 @@
 import { isPromise } from "../async/cleanup.ts";
 import { checkType, inspectable } from "../error.ts";
 import { createLogger, type LogFacts, type Logger, type LogLevel } from "./log.ts";
+import { redactError, redactFacts } from "./redact-error.ts";
 import { summarizeValue } from "./summarize-value.ts";
 
 /**
@@ -24,8 +25,8 @@ const factLengthMax = 4_096;
 
 /**
  * Turns the logger of a program into a {@link Logger}. The libraries name their methods alike, but take the message and
- * the fields in different orders, so they are told apart by their other members. The result never throws, whatever
- * the logger does.
+ * the fields in different orders, so they are told apart by their other members. The result redacts errors, and
+ * never throws, whatever the logger does.
  *
  * @throws `TypeError` if the value lacks one of the methods `error`, `warn`, `info` and `debug`.
  */
@@ -59,9 +60,10 @@ function guardedLogger(log: Logger): Logger {
   const at =
     (level: LogLevel) =>
     (...line: [message: string, facts?: LogFacts]): void => {
+      if (line[1] !== undefined) line[1] = redactFacts(line[1]);
       const [message, facts] = line;
       const writeAsText = (logFailure: unknown): void => {
-        const entries = Object.entries({ ...facts, logFailure });
+        const entries = Object.entries({ ...facts, logFailure: redactError(logFailure) });
         const texts = Object.fromEntries(entries.map(([name, fact]) => [name, factAsText(fact)]));
         const writeToConsole = (): void => {
           if (level !== "debug") console.error("mosaik %s: %s", level, message, texts);

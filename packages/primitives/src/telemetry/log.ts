@@ -32,7 +32,8 @@ export type LogLevel = "error" | "warn" | "info" | "debug";
  * You do not need it for `console`, pino or winston, which the `log` option accepts directly.
  *
  * @param write - Called for each line. `name` is the component, such as `mosaik:discovery`. If the
- * line is about an error, `facts.error` holds that error with its stack and cause.
+ * line is about an error, `facts.error` holds that error with its class, stack and cause. A node
+ * omits the text inside the error's object fields, because that may be a credential.
  * @param name - The prefix of all component names. Default: `"mosaik"`.
  * @example
  * ```ts

@@ -32,7 +32,9 @@ describe("an item as text", () => {
     expect(summarizeValue(itself, 100)).toBe("(cannot be displayed)");
     const ownField = Object.assign(new Error("again"), { self: {} });
     ownField.self = ownField;
-    expect(summarizeValue({ ownField }, 100)).toBe("(cannot be displayed)");
+    expect(summarizeValue({ ownField }, 100)).toBe(
+      '{"ownField":{"self":"[omitted]","message":"Error: again"}}',
+    );
   });
 
   it("shows an error within an object with its message, its fields and its cause", () => {

@@ -1,13 +1,14 @@
 import { isBinary } from "../codec/binary.ts";
+import { isError } from "../handler-errors.ts";
+import { redactError } from "./redact-error.ts";
 
 /**
  * Formats any value as text for people: JSON in which values that JSON cannot express are described,
- * cut to `lengthMax` characters. Never throws.
+ * cut to `lengthMax` characters. The errors in it are redacted. Never throws.
  */
 export function summarizeValue(value: unknown, lengthMax: number): string {
-  const errors = new Map<Error, object>();
   function replace(this: Record<string, unknown>, key: string, part: unknown): unknown {
-    return describe(this[key], part, errors);
+    return describe(this[key], part);
   }
   try {
     return (JSON.stringify(value, replace) ?? String(value)).slice(0, lengthMax);
@@ -16,18 +17,20 @@ export function summarizeValue(value: unknown, lengthMax: number): string {
   }
 }
 
-function describe(original: unknown, value: unknown, errors: Map<Error, object>): unknown {
+function describe(original: unknown, value: unknown): unknown {
   // `value` is the result of `toJSON`, which for a `Buffer` is a list of numbers.
   if (isBinary(original)) return { bytes: original.byteLength };
+  if (isError(original)) return describeError(original);
   if (typeof value === "bigint") return `${value}n`;
   if (typeof value === "symbol" || typeof value === "function") return `(${typeof value})`;
   if (value instanceof Map) return { map: [...value] };
   if (value instanceof Set) return { set: [...value] };
-  if (!(value instanceof Error)) return value;
-  // An error that is met again must yield the same object, or JSON would not notice the cycle.
-  const described = errors.get(value) ?? { ...value, message: messagesOf(value) };
-  errors.set(value, described);
-  return described;
+  return isError(value) ? describeError(value) : value;
+}
+
+/** It ignores the error's `toJSON`, with which HTTP clients show the whole request. */
+function describeError(error: Error): object {
+  return { ...Object(redactError(error)), message: messagesOf(error) };
 }
 
 /** The most causes of an error that are shown. Causes can form a cycle. */

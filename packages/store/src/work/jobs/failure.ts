@@ -1,4 +1,4 @@
-import { isError, summarizeValue } from "@mosaik/primitives/internal";
+import { isError, redactError, summarizeValue } from "@mosaik/primitives/internal";
 import { queueLimits } from "./queue/operations/limits.ts";
 
 /** The thread of a handler has ended in the middle of a run. */
@@ -34,7 +34,7 @@ export function describeFailure(
     try {
       if (!isError(value)) {
         const text = typeof value === "string" ? value : undefined;
-        parts.push(label + (text || summarizeValue(value, lengthMax)));
+        parts.push(label + (text || summarizeValue(redactError(value), lengthMax)));
         continue;
       }
       // The stack was written when the error was created, and lacks later changes to its name or message.

@@ -54,7 +54,14 @@ const tasks = {
   fields: () => {
     const cause = new AggregateError([new MosaikError("NOT_FOUND", "no such page")], "all failed");
     const error = new RangeError("too far", { cause });
-    throw Object.assign(error, { name: "HttpError", status: 416, self: error, retry: spin });
+    const request = { method: "GET", port: 443, send: spin };
+    throw Object.assign(error, {
+      name: "HttpError",
+      status: 416,
+      self: error,
+      retry: spin,
+      request,
+    });
   },
   null: () => Promise.reject(null),
   permanent: () => Promise.reject(new CardDeclined("no funds")),

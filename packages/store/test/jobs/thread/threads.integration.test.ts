@@ -199,6 +199,8 @@ test("what a handler throws arrives whole, and has the same effect as on the mai
   const error = Object((await failureOf("fields")).error);
   expect(error).toBeInstanceOf(RangeError);
   expect(error).toMatchObject({ name: "HttpError", message: "too far", status: 416 });
+  // It stays an object although it cannot be cloned, so that a log omits its text.
+  expect(error.request).toEqual({ method: "GET", port: 443 });
   expect(error.stack).toContain("handler.ts");
   expect(error.stack).not.toContain("data:");
   expect(isMosaikError(error.cause.errors[0], "NOT_FOUND")).toBe(true);

@@ -266,7 +266,7 @@ describe("a step", () => {
     withQueue({}, async (queue) => {
       const seen: unknown[] = [];
       const socket = new (class Socket {})();
-      const fields = { code: "card_declined", status: 402, raw: { why: ["funds"] }, socket };
+      const fields = { code: "card_declined", status: 402, raw: { codes: [51] }, socket };
       const cause = new RangeError("too poor");
       const thrown = Object.assign(new TypeError("declined", { cause }), fields, {
         body: "x".repeat(9_000),
@@ -284,7 +284,7 @@ describe("a step", () => {
         expect({ ...error }).toEqual({
           code: "card_declined",
           status: 402,
-          raw: { why: ["funds"] },
+          raw: { codes: [51] },
         });
         expect([error.name, error.message, error.stack]).toEqual([
           "TypeError",

@@ -188,8 +188,9 @@ export interface JobSteps {
    * exceeds 256 KiB makes the job a dead letter.
    * @throws `STEP_FAILED` once the function has used up its attempts or thrown a
    * {@link PermanentError}. Its `cause` is a copy of the last error, with its name, message, stack,
-   * causes and plain fields such as `code`. Unless the handler catches this error, the job becomes a dead letter at
-   * once. If the run has lost its job, the call throws the reason of `run.signal`.
+   * causes and plain fields such as `code` or `response.status`. Text inside an object field is not stored, and
+   * reading it throws a `TypeError`, unless the error is a `PermanentError` or a `MosaikError`. Unless the handler
+   * catches `STEP_FAILED`, the job becomes a dead letter at once. If the run has lost its job, the call throws the reason of `run.signal`.
    * @example
    * ```ts
    * orders.work(async ({ price }, run) => {

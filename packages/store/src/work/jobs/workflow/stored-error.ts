@@ -1,6 +1,15 @@
 import type { Logger } from "@mosaik/primitives";
-import { decodeUtf8, encodeUtf8, isError, summarizeValue } from "@mosaik/primitives/internal";
+import {
+  decodeUtf8,
+  encodeUtf8,
+  isError,
+  isOwnError,
+  isPermanent,
+  redactError,
+  summarizeValue,
+} from "@mosaik/primitives/internal";
 import { storedErrorLimits } from "../config.ts";
+import { guardOmitted, isOmitted, placeholder } from "./omitted-text.ts";
 
 /** An error as plain data. */
 interface StoredError {
@@ -8,6 +17,8 @@ interface StoredError {
   readonly message: string;
   readonly stack?: string;
   readonly fields: Readonly<Record<string, unknown>>;
+  /** The fields in which each empty string stands for omitted text. */
+  readonly omitted?: readonly string[];
   readonly cause?: StoredError;
   readonly errors?: readonly StoredError[];
 }
@@ -19,8 +30,8 @@ interface Room {
 }
 
 /**
- * Encodes whatever a step has thrown: its name, message, stack and causes, and its fields that are plain data. It warns
- * if they do not fit, because the handler may decide by them.
+ * Encodes whatever a step has thrown: its name, message, stack and causes, and its fields that are plain data. The text
+ * inside object fields is omitted. It warns if the rest does not fit, because the handler may decide by them.
  */
 export function encodeStepError(
   thrown: unknown,
@@ -40,7 +51,7 @@ export function encodeStepError(
   return encodeUtf8(JSON.stringify(data));
 }
 
-/** Makes an `Error` of an encoded error. Its class cannot be restored. */
+/** Makes an `Error` of an encoded error. Its class cannot be restored, and reading its omitted text throws. */
 export function decodeStepError(bytes: Uint8Array): Error {
   return fromData(JSON.parse(decodeUtf8(bytes)));
 }
@@ -57,15 +68,18 @@ function toData(thrown: unknown, left: Room): StoredError {
     // Some libraries reject with a plain object, such as `{ code, message }`.
     const error: Partial<AggregateError> = typeof thrown === "object" ? (thrown ?? {}) : {};
     const { name = "Error", stack, cause } = error;
-    const { message = typeof thrown === "string" ? thrown : summarizeValue(thrown, textLength) } =
-      error;
+    const {
+      message = typeof thrown === "string"
+        ? thrown
+        : summarizeValue(redactError(thrown), textLength),
+    } = error;
     const members = Array.isArray(error.errors) && error.errors.every(isError) ? error.errors : [];
     if (String(message).length > textLength) left.cut.add("message");
     return {
       name: text(name),
       message: text(message),
       ...(stack !== undefined && { stack: text(stack) }),
-      fields: plainFields(error, left.cut),
+      ...plainFields(error, left.cut),
       ...(cause !== undefined && fits("cause") && { cause: toData(cause, left) }),
       ...(members.length > 0 && {
         errors: members.flatMap((member) => (fits("errors") ? [toData(member, left)] : [])),
@@ -77,10 +91,13 @@ function toData(thrown: unknown, left: Room): StoredError {
 }
 
 /** Short fields come first, so that the body of a response cannot push out its `code` and `status`. */
-function plainFields(error: object, cut: Set<string>): Record<string, unknown> {
+function plainFields(error: object, cut: Set<string>): Pick<StoredError, "fields" | "omitted"> {
+  // Only the application or mosaik puts fields on these errors. Libraries attach requests, with their credentials.
+  const keepsText = isOwnError(error) || isPermanent(error);
   const encoded = Object.entries(error).flatMap(([key, value]) => {
-    const json = ["name", "message", "stack", "cause"].includes(key) ? undefined : plainJson(value);
-    return json === undefined ? [] : [{ key, json }];
+    if (["name", "message", "stack", "cause"].includes(key)) return [];
+    const field = encodeField(value, keepsText || typeof value === "string");
+    return field === undefined ? [] : [{ key, ...field }];
   });
   let lengthLeft = storedErrorLimits.fieldsLength;
   const kept = encoded
@@ -90,28 +107,55 @@ function plainFields(error: object, cut: Set<string>): Record<string, unknown> {
       if (lengthLeft < 0) cut.add(key);
       return lengthLeft >= 0;
     });
-  return Object.fromEntries(kept.map(({ key, json }) => [key, JSON.parse(json)]));
+  const omitted = kept.filter(({ hasOmitted }) => hasOmitted).map(({ key }) => key);
+  return {
+    fields: Object.fromEntries(kept.map(({ key, json }) => [key, JSON.parse(json)])),
+    ...(omitted.length > 0 && { omitted }),
+  };
 }
 
-/** The JSON of a value, without the instances of classes in it, such as sockets. */
-function plainJson(value: unknown): string | undefined {
-  const isPlain = (part: unknown): boolean =>
-    typeof part !== "object" ||
-    part === null ||
-    Array.isArray(part) ||
-    Object.getPrototypeOf(Object.getPrototypeOf(part) ?? Object.prototype) === null;
+/** The JSON of a value, without the instances of classes in it, such as sockets, and with placeholders for omitted text. */
+function encodeField(
+  value: unknown,
+  keepsText: boolean,
+): { readonly json: string; readonly hasOmitted: boolean } | undefined {
+  let hasOmitted = false;
+  function replace(this: Record<string, unknown>, key: string, part: unknown): unknown {
+    if (!isPlain(part)) return undefined;
+    if (!isOmitted(this[key], part, keepsText)) return part;
+    hasOmitted = true;
+    return placeholder;
+  }
   try {
-    return JSON.stringify(value, (_, part) => (isPlain(part) ? part : undefined));
+    const json: string | undefined = JSON.stringify(value, replace);
+    return json === undefined ? undefined : { json, hasOmitted };
   } catch {
     return undefined; // it is circular, or has a big integer
   }
 }
 
-function fromData({ name, message, stack, fields, cause, errors }: StoredError): Error {
+function isPlain(part: unknown): boolean {
+  if (typeof part !== "object" || part === null || Array.isArray(part)) return true;
+  return Object.getPrototypeOf(Object.getPrototypeOf(part) ?? Object.prototype) === null;
+}
+
+function fromData({
+  name,
+  message,
+  stack,
+  fields,
+  omitted = [],
+  cause,
+  errors,
+}: StoredError): Error {
   const error = new Error(message, cause && { cause: fromData(cause) });
   Object.defineProperty(error, "name", { value: name, configurable: true, writable: true });
   error.stack = stack ?? `${name}: ${message}`;
   // Unlike an assignment, this cannot be tricked by a field with the name `__proto__`.
   Object.defineProperties(error, Object.getOwnPropertyDescriptors(fields));
-  return errors === undefined ? error : Object.assign(error, { errors: errors.map(fromData) });
+  if (errors !== undefined) Object.assign(error, { errors: errors.map(fromData) });
+  // The members of an `AggregateError` replace its field `errors`, and guard their own text.
+  for (const field of omitted)
+    if (field !== "errors" || errors === undefined) guardOmitted(error, field);
+  return error;
 }

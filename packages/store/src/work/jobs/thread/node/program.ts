@@ -54,11 +54,19 @@ function serialize(value) {
   return v8.serialize(value);
 }
 
+function primitivesOf(object) {
+  const fields = Object.entries(Object.getOwnPropertyDescriptors(object))
+    .filter(([, { enumerable, value }]) => enumerable && ["string", "number", "boolean"].includes(typeof value));
+  return Object.fromEntries(fields.map(([key, { value }]) => [key, value]));
+}
+
 function describe(thrown, parents = []) {
   if (!(thrown instanceof Error)) {
     try {
       return { kind: "value", value: structuredClone(thrown) };
     } catch {
+      // As text, the request in a field of an error would be logged with its credentials.
+      if (parents.length > 0 && typeof thrown === "object") return { kind: "value", value: primitivesOf(thrown) };
       return { kind: "value", value: process.getBuiltinModule("node:util").inspect(thrown, { depth: 0 }) };
     }
   }
