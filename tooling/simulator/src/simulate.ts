@@ -1,4 +1,5 @@
 import { getEventListeners } from "node:events";
+import { isWatchedRejection } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import { type Conditions, combineConditions } from "./conditions.ts";
 import { Dice } from "./dice.ts";
@@ -74,7 +75,11 @@ export async function simulate(
 
   // A rejection that nobody handles would end a real process. An error in a timer arrives in the same way.
   const fail = (error: unknown): void => void sim.errors.push(error);
-  process.on("unhandledRejection", fail);
+  // A worker provokes the rejections that it watches, and fails their jobs instead.
+  const onUnhandled = (error: unknown): void => {
+    if (!isWatchedRejection(error)) fail(error);
+  };
+  process.on("unhandledRejection", onUnhandled);
   let isOver = false;
   void play(sim, runs)
     .catch(fail)
@@ -83,7 +88,7 @@ export async function simulate(
     });
   const hasEnded = (): boolean => isOver || sim.violations.length + sim.errors.length > 0;
   await cluster.advanceUntil(hasEnded, { withinMs: runMsMax }).catch(fail);
-  process.off("unhandledRejection", fail);
+  process.off("unhandledRejection", onUnhandled);
 
   sim.count("virtualSeconds", Math.round(sim.now / 1_000));
   const found = runs.flatMap((run) => [...run.check()]);

@@ -19,7 +19,7 @@ import { hostname } from "node:os";
 import { performance } from "node:perf_hooks"; // the global is a getter, called each time
 import { setAsyncVariables } from "../async/async-variable.ts";
 import { detached, setDetach } from "../async/detached.ts";
-import { setRejectionFilter } from "../async/rejections.ts";
+import { setRejectionHooks } from "../async/rejections.ts";
 import { setStructCompiler } from "../binary/struct-compiler.ts";
 import { concatBytes, decodeHex } from "../bytes.ts";
 import { encodeId, isId, type PeerId, peerId } from "../identity/ids.ts";
@@ -32,7 +32,7 @@ import { createDetach, createStorage } from "./empty-context.ts";
 import { watchEventLoop } from "./event-loop.ts";
 import { generateStruct } from "./generated-struct.ts";
 import { pooledRandom, startTimer } from "./portable.ts";
-import { filterRejections } from "./unhandled-rejections.ts";
+import { filterRejections, listenForOneTurn } from "./unhandled-rejections.ts";
 
 /** @internal */
 export { countRead } from "./reads.ts";
@@ -87,7 +87,7 @@ export function systemSha256(bytes: Uint8Array): Uint8Array {
 
 setDetach(createDetach());
 setAsyncVariables(createStorage);
-setRejectionFilter(filterRejections);
+setRejectionHooks({ filterRejections, listenForOneTurn });
 setStructCompiler(generateStruct);
 
 /**

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 function run(code: string) {
   const source = `
     import { setImmediate, setTimeout } from "node:timers/promises";
-    import { interrupt } from "@mosaik/primitives/internal";
+    import { interrupt, watchRejection } from "@mosaik/primitives/internal";
     import "@mosaik/primitives/system";
     const controller = new AbortController();
     const { signal } = controller;
@@ -35,6 +35,34 @@ test("a process that survives another rejection still ignores the interruption",
     Promise.reject(signal.reason);
   `);
   expect(stdout).toBe("a bug\n");
+});
+
+test.each([
+  ["no listener", ""],
+  [
+    "a listener",
+    `process.removeAllListeners("unhandledRejection").on("unhandledRejection", () => {});`,
+  ],
+])(
+  "with %s of the application, a watch tells unhandled rejections from handled ones",
+  (_, listen) => {
+    const { stdout } = run(`
+    ${listen}
+    const reasons = [new Error("lost"), new Error("raced")];
+    const watches = reasons.map(watchRejection);
+    Promise.reject(reasons[0]);
+    Promise.race(["cached", Promise.reject(reasons[1])]);
+    await setImmediate();
+    console.log(JSON.stringify([watches.map((watch) => watch.isUnhandled), process.listenerCount("unhandledRejection")]));
+  `);
+    expect(JSON.parse(stdout)).toEqual([[true, false], 1]);
+  },
+);
+
+test("another rejection ends the process during a watch", () => {
+  expect(run(`watchRejection(new Error("lost")); Promise.reject(new Error("a bug"));`).status).toBe(
+    1,
+  );
 });
 
 test("a listener of the application sees each rejection once", () => {

@@ -101,7 +101,7 @@ export class RunWorkflow {
       const names = this.steps.leftBehind(how);
       if (names.length === 0) continue;
       client.context.log.warn(
-        `a job has completed without its steps that ${what}, because they lost a race or their function was not awaited, as in forEach(async …)`,
+        `a job has completed without its steps that ${what}, because they lost a race, or their function was not awaited and its errors are caught`,
         { queue: queue.name, id, names },
       );
     }

@@ -478,9 +478,10 @@ export class StepLog {
   }
 
   /** Makes the job a dead letter without undoing its steps, so that a retry can continue it. */
-  failWithoutCompensation(message: string): never {
+  failWithoutCompensation(message: string, cause?: unknown): never {
     const error = new PermanentError(
       `${message}. No step was undone, so retry the job once its handler is fixed`,
+      cause === undefined ? undefined : { cause },
     );
     this.#init.failWithoutCompensation(error);
     throw error;

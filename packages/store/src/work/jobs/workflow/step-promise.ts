@@ -4,6 +4,7 @@
  */
 export class StepPromise<Value> extends Promise<Value> {
   #onListen: (() => void) | undefined;
+  #reject: ((reason: unknown) => void) | undefined;
 
   /** The promises that are derived from it are ordinary ones. */
   static override get [Symbol.species](): PromiseConstructor {
@@ -12,11 +13,21 @@ export class StepPromise<Value> extends Promise<Value> {
 
   /** Follows a promise, and calls `onListen` whenever somebody listens to the result. */
   static of<Value>(source: Promise<Value>, onListen: () => void): StepPromise<Value> {
-    const promise = new StepPromise<Value>((resolve, reject) => source.then(resolve, reject));
+    let rejectEarly: ((reason: unknown) => void) | undefined;
+    const promise = new StepPromise<Value>((resolve, reject) => {
+      rejectEarly = reject;
+      source.then(resolve, reject);
+    });
+    promise.#reject = rejectEarly;
     // The run reports a failure that nobody listens to, so it must not also crash the process.
     promise.catch(() => {});
     promise.#onListen = onListen;
     return promise;
+  }
+
+  /** Rejects this promise without waiting for the one that it follows. */
+  reject(reason: unknown): void {
+    this.#reject?.(reason);
   }
 
   /**

@@ -143,6 +143,8 @@ export interface Plan {
   readonly cachedHandlers?: number | undefined;
   /** Whether the handlers of one worker throw for long enough to open its circuit. */
   readonly hasFailingWorker?: boolean;
+  /** Whether some handlers return while their steps are open. */
+  readonly hasUnawaitedSteps?: boolean;
   readonly workflows: readonly Workflow[];
   readonly strikes: readonly Strike[];
 }

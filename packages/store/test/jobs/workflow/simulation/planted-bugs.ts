@@ -18,4 +18,12 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     needs: ({ workflows }) => workflows.some(({ ending }) => ending === "crowds"),
     seed: 11,
   },
+  {
+    name: "unawaited-steps-vanish",
+    bug: "a job completes without the steps of a function that its handler has not awaited",
+    patches: [{ from: "lateErrors.find(({ watch }) => watch.isUnhandled)", to: "undefined" }],
+    violation: /a job with a forgotten function is completed/,
+    needs: ({ hasUnawaitedSteps }) => hasUnawaitedSteps === true,
+    seed: 3,
+  },
 ];

@@ -46,6 +46,7 @@ import { plantedBugs } from "./planted-bugs.ts";
 import { checkRetries, undoingOf } from "./retry-model.ts";
 import { Accounts, Bookings, Rounds, workOnRounds } from "./rounds.ts";
 import { StragglerJobs, Stragglers } from "./stragglers.ts";
+import { Unawaited, UnawaitedJobs } from "./unawaited.ts";
 
 /** How long the workflows of a seed may take after its last fault, in milliseconds. */
 const endingMsMax = 120_000;
@@ -63,6 +64,7 @@ export const workflows: Workload<Plan> = {
     ...planOf(random, seed),
     cachedHandlers: random.next() < 0.4 ? randomInteger(random, 1, 3) : undefined,
     hasFailingWorker: random.chance(0.25),
+    hasUnawaitedSteps: seed % 3 === 0,
   }),
   limits: ({ cachedHandlers }, isAlone) =>
     cachedHandlers && isAlone ? [[queueLimits, { cachedHandlers }]] : [],
@@ -84,6 +86,7 @@ class Story implements WorkloadRun {
   readonly #outage: Outage | undefined;
   readonly #failingWorker: FailingWorker | undefined;
   readonly #stragglers: StragglerJobs;
+  readonly #unawaited: UnawaitedJobs | undefined;
   /** The machine that adds, signals and watches the jobs. */
   readonly #application: Machine;
   /** The machines that have a worker for each queue. */
@@ -108,6 +111,10 @@ class Story implements WorkloadRun {
     if (plan.hasFailingWorker) {
       sim.sets.push({ collections: [Shipments.name] });
       this.#failingWorker = new FailingWorker(sim, plan.workers);
+    }
+    if (plan.hasUnawaitedSteps) {
+      sim.sets.push({ collections: [Unawaited.name] });
+      this.#unawaited = new UnawaitedJobs(sim, dice);
     }
     this.#rounds = new Rounds(sim, dice);
     this.#stragglers = new StragglerJobs(sim, dice);
@@ -149,6 +156,7 @@ class Story implements WorkloadRun {
       const victim = this.#dice.pick(this.#machines);
       this.#track(this.#failingWorker.act(this.#node, victim, () => this.#isOver));
     }
+    if (this.#unawaited) this.#track(this.#unawaited.act(this.#node, () => this.#isOver));
     this.#track(this.#rounds.act(this.#node));
     this.#track(this.#stragglers.act(this.#node, () => this.#isOver));
     for (const workflow of plan.workflows) await this.#squat(workflow);
@@ -201,6 +209,7 @@ class Story implements WorkloadRun {
       ...(this.#outage?.check(journal.faults.length > 0) ?? []),
       ...(this.#failingWorker?.check(journal.faults.length > 0) ?? []),
       ...this.#stragglers.check(),
+      ...(this.#unawaited?.check() ?? []),
       ...this.#follower.check(),
     ];
   }
@@ -442,6 +451,7 @@ class Story implements WorkloadRun {
     });
     if (this.#outage) workers.push(this.#outage.work(process, leaseMs));
     if (this.#failingWorker) workers.push(this.#failingWorker.work(process, leaseMs));
+    if (this.#unawaited) workers.push(this.#unawaited.work(process, leaseMs));
     workers.push(workOnFollowed(process, leaseMs));
     workers.push(workOnRounds(process, leaseMs), this.#stragglers.work(process, leaseMs));
     return {

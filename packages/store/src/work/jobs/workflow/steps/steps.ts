@@ -19,6 +19,7 @@ import { RefusedChildren } from "./refused-children.ts";
 import { SeenFailures } from "./seen-failures.ts";
 import { readStepOptions } from "./step-options.ts";
 import type { StepsInit } from "./steps-init.ts";
+import { UnawaitedSteps } from "./unawaited-steps.ts";
 
 /** Rejects the steps that a handler has left behind. All runs share this error, because capturing a stack is slow. */
 export const handlerEnded: MosaikError = new MosaikError(
@@ -37,7 +38,8 @@ type RecordedCall = HandlerCall & { readonly kind: StepKind };
  * 3. `#runStep` makes attempts until the record has a final outcome. In a replay, it may have one already.
  * 4. `#settle` turns that record into the step's result or error.
  *
- * When the handler has ended, {@link finish} waits for the steps that it has left open.
+ * When the handler has ended, {@link finish} waits for the steps that it has left open, and fails the job if
+ * a function that it has not awaited loses one.
  *
  * All stages up to the step's function run synchronously unless they have to wait. That is why several methods in this
  * folder return `undefined` instead of a resolved promise.
@@ -49,6 +51,7 @@ export class Steps {
   readonly #stepLog: StepLog;
   readonly #openSteps: OpenSteps;
   readonly #openCalls: OpenCalls;
+  readonly #unawaited: UnawaitedSteps;
   readonly #innerNames: InnerNames;
   readonly #recorder: AttemptRecorder;
   readonly #runner: AttemptRunner;
@@ -61,6 +64,7 @@ export class Steps {
     this.#stepLog = stepLog;
     this.#openSteps = new OpenSteps(init);
     this.#openCalls = new OpenCalls(stepLog, this.#openSteps);
+    this.#unawaited = new UnawaitedSteps(init.client.context.clock, stepLog);
     this.#innerNames = new InnerNames(stepLog);
     this.#recorder = new AttemptRecorder(init);
     this.#runner = new AttemptRunner(init, this.#openSteps, this.#recorder);
@@ -147,19 +151,22 @@ export class Steps {
     }
     const closed = outcome.then(close, close);
     this.#runner.callingAttempt?.addInnerCall(closed, call.released);
-    return StepPromise.of(outcome, () => {
+    const promise = StepPromise.of(outcome, () => {
       this.#stepLog.noteActivity();
       listening.resolve();
       call.onListen?.();
       openCalls.listenedTo(call);
     });
+    this.#unawaited.add(call, outcome, promise);
+    return promise;
   }
 
   /**
    * Call this when the handler has returned or thrown. It resolves when the job may end.
    *
    * @throws only if the handler has returned: `STEP_FAILED` if a step has failed that nobody has listened to, or the
-   * error that ends the run if a wait for a signal was still open.
+   * error that ends the run if a wait for a signal was still open, or if a function that the handler has not awaited
+   * has lost a step.
    */
   async finish(how: HandlerEnd): Promise<void> {
     const stepLog = this.#stepLog;
@@ -173,8 +180,14 @@ export class Steps {
     // A run that has ended has lost its job already, and only keeps its slot for its steps.
     if (!stepLog.hasEnded) stepLog.dropWaits();
     if (how === "returned" && lostWait !== undefined) this.#openCalls.refuseReturn(lostWait);
-    while (this.#openSteps.hasStepsToWaitFor) await this.#openSteps.nextProgress();
-    if (how === "returned") this.#openSteps.throwIfUnhandled();
+    const waitForSteps = async (): Promise<void> => {
+      while (this.#openSteps.hasStepsToWaitFor) await this.#openSteps.nextProgress();
+      if (how === "returned") this.#openSteps.throwIfUnhandled();
+    };
+    // A job that undoes its steps has replayed its handler only to find them.
+    const mayLoseSteps =
+      how === "returned" && stepLog.ending === undefined && this.#unawaited.hasOpenSteps;
+    await (mayLoseSteps ? this.#unawaited.check(waitForSteps) : waitForSteps());
   }
 
   /** Tells the functions of the steps that the run has ended. */
@@ -189,8 +202,7 @@ export class Steps {
 
   /**
    * The names of the steps that were still open when the handler ended, and whose last attempt has failed as `how`
-   * says. They cannot fail the job, because a step in a function that was not awaited looks the same as the loser of a
-   * race.
+   * says. They do not fail the job if they have lost a race, or if their errors are caught.
    */
   leftBehind(how: AttemptFailure): string[] {
     return this.#openSteps.leftBehind(how);
@@ -219,7 +231,9 @@ export class Steps {
     const key = stepLog.claim(name, kind);
     this.failures.callBegan(key, kind);
     if (isInner) this.#innerNames.add(outer, key);
-    return this.refusedChildren.store()?.then(() => work(key)) ?? work(key);
+    const working = this.refusedChildren.store()?.then(() => work(key)) ?? work(key);
+    if (kind === "child") this.#unawaited.addStart(working);
+    return working;
   }
 
   async #runStep(step: OpenStep, key: Key): Promise<unknown> {
