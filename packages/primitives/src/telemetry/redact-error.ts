@@ -24,8 +24,8 @@ const limits = { errors: 64, objects: 256, entries: 100, depth: 8 } as const;
  * ```ts
  * import { redactError } from "@mosaik/primitives/internal";
  *
- * const thrown = { code: "DECLINED", response: { status: 402, cookie: "id=7" } };
- * console.log(JSON.stringify(redactError(thrown))); // {"code":"DECLINED","response":{"status":402,"cookie":"[omitted]"}}
+ * const thrown = { message: "no", response: { status: 402, cookie: "id=7" } };
+ * console.log(JSON.stringify(redactError(thrown))); // {"message":"no","response":{"status":402,"cookie":"[omitted]"}}
  * ```
  */
 export function redactError(thrown: unknown): unknown {
