@@ -144,7 +144,11 @@ test("the default log prints the stack and the cause of an error", async () => {
 /** Like the error of axios, it has the request in its fields and in its JSON. */
 class HttpError extends Error {
   readonly code = "ERR_BAD_RESPONSE";
-  readonly config = { method: "post", headers: { Authorization: "Bearer sk_live_123" } };
+  readonly config = {
+    method: "post",
+    data: "key=sk_live_123",
+    headers: { Authorization: "Bearer sk_live_123" },
+  };
   readonly response = { status: 503, config: this.config };
 
   toJSON(): object {
