@@ -17,9 +17,11 @@ export function isOmitted(original: unknown, json: unknown, keepsText: boolean):
 /** Makes each placeholder in a field of a decoded error throw when it is read, or a handler would take a wrong branch. */
 export function guardOmitted(error: Error, field: string): void {
   const value: unknown = Reflect.get(error, field);
-  // Loggers read all enumerable fields of an error.
+  // Loggers read all enumerable fields of an error, and pino also the `message` of each, to see whether it is an error.
   if (value === placeholder) Object.defineProperty(error, field, refusal(field, false));
-  else guardInside(value, field);
+  else if (Reflect.get(Object(value), "message") === placeholder)
+    Object.defineProperty(error, field, { enumerable: false });
+  guardInside(value, field);
 }
 
 function guardInside(owner: unknown, path: string): void {

@@ -81,6 +81,14 @@ test("a copy can be logged as JSON", () => {
   });
 });
 
+test("a logger can look for the message of each field of a copy, as pino does", () => {
+  const thrown = Object.assign(new Error("402"), { raw: { message: "declined", status: 402 } });
+  const copy = copyOf(thrown);
+  expect(Object.values(copy).map((field) => Object(field).message)).toEqual([]);
+  expect(copy.raw.status).toBe(402);
+  expect(() => copy.raw.message).toThrow(TypeError);
+});
+
 test.each([
   Object.assign(new PermanentError("taken"), { data: { seats: ["2A", ""] } }),
   new MosaikError("REJECTED", "taken", { data: { seats: ["2A", ""] } }),
