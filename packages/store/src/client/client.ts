@@ -290,6 +290,12 @@ export class KeyspaceClient implements Executor {
     }
   }
 
+  /** The place of the latest write among the writes of this client. It changes with every further write. */
+  positionOfLastWrite(): number {
+    this.#gatherer.flush();
+    return this.#lastPosition;
+  }
+
   /** The plain writes that a transaction must see if it begins now, or `undefined` if none is under way. */
   earlierWrites(): EarlierWrites | undefined {
     return this.#unfinished.soFar();

@@ -76,13 +76,12 @@ test("an increment never breaks a value in silence", () =>
     await expect(prices.increment("integer")).rejects.toMatchObject(refused("out-of-range"));
     await expect(prices.increment("nail", Number.NaN)).rejects.toThrow(RangeError);
 
-    // Valibot does not describe its bounds, so only the result can be checked.
     const seats = await node.open(
       defineCell("seats", { schema: v.pipe(v.number(), v.minValue(0)) }),
     );
     await seats.set(0);
-    await expect(seats.increment(-1)).rejects.toThrow("was incremented to -1, which its schema");
-    expect(await seats.increment(1)).toBe(0);
+    await expect(seats.increment(-1)).rejects.toMatchObject(refused("out-of-range"));
+    expect(await seats.increment(1)).toBe(1);
   }));
 
 test("bad input names the collection, changes nothing, and fails no other request", () =>

@@ -7,6 +7,7 @@ import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 const Orders = defineMap("orders", { schema: z.string() });
 const Counts = defineMap("counts", { schema: z.number().min(0), limit: { entries: 3 } });
+const Digits = defineMap("digits", { schema: z.number().refine((value) => value < 10) });
 
 function withNode(
   run: (node: Client, counts: SharedMap<string, number>, cluster: Cluster) => Promise<void>,
@@ -94,14 +95,44 @@ describe("incrementAtCommit", () => {
     }),
   );
 
-  test("logs an error if it has stored a number that breaks another rule of the schema", () =>
+  test("fails the whole transaction if a refinement refuses the result, even if the callback catches errors", () =>
     withNode(async (node) => {
-      const Digits = defineMap("digits", { schema: z.number().refine((value) => value < 10) });
+      const order = (id: string) =>
+        node.transaction(async (tx) => {
+          await tx.open(Orders).set(id, "paid");
+          await Promise.allSettled([tx.open(Digits).incrementAtCommit("a", 6)]);
+        });
+      await order("A-1");
+      await expect(order("A-2")).rejects.toMatchObject({
+        code: "REJECTED",
+        data: { collection: "digits", reason: "out-of-range" },
+      });
+      expect(await (await node.open(Digits)).get("a")).toBe(6);
+      expect(await (await node.open(Orders)).size()).toBe(1);
+    }));
+
+  test("names bounds as the remedy if a refinement has made it conflict", () =>
+    withNode(async (node, _counts, cluster) => {
+      const digits = await (await cluster.client()).open(Digits);
+      const losing = node.transaction(
+        async (tx) => {
+          await tx.open(Digits).incrementAtCommit("a");
+          await tx.open(Digits).get("b");
+          await digits.increment("a", -1);
+        },
+        { timeoutMs: 1_000 },
+      );
+      await expect(losing).rejects.toThrow(/schema of "digits": state that rule as bounds/);
+    }));
+
+  test("logs an error if it has added to a fraction that another schema has stored", () =>
+    withNode(async (node, counts) => {
+      await counts.set("a", 0.5);
+      const Integers = defineMap("counts", { schema: z.int() });
       const logged = vi.spyOn(node.data.client.context.log, "error").mockImplementation(() => {});
-      for (const _ of [1, 2])
-        await node.transaction((tx) => tx.open(Digits).incrementAtCommit("a", 6));
+      await node.transaction((tx) => tx.open(Integers).incrementAtCommit("a"));
       expect(logged.mock.calls).toMatchObject([
-        [expect.any(String), { error: { data: { key: "a", result: 12 } } }],
+        [expect.any(String), { error: { data: { key: "a", result: 1.5 } } }],
       ]);
     }));
 

@@ -14,7 +14,7 @@ import type { CollectionKeys } from "../../engine/head.ts";
 import { bytesOfKeys } from "../../engine/reservations.ts";
 import { allKeys } from "../../engine/transaction/range-set.ts";
 import type { KeyspaceClient } from "../client.ts";
-import type { Attempt } from "./attempt.ts";
+import type { Attempt, ReadingIncrement } from "./attempt.ts";
 import type { LostAttempt } from "./commit.ts";
 import type { Retry, ScheduledAttempt } from "./line.ts";
 
@@ -29,8 +29,8 @@ export class Conflicts {
    */
   #lostCommits = 0;
   #last: MosaikError | undefined;
-  /** Whether one of them was about a key that `increment` had read. */
-  #hasIncremented = false;
+  /** Set if one of them was about a key that an increment had read. */
+  #increment: ReadingIncrement | undefined;
   #reads: Retry["reads"] | undefined;
 
   constructor(client: KeyspaceClient, timeoutMs: number) {
@@ -44,7 +44,7 @@ export class Conflicts {
     this.count++;
     if (loss.isOfCommit) this.#lostCommits++;
     this.#last = loss.conflict;
-    this.#hasIncremented ||= attempt.hasIncremented(loss.conflict);
+    this.#increment ??= attempt.incrementBehind(loss.conflict);
     // An attempt that was cut short has not made all its reads.
     this.#reads = (attempt.conflict && round && this.#reads) ?? attempt.reads("all");
     const backoff = conflictBackoff(clock.monotonic() - startedMs, this.#timeoutMs);
@@ -66,15 +66,24 @@ export class Conflicts {
       const message = `the transaction did not finish within ${timeoutMs} ms, and nothing was written; raise timeoutMs`;
       return new MosaikError("TIMEOUT", message, { detail: "no-effect" });
     }
-    const remedy = this.#hasIncremented
-      ? "increment() reads its key, so call incrementAtCommit() if you do not need the result"
-      : "Let it read less of what others change";
+    const remedy = remedyFor(this.#increment);
     const message =
       `the transaction conflicted with other writes ${count} times in ${timeoutMs} ms, and nothing was written ` +
       `(${last.message}). ${remedy}. Keep its callback under ${reservationMs} ms, and check that it writes only ` +
       "through tx.open()";
     const data = { collection: last.data["collection"], conflicts: count };
     return new MosaikError("CONFLICT", message, { cause: last, data });
+  }
+}
+
+function remedyFor(increment: ReadingIncrement | undefined): string {
+  switch (increment?.method) {
+    case "increment":
+      return "increment() reads its key, so call incrementAtCommit() if you do not need the result";
+    case "incrementAtCommit":
+      return `incrementAtCommit() has to read its key, because the data nodes cannot enforce a rule of the schema of "${increment.name}": state that rule as bounds, such as min(0)`;
+    case undefined:
+      return "Let it read less of what others change";
   }
 }
 

@@ -14,6 +14,8 @@ export const loadCheckMs = 1_000;
 export const comparedBytesMax: number = 4 * KiB;
 /** Bytes of a request that are left for everything but its keys and values. */
 export const requestOverheadBytes: number = 2 * KiB;
+/** How many increments share one swap. It bounds the time for which their validation blocks the process. */
+export const checkedIncrementsMax = 1_000;
 /** The waiting updates of one entry share a commit until they reach one of these limits. The others take the next. */
 export const updateBatchLimits = {
   /** A conflict runs all their callbacks again. */

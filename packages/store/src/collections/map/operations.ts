@@ -246,28 +246,37 @@ export const incrementEntry: WriteOperation<Increment, number> = defineWrite({
     created: layout.nullable(lifetimeLayout),
   }),
   output: layout.float,
-  run: (table, { key, by, bounds, created }, { now }) => {
-    const before = table.get(key);
-    const current = before === undefined ? 0 : decodeNumberValue(before.value);
-    if (current === undefined) throw refusal("not-a-number", "the stored value is not a number");
-    const result = current + by;
-    const isRounded =
-      Number.isSafeInteger(current) && Number.isSafeInteger(by) && !Number.isSafeInteger(result);
-    if (!Number.isFinite(result) || isRounded) {
-      throw refusal("out-of-range", `${current} + ${by} is too large to be stored exactly`);
-    }
-    for (const [relation, limit] of bounds) {
-      if (satisfies(result, relation, limit)) continue;
-      throw refusal("out-of-range", `${current} + ${by} would not be ${relation} ${limit}`);
-    }
-    const lifetime = before === undefined ? created : "keep";
-    if (lifetime === null) {
-      throw refusal("missing", `there is no value yet, and the schema does not accept ${by}`);
-    }
-    table.put(key, encodeNumberValue(result), expiryOf(lifetime, before, now));
+  run: (table, increment, { now }) => {
+    const before = table.get(increment.key);
+    const { result, lifetime } = evaluateIncrement(before?.value, increment);
+    table.put(increment.key, encodeNumberValue(result), expiryOf(lifetime, before, now));
     return result;
   },
 });
+
+/** What {@link incrementEntry} makes of a stored value, or of a missing entry. @throws `REJECTED`. */
+export function evaluateIncrement(
+  stored: Uint8Array | undefined,
+  { by, bounds, created }: Increment,
+): { readonly result: number; readonly lifetime: Lifetime } {
+  const current = stored === undefined ? 0 : decodeNumberValue(stored);
+  if (current === undefined) throw refusal("not-a-number", "the stored value is not a number");
+  const result = current + by;
+  const isRounded =
+    Number.isSafeInteger(current) && Number.isSafeInteger(by) && !Number.isSafeInteger(result);
+  if (!Number.isFinite(result) || isRounded) {
+    throw refusal("out-of-range", `${current} + ${by} is too large to be stored exactly`);
+  }
+  for (const [relation, limit] of bounds) {
+    if (satisfies(result, relation, limit)) continue;
+    throw refusal("out-of-range", `${current} + ${by} would not be ${relation} ${limit}`);
+  }
+  const lifetime = stored === undefined ? created : "keep";
+  if (lifetime === null) {
+    throw refusal("missing", `there is no value yet, and the schema does not accept ${by}`);
+  }
+  return { result, lifetime };
+}
 
 function satisfies(value: number, relation: Bound[0], limit: number): boolean {
   switch (relation) {
