@@ -28,6 +28,7 @@ import {
   withFieldsOf,
   withoutExpiry,
 } from "./changes.ts";
+import { holdResponse } from "./hold-response.ts";
 
 /** Options of {@link SessionStore}. */
 export interface SessionStoreOptions extends SpaceOptions {
@@ -157,18 +158,21 @@ export class SessionStore extends expressSession.Store {
    *
    * If this session object was read from the store or saved before, only the fields that have changed since then are
    * written. If the session has ended meanwhile, the call succeeds and stores nothing, as if it had come just before.
+   *
+   * With Express, a response whose headers have not been sent yet leaves only when the save has ended.
    */
   override set(id: string, session: StorableSession, callback?: Callback): void {
-    this.#answer(callback, () =>
-      this.#save(session, async (text, ttlMs) => {
+    this.#answer(callback, async () => {
+      using _hold = holdResponse(session);
+      await this.#save(session, async (text, ttlMs) => {
         const known = this.#known.get(session);
         const sessions = await this.#open();
         if (ttlMs === 0) await sessions.delete(id);
         else if (known?.id === id) await this.#merge(known, text, ttlMs);
         else await sessions.set(id, text, { ttlMs });
         this.#known.set(session, { id, text });
-      }),
-    );
+      });
+    });
   }
 
   /**

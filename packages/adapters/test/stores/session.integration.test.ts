@@ -58,6 +58,60 @@ describe("with express-session", () => {
   const change = (request: Request) => Object.assign(request.session, { seen: true });
   type Step = (request: Request, node: TestNode) => unknown;
 
+  /** Makes the saves of a store wait until `saving` is resolved. */
+  function delaySaves(node: TestNode) {
+    const [started, saving] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const open: TestNode["open"] = async (definition) => {
+      started.resolve();
+      await saving.promise;
+      return node.open(definition);
+    };
+    const store = new SessionStore({ data: node.data, transaction: node.transaction, open });
+    return { store, started: started.promise, saving };
+  }
+
+  it.each<[string, Step]>([
+    ["leaves the save to express-session", () => {}],
+    ["does not wait for save()", (request) => request.session.save()],
+    ["changes its session after save()", (request) => request.session.save() && change(request)],
+  ])("a redirect leaves only after the save, if the route %s", async (_, step) => {
+    await using node = await createTestNode();
+    const { store, started, saving } = delaySaves(node);
+    const app = loginApp({ store }).get("/enter", (request, response) => {
+      request.session.user = "ann";
+      step(request, node);
+      response.redirect("/me");
+    });
+    using server = await listen(app);
+    using other = await listen(loginApp({ store: new SessionStore(node) }));
+    let hasArrived = false;
+    const entering = fetch(`${server.url}/enter`, { redirect: "manual" }).finally(() => {
+      hasArrived = true;
+    });
+    await started;
+    // Headers that were sent with the start of the save arrive before the answer to this later request.
+    await visit(`${server.url}/me`);
+    expect(hasArrived).toBe(false);
+    saving.resolve();
+    const cookie = (await entering).headers.get("set-cookie")?.split(";")[0];
+    expect((await visit(`${other.url}/me`, cookie)).text).toBe("ann");
+  });
+
+  it("a response that has sent its headers keeps flowing during a save", async () => {
+    await using node = await createTestNode();
+    const { store, saving } = delaySaves(node);
+    const app = loginApp({ store }).get("/events", (request, response) => {
+      response.flushHeaders();
+      change(request).save();
+      response.write("tick");
+    });
+    using server = await listen(app);
+    const { body } = await fetch(`${server.url}/events`);
+    const chunk = await body?.getReader().read();
+    expect(new TextDecoder().decode(chunk?.value)).toBe("tick");
+    saving.resolve();
+  });
+
   it("both requests of a double click can regenerate one session", async () => {
     await using node = await createTestNode();
     const bothHaveRead = Promise.withResolvers<void>();
