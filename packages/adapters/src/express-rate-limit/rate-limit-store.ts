@@ -16,8 +16,9 @@ import { type Count, type Counters, defineCounters } from "./counters.ts";
 export interface RateLimitStoreOptions extends SpaceOptions {
   /**
    * The name of the map that holds the counters. Limiters with the same name and the same
-   * `windowMs` share their counters, so give each limiter of an application its own name. The node
-   * logs a warning if two unnamed stores share their counters. Default: `"rate-limits"`.
+   * `windowMs` share their counters, and keep them when their `limit` changes. Limiters without a
+   * name share theirs only if they also have the same numeric `limit`, or if both compute their
+   * limit with a function. The node then logs a warning. Default: the map `"rate-limits"`.
    */
   readonly name?: string | undefined;
   /**
@@ -42,8 +43,8 @@ const optionNames: OptionNames<RateLimitStoreOptions> = {
   space: true,
 };
 
-/** The latest store without a `name` for each node and length of window. */
-const unnamedStores = new WeakMap<StoreNode["data"], Map<number, RateLimitStore>>();
+/** The latest store without a `name` for each node and scope. */
+const unnamedStores = new WeakMap<StoreNode["data"], Map<string, RateLimitStore>>();
 
 /**
  * A store for express-rate-limit that counts the requests of all processes together, exactly once each. A client's
@@ -66,13 +67,14 @@ const unnamedStores = new WeakMap<StoreNode["data"], Map<number, RateLimitStore>
 export class RateLimitStore implements Store {
   /** Tells express-rate-limit that other stores see the same counters. */
   readonly localKeys = false;
-  /** Lets express-rate-limit notice two limiters that count one request in the same map. */
-  readonly prefix: string;
   readonly #open: () => Promise<Counters>;
   readonly #withinTime: TimeLimit;
   readonly #data: StoreNode["data"];
+  readonly #name: string;
   readonly #isNamed: boolean;
   #windowMs: number | undefined;
+  /** The request limit, if it keeps the counters of this store apart from those of others. */
+  #limit: number | undefined;
 
   /**
    * Creates the store. It does not contact the data nodes until the first request.
@@ -91,20 +93,27 @@ export class RateLimitStore implements Store {
     this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
     this.#data = node.data;
     this.#isNamed = options.name !== undefined;
-    this.prefix = `${name}:`;
+    this.#name = name;
+  }
+
+  /** Lets express-rate-limit notice two limiters that count one request with the same counter. */
+  get prefix(): string {
+    return this.#windowMs === undefined ? `${this.#name}:` : `${this.#name}:${this.#scope()}:`;
   }
 
   /**
-   * Sets the length of the window. `rateLimit()` calls this.
+   * Sets the length of the window and the request limit. `rateLimit()` calls this.
    *
    * @throws `RangeError` if `windowMs` is not positive.
    */
-  init({ windowMs }: Pick<Options, "windowMs">): void {
+  init({ windowMs, limit }: Pick<Options, "windowMs"> & Partial<Pick<Options, "limit">>): void {
     if (!(windowMs > 0)) {
       throw new RangeError(`windowMs must be a positive number of milliseconds, got ${windowMs}`);
     }
     this.#windowMs = storedTtlMs("windowMs", windowMs);
-    if (!this.#isNamed) this.#warnIfShared(this.#windowMs);
+    if (this.#isNamed) return;
+    this.#limit = typeof limit === "number" ? limit : undefined;
+    this.#warnIfShared();
   }
 
   /** Counts a request, and returns the client's count with the end of its window. A key may have any length. */
@@ -146,18 +155,18 @@ export class RateLimitStore implements Store {
   }
 
   /** It does not throw, because tests and hot reloads create the same limiter several times on one node. */
-  #warnIfShared(windowMs: number): void {
-    const stores = unnamedStores.get(this.#data) ?? new Map<number, RateLimitStore>();
+  #warnIfShared(): void {
+    const stores = unnamedStores.get(this.#data) ?? new Map<string, RateLimitStore>();
     unnamedStores.set(this.#data, stores);
-    const other = stores.get(windowMs) ?? this;
-    stores.set(windowMs, this);
+    const other = stores.get(this.#scope()) ?? this;
+    stores.set(this.#scope(), this);
     const { log, lifecycle } = this.#data.client.context;
     if (other === this || lifecycle.hasHotReloads) return;
     log
       .child("rate-limit")
       .warn(
-        "two rate limiters without a name have the same windowMs, so each counts the requests of the other too: give each RateLimitStore its own name, or both the same name if they should count together",
-        { windowMs },
+        "two rate limiters without a name have the same windowMs and no different numeric limits, so each counts the requests of the other too: give each RateLimitStore its own name, or both the same name if they should count together",
+        { windowMs: this.#windowMs, limit: this.#limit },
       );
   }
 
@@ -168,10 +177,17 @@ export class RateLimitStore implements Store {
     return this.#withinTime(access, async (wait) => work(await this.#open(), wait));
   }
 
-  /** The window is part of the key, so that a counter never has the TTL of another limiter or of an earlier release. */
   #keyOf(key: string): string {
     // Key generators also return numbers, such as the id of a user.
-    return `${this.#window()}:${storedKey(String(key))}`;
+    return `${this.#scope()}:${storedKey(String(key))}`;
+  }
+
+  /**
+   * The beginning of this store's keys. It has the window, so that a counter never has the TTL of another limiter or of
+   * an earlier release.
+   */
+  #scope(): string {
+    return this.#limit === undefined ? `${this.#window()}` : `${this.#window()}/${this.#limit}`;
   }
 
   #window(): number {

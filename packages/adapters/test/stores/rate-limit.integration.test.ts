@@ -137,3 +137,31 @@ it("warns if two limiters count together only because neither has a name", async
   expect(warn).toHaveBeenCalledOnce();
   expect(warn.mock.lastCall?.[0]).toContain("its own name");
 });
+
+it("limiters without a name count apart if their limits differ, also within one request", async () => {
+  const warn = vi.fn();
+  const log: Logger = { ...silentLogger, warn, child: () => log };
+  await using node = await createTestNode({ log });
+  const logger = { warn, error: warn };
+  const limiter = (limit: number) =>
+    rateLimit({ windowMs: 60_000, limit, logger, store: new RateLimitStore(node) });
+  const app = express().use(limiter(100)).use("/login", limiter(1));
+  using server = await listen(app.use((_request, response) => void response.send("ok")));
+  const statuses: number[] = [];
+  for (const path of ["api", "api", "login", "login"])
+    statuses.push((await visit(`${server.url}/${path}`)).status);
+  expect(statuses).toEqual([200, 200, 200, 429]);
+  expect(warn).not.toHaveBeenCalled();
+});
+
+it("a named limiter keeps its counters when its limit changes, and finds those stored without a limit", async () => {
+  await using node = await createTestNode();
+  await storeOf(node).increment("ann");
+  const hits: number[] = [];
+  for (const limit of [5, 3]) {
+    const store = new RateLimitStore(node, { name: "rate-limits" });
+    rateLimit({ windowMs: 60_000, limit, store });
+    hits.push((await store.increment("ann")).totalHits);
+  }
+  expect(hits).toEqual([2, 3]);
+});
