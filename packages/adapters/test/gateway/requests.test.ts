@@ -147,6 +147,35 @@ describe("a map", () => {
     expect((await shop.send("GET /maps/stock/entries/nail")).status).toBe(404);
   });
 
+  test("does what a write says about the TTL, and refuses If-Match on an expiring entry if it says nothing", async () => {
+    const Codes = defineMap("codes", { schema: z.string() });
+    const codes = await node.open(Codes);
+    const { send } = connect(node, { maps: [Codes] });
+    const put = async (query: string, headers: Record<string, string> = { "if-match": "*" }) => {
+      await codes.set("ann", "old", { ttlMs: 600_000 });
+      const { status } = await send(`PUT /maps/codes/entries/ann${query}`, { json: "new", headers });
+      const minutes = Math.round(((await codes.ttl("ann")) ?? 0) / 60_000);
+      return [status, await codes.get("ann"), minutes];
+    };
+    expect(await put("?keepTtl=true")).toEqual([204, "new", 10]);
+    expect(await put("?keepTtl=true", {})).toEqual([204, "new", 10]);
+    expect(await put("?keepTtl=false")).toEqual([204, "new", Infinity]);
+    expect(await put("?ttlMs=120000")).toEqual([204, "new", 2]);
+    expect(await put("", {})).toEqual([204, "new", Infinity]);
+    expect(await put("", { "if-match": '"other"' })).toEqual([412, "old", 10]);
+    for (const query of ["", "?keepTtl=yes", "?keepTtl=true&ttlMs=5"])
+      expect(await put(query)).toEqual([400, "old", 10]);
+    const { body } = await send("PUT /maps/codes/entries/ann", {
+      json: "new",
+      headers: { "if-match": "*" },
+    });
+    expect(JSON.stringify(body)).toMatch(/keepTtl=true.*ttlMs.*keepTtl=false/);
+
+    const keyed = { "idempotency-key": "confirm-ann" };
+    expect(await put("?keepTtl=true", keyed)).toEqual([204, "new", 10]);
+    expect(await put("?keepTtl=false", keyed)).toEqual([422, "old", 10]);
+  });
+
   test("keeps the fields of a newer release only in a conditional write", {
     tags: "slow",
   }, async () => {

@@ -32,8 +32,15 @@ export type AnyMapDefinition = CollectionDefinition<AnyMap, AnyMap>;
 const ttl = integerParameter(
   "ttlMs",
   durationMsMax,
-  "How long the entry lives, in milliseconds. Default: for ever.",
+  "How long the entry lives, in milliseconds. Default: for ever, unless keepTtl is true.",
 );
+const keepTtl: Parameter = {
+  name: "keepTtl",
+  in: "query",
+  description:
+    "Whether the entry keeps its TTL. It cannot be true together with ttlMs. With If-Match, an entry that expires needs this or ttlMs.",
+  schema: { type: "boolean" },
+};
 const limit = integerParameter(
   "limit",
   pageEntries.max,
@@ -111,14 +118,21 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
   };
   const entryKey = (request: RouteRequest): CollectionKey => readKey(request, key) ?? "";
 
-  /** Runs a write. Only conditions and idempotency keys need a transaction. */
+  /**
+   * Runs a write. Only conditions and idempotency keys need a transaction.
+   *
+   * @param further - more parameters that change what the request does. They count only if they were sent, so that the
+   * fingerprint of a request without them is the same in all releases.
+   */
   const write = async (
     request: RouteRequest,
     change: (map: AnyMap, key: CollectionKey) => Promise<unknown>,
+    further: readonly Parameter[] = [],
   ): Promise<HttpReply> => {
     const { signal } = request;
     const at = entryKey(request);
-    const keyed = keyOf(request, [ttl, ...conditions]);
+    const sent = further.filter((each) => request.text(each) !== undefined);
+    const keyed = keyOf(request, [ttl, ...conditions, ...sent]);
     const isConditional = conditions.some((each) => request.text(each) !== undefined);
     const apply = async (map: AnyMap): Promise<HttpReply> => {
       if (isConditional) checkConditions(request, await map.get(at));
@@ -159,13 +173,18 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
     method: "PUT",
     verb: "setEntry",
     summary: `Set a value of ${name}`,
-    parameters: [key, ttl, ...conditions, idempotencyKey],
+    parameters: [key, ttl, keepTtl, ...conditions, idempotencyKey],
     body: { schema: input.json, required: true },
     responses: { 204: { description: "The value is stored." } },
     async answer(request) {
-      const ttlMs = ttl.read(request);
+      const lifetime = readLifetime(request);
       const value = input.read(request.body, { in: "body", path: [] });
-      return write(request, (map, at) => map.set(at, value, { ttlMs, signal: request.signal }));
+      const change = async (map: AnyMap, at: CollectionKey): Promise<void> => {
+        if (lifetime === undefined && request.text(ifMatch) !== undefined)
+          checkNeverExpires(await map.ttl(at));
+        await map.set(at, value, { ...lifetime, signal: request.signal });
+      };
+      return write(request, change, [keepTtl]);
     },
   };
 
@@ -228,6 +247,31 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
   };
 
   return [list, get, set, remove];
+}
+
+/** What a PUT says about the TTL, or `undefined` if it says nothing. @throws a problem if that is malformed. */
+function readLifetime(
+  request: RouteRequest,
+): { readonly ttlMs: number | undefined; readonly keepTtl: boolean } | undefined {
+  const ttlMs = ttl.read(request);
+  const text = request.text(keepTtl);
+  if (text === undefined && ttlMs === undefined) return undefined;
+  if (text === undefined || text === "false") return { ttlMs, keepTtl: false };
+  if (text !== "true") throw invalidKeepTtl("expected true or false");
+  if (ttlMs !== undefined) throw invalidKeepTtl("expected either keepTtl=true or ttlMs, not both");
+  return { ttlMs, keepTtl: true };
+}
+
+/** No default is safe for an entry that is written back: a login code must still expire, but a confirmed booking must not. */
+function checkNeverExpires(leftMs: number | undefined): void {
+  if (leftMs === undefined || leftMs === Number.POSITIVE_INFINITY) return;
+  throw invalidKeepTtl(
+    "the entry expires, so nothing was written: pass keepTtl=true to keep its TTL, ttlMs to set a new TTL, or keepTtl=false to keep the entry for ever",
+  );
+}
+
+function invalidKeepTtl(message: string): HttpProblem {
+  return invalidRequest({ in: "query", path: [keepTtl.name], message });
 }
 
 /** True if keys may be numbers, booleans or tuples. A URL then holds the JSON of a key, and otherwise its text. */
