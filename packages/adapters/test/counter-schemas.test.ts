@@ -31,7 +31,10 @@ const withOnlyBounds: Record<string, Schema> = {
 
 const withOtherRules: Record<string, Schema> = {
   "Zod 4, a refinement": z.number().min(0).refine(isNotThree),
-  "Zod 4, a refined wrapper": z.number().nullable().refine((n) => n !== 3),
+  "Zod 4, a refined wrapper": z
+    .number()
+    .nullable()
+    .refine((n) => n !== 3),
   "Zod 4, a multiple": z.number().multipleOf(2),
   "Zod 4, a gap": z.union([z.number().max(2), z.number().min(4)]),
   "Zod 4, a fallback": z.number().max(3).catch(0),

@@ -153,7 +153,10 @@ describe("a map", () => {
     const { send } = connect(node, { maps: [Codes] });
     const put = async (query: string, headers: Record<string, string> = { "if-match": "*" }) => {
       await codes.set("ann", "old", { ttlMs: 600_000 });
-      const { status } = await send(`PUT /maps/codes/entries/ann${query}`, { json: "new", headers });
+      const { status } = await send(`PUT /maps/codes/entries/ann${query}`, {
+        json: "new",
+        headers,
+      });
       const minutes = Math.round(((await codes.ttl("ann")) ?? 0) / 60_000);
       return [status, await codes.get("ann"), minutes];
     };

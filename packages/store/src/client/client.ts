@@ -1,6 +1,12 @@
 import type { Discovery } from "@mosaik/discovery";
 import { MosaikError } from "@mosaik/primitives";
-import { abortable, backoffMs, recogniseCopies, sleep } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  backoffMs,
+  detached,
+  recogniseCopies,
+  sleep,
+} from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { moveBackoff, requestTimeoutMs } from "../config.ts";
 import { inventoryCollection } from "../engine/common-operations.ts";
@@ -33,6 +39,7 @@ import {
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import { SpaceLocator } from "./space-locator.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
+import { StrayWrites } from "./transaction/stray-writes.ts";
 import { type EarlierWrites, type StepsKind, UnfinishedWrites } from "./unfinished-writes.ts";
 import { Usage } from "./usage.ts";
 import { logWarnings } from "./write-warnings.ts";
@@ -99,6 +106,7 @@ export class KeyspaceClient implements Executor {
   /** How long the writes of the application wait for the data nodes, in milliseconds. */
   readonly writeTimeoutMs: number;
   readonly usage: Usage = new Usage();
+  readonly strayWrites: StrayWrites;
   readonly #discovery: Discovery;
   readonly #locator: SpaceLocator;
   readonly #gatherer: Gatherer;
@@ -120,7 +128,9 @@ export class KeyspaceClient implements Executor {
     this.context = context;
     this.#discovery = discovery;
     this.#locator = new SpaceLocator(context, discovery, (space) => this.inSpace(space));
-    this.#gatherer = new Gatherer(context.clock, (gathered) => this.run(gathered));
+    this.strayWrites = new StrayWrites(context);
+    // Any call may flush the gathered write, which must not count as a write of that caller.
+    this.#gatherer = new Gatherer(context.clock, (gathered) => detached(() => this.run(gathered)));
     this.inSpace();
   }
 
@@ -228,6 +238,7 @@ export class KeyspaceClient implements Executor {
     item: Item,
     bytes: number,
   ): Promise<Output> {
+    this.strayWrites.note(collection);
     return this.#gatherer.add(collection, operation, item, bytes);
   }
 
@@ -279,6 +290,7 @@ export class KeyspaceClient implements Executor {
     steps: (order: WriteOrder) => Promise<Result>,
   ): Promise<Result> {
     this.#gatherer.flush();
+    if (kind !== "start") this.strayWrites.note(collection);
     const position = ++this.#lastPosition;
     const isHeld = this.#unfinished.holdOn(collection.name, keys);
     const writes = this.#unfinished.beginSteps(kind, collection.name, keys);
@@ -338,6 +350,7 @@ export class KeyspaceClient implements Executor {
     this.#gatherer.flush();
     signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
+    if (!isUnordered && !isInternal && !order) this.strayWrites.note(calls[0]?.collection);
     const outcome = new Promise<Uint8Array>((answered, failed) => {
       const { isSeries = false, position = ++this.#lastPosition } = order ?? {};
       const isHeld = order ? order.isHeld : this.#unfinished.holdOnCalls(calls);

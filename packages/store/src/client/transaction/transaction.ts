@@ -81,7 +81,8 @@ export interface Transact {
    *
    * **The callback runs again if something that it has read changes before the commit**, so it
    * should have no side effects. Only handles from `tx.open` belong to the transaction. A handle
-   * from `node.open` or a nested `node.transaction` writes immediately, in every attempt.
+   * from `node.open` or a nested `node.transaction` writes immediately, in every attempt. The node
+   * logs a warning for its first such write through `node.open`.
    *
    * The transactions of one node that compete for a key line up and share their round trips. A
    * callback may then read what those before it are about to commit, and runs again if they do not.
@@ -145,9 +146,11 @@ export function runTransaction<Value>(
   options: TransactionOptions = {},
   fences: Fences<Value> = [],
 ): Promise<Value> {
-  return inTransactionSpan(client, (span) =>
-    runAttempts(client, callback, options, fences, { span }),
-  );
+  return inTransactionSpan(client, async (span) => {
+    checkArguments(callback, options);
+    const watched = (tx: Transaction) => client.strayWrites.watch(() => callback(tx));
+    return runAttempts(client, watched, options, fences, { span });
+  });
 }
 
 /** Calls a function in the span of a transaction, which is a child of the caller's span. */
@@ -172,7 +175,7 @@ interface AttemptObserver {
   conflicted?(): void;
 }
 
-/** Does {@link runTransaction} without starting a span. */
+/** Does {@link runTransaction} for checked arguments, without starting a span or watching for stray writes. */
 export async function runAttempts<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
@@ -180,7 +183,6 @@ export async function runAttempts<Value>(
   fences: Fences<Value>,
   { span, conflicted }: AttemptObserver,
 ): Promise<Value> {
-  checkArguments(callback, options);
   const { timeoutMs = defaultTransactionTimeoutMs(client), signal, lock } = options;
   const { clock } = client.context;
   const conflicts = new Conflicts(client, timeoutMs);

@@ -49,6 +49,7 @@ export function incrementChecked(
 ): Promise<number> {
   const { increment, signal } = checked;
   signal?.throwIfAborted();
+  client.strayWrites.note(collection);
   const member = { ...checked, ...Promise.withResolvers<number>() };
   const open = openBatches.get(client);
   if (open?.accepts(collection, increment.key)) open.add(member);
