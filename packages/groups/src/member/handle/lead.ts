@@ -7,6 +7,7 @@ import {
   onAbort,
   sleep,
   waitAtMost,
+  warnIfLeftOpen,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { leadBackoff, leadStopMs } from "../../config.ts";
@@ -69,7 +70,11 @@ async function leadTerm<Value>(
     );
     let givesWay = false;
     try {
-      const value = await detached(() => run({ signal: attempt.signal, token: term }));
+      const value = await detached(() =>
+        warnIfLeftOpen(context, "the function of lead()", () =>
+          run({ signal: attempt.signal, token: term }),
+        ),
+      );
       // A function that returns because the leadership has ended has not finished its work.
       return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
     } catch (error) {
