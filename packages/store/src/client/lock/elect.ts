@@ -1,5 +1,10 @@
 // biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
-import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
+import {
+  checkOptions,
+  checkType,
+  type OptionNames,
+  warnIfLeftOpen,
+} from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { electionsCollection } from "../../engine/lock/operations.ts";
 import type { Keyspace } from "../keyspace.ts";
@@ -33,7 +38,8 @@ export interface Elections {
    * @param name - any string of 1 to 512 bytes.
    * @returns The function's result, once it has returned on this node without losing the lease or
    * stepping down. The function then starts on the next node, so **a function that should run on only one node must
-   * not return before its signal aborts.**
+   * not return before its signal aborts.** The node logs a warning if it returns while a worker, a served function or
+   * the like that it has opened is still open.
    * @throws `RangeError` if this node already takes part in an election with this name.
    * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the
    * function has returned. If you ignore the promise, these two errors do not count as unhandled
@@ -72,7 +78,11 @@ export function electService(): ServiceFactory<Elections, { data: Keyspace }> {
         try {
           checkOptions("elect()", options, optionNames);
           checkType("the second argument of elect", "a function", run, typeof run === "function");
-          return campaigns.start(name, (leadership) => run(leadership), options ?? {});
+          const lead = (leadership: Leadership) =>
+            warnIfLeftOpen(client.context, `the function of the election "${name}"`, () =>
+              run(leadership),
+            );
+          return campaigns.start(name, lead, options ?? {});
         } catch (error) {
           return Promise.reject(error);
         }
