@@ -1,4 +1,5 @@
 // seats.mts — npm install mosaik zod
+import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { createNode, defineMachine, parseGroupKey } from "mosaik";
 import { z } from "zod";
@@ -18,7 +19,10 @@ const guest = process.argv[2] ?? "ann";
 const node = await createNode({ network: "quickstart", dir: `./seats/${guest}`, data: false });
 const key = parseGroupKey(`mosaik-key:${"0".repeat(32)}`); // in production, use a secret key
 const seats = await node.groups.join(Seats, { key, founders: 3 });
-void seats.lead(() => console.log(`${guest} is the leader`));
+void seats.lead(async ({ signal }) => {
+  console.log(`${guest} is the leader`);
+  await once(signal, "abort"); // the leadership has ended
+});
 
 for await (const seat of createInterface(process.stdin)) {
   await seats.execute("book", { seat, guest }).then(console.log, console.error);
