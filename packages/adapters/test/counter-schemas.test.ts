@@ -143,7 +143,7 @@ it("concurrent increments of three nodes count once each, and no stored value fa
         for await (const _ of replica.changes()) if (replica.has("a")) write(replica.get("a") ?? 0);
       })();
       const handles = await Promise.all(nodes.map((n) => openCounter(n, "map", name, schema)));
-      const amounts = steps.map(async ({ way, by, options }, at) => {
+      const amounts = steps.map(async ({ way, by, options }, at): Promise<number> => {
         const counter = handles[at % handles.length] ?? expect.unreachable();
         return (await isApplied(counter[way](by, options))) ? by : 0;
       });
