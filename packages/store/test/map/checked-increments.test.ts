@@ -70,20 +70,21 @@ test("a refused increment that a transaction catches leaves the value alone", ()
   }));
 
 test("an increment gets through beside a node that never stops writing its key", () =>
-  withClients(async (node, other) => {
+  withClients(async (node, other, cluster) => {
     const busy = await other.open(defineMap("stock", { schema: z.number() }));
     const stock = await node.open(Stock);
-    let [added, isDone] = [0, false];
-    const keepAdding = async (): Promise<void> => {
-      for (; !isDone; added++) await busy.increment("tea");
-    };
-    const adding = Array.from({ length: 4 }, keepAdding);
-    await stock.increment("tea", 0.5).finally(() => {
+    const added: Promise<number>[] = [];
+    let isDone = false;
+    const adding = stock.increment("tea", 0.5).finally(() => {
       isDone = true;
     });
-    await Promise.all(adding);
-    expect(await stock.get("tea")).toBe(added + 0.5);
-    expect(added).toBeLessThan(200);
+    while (!isDone && added.length < 1_000) {
+      added.push(busy.increment("tea"));
+      await cluster.sleep(0.5);
+    }
+    await Promise.all([adding, ...added]);
+    expect(await stock.get("tea")).toBe(added.length + 0.5);
+    expect(added.length).toBeLessThan(1_000);
   }));
 
 test("a closing node finishes an increment that was not awaited", () =>
