@@ -16,7 +16,7 @@ import type {
   ReasonTable,
   ServiceContext,
 } from "@mosaik/transport";
-import { PeerNames, ProblemRegistry } from "@mosaik/transport/internal";
+import { NodeLifecycle, PeerNames, ProblemRegistry } from "@mosaik/transport/internal";
 import {
   connectionDefaults,
   simultaneousDialMs,
@@ -157,6 +157,7 @@ export class Host {
         problems: () => new ProblemRegistry(this.clock).createReporter(silentLogger),
         emit: () => {},
       },
+      lifecycle: new NodeLifecycle({ clock: this.clock, log: silentLogger }),
       seeds: this.#seeds,
       names: new PeerNames(),
       addresses: still([this.address]),

@@ -77,6 +77,7 @@ export class Replication {
     this.#cleanup.add(() => this.#failureDetector.close());
     this.#cleanup.add(() => this.#suspicions.close());
     this.#cleanup.add(() => this.#depart());
+    context.lifecycle.onTerminate("leave", () => this.#depart());
     this.#follow();
   }
 

@@ -170,6 +170,8 @@ export const closeShares = {
   work: 0.8,
   /** Workers give their unfinished jobs back. */
   reports: 0.85,
+  /** A terminating node has sent what was queued. The rest of the time is for its data node. */
+  handOver: 0.9,
   /** Leadership is handed over, producers send what is left, and the connections close. */
   peers: 0.95,
   all: 1,

@@ -1,5 +1,6 @@
 import { type Clock, type Logger, MosaikError } from "@mosaik/primitives";
 import {
+  abortable,
   checkOptions,
   checkType,
   Deadline,
@@ -21,6 +22,15 @@ export interface CloseOptions {
 
 /** A hook for `node.beforeClose()`. Its signal aborts when the node stops waiting for it. */
 export type CloseHook = (signal: AbortSignal) => unknown;
+
+/**
+ * The steps that follow the last handler when a node terminates, in this order:
+ *
+ * - `hand-over`: whatever is queued is sent, and the members of the application's groups leave them.
+ * - `storage`: the data node closes. It comes late, because the program still uses it.
+ * - `leave`: the node tells the network that it has left.
+ */
+export type TerminationStep = "hand-over" | "storage" | "leave";
 
 /** How a service takes part in the graceful shutdown of its node, and in hot reloads. */
 export interface Lifecycle {
@@ -53,6 +63,29 @@ export interface Lifecycle {
    * @internal
    */
   failShutdown(): void;
+  /**
+   * True once the node shuts down for a SIGTERM that the program does not handle. The program's own code runs on until
+   * the process ends, and must see no sign of that: it would take a loop that ends for complete, or pass an error on.
+   *
+   * So a terminating node closes neither its services nor its connections, and keeps renewing its locks. It only
+   * finishes its work and runs the steps of {@link onTerminate}. Whatever those stop must conceal that it has stopped.
+   *
+   * @internal
+   */
+  readonly isTerminating: boolean;
+  /**
+   * Registers what a service has to do before its process ends, although it is not closed. The functions of one step
+   * run at the same time.
+   *
+   * @internal
+   */
+  onTerminate(step: TerminationStep, run: () => Promise<unknown>): void;
+  /**
+   * What a terminating node answers instead of `CLOSED`: a promise that stays pending, unless `signal` aborts.
+   *
+   * @internal
+   */
+  untilExit(signal?: AbortSignal): Promise<never>;
 }
 
 interface Work {
@@ -86,6 +119,12 @@ export class NodeLifecycle implements Lifecycle {
   readonly #work = new Set<Work>();
   #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
   #isFinishing = false;
+  /** Resolves when the hooks and the work of a terminating node have ended. */
+  #finished: Promise<void> | undefined;
+  #isTerminating = false;
+  readonly #terminationSteps: { step: TerminationStep; run: () => Promise<unknown> }[] = [];
+  /** The share of the deadline by which waits for peers must end. */
+  #peersShare: "handOver" | "peers" = "peers";
 
   constructor(init: {
     clock: Clock;
@@ -110,7 +149,7 @@ export class NodeLifecycle implements Lifecycle {
       name,
       name === undefined || typeof name === "string",
     );
-    if (this.#deadline !== undefined) {
+    if (this.isClosing && !this.#isTerminating) {
       throw new MosaikError("CLOSED", "the node has already begun to close");
     }
     if (this.hasHotReloads && name !== undefined) {
@@ -123,6 +162,10 @@ export class NodeLifecycle implements Lifecycle {
 
   get isClosing(): boolean {
     return this.#deadline !== undefined;
+  }
+
+  get isTerminating(): boolean {
+    return this.#isTerminating;
   }
 
   /** Whether the running code is a part of some work that a closing node waits for. */
@@ -144,19 +187,50 @@ export class NodeLifecycle implements Lifecycle {
   }
 
   limitMs(ms: number): number {
-    return Math.min(ms, this.#leftMs("peers"));
+    return Math.min(ms, this.#leftMs(this.#peersShare));
   }
 
   failShutdown(): void {
     if (this.isClosing) this.#onFailedShutdown?.();
   }
 
+  onTerminate(step: TerminationStep, run: () => Promise<unknown>): void {
+    this.#terminationSteps.push({ step, run });
+  }
+
+  untilExit(signal?: AbortSignal): Promise<never> {
+    return abortable(new Promise<never>(() => {}), signal);
+  }
+
+  /** Begins to terminate: runs the hooks and finishes the work. */
+  beginTermination(timeoutMs: number): Promise<void> {
+    this.#isTerminating = true;
+    this.#deadline = { startMs: this.#clock.monotonic(), timeoutMs };
+    // A hook may call `node.close()`, which must find this promise.
+    this.#finished = Promise.resolve().then(() => this.#finishAll());
+    return this.#finished;
+  }
+
+  /** Runs a further step of the termination. It never rejects, and ends by the deadline. */
+  async runTerminationStep(step: TerminationStep): Promise<void> {
+    this.#peersShare = step === "hand-over" ? "handOver" : "peers";
+    const running = this.#terminationSteps
+      .filter((each) => each.step === step)
+      .map(({ run }) =>
+        run().catch((error: unknown) => this.#log.error("the node failed to close", { error })),
+      );
+    const leftMs =
+      step === "hand-over" ? this.#leftMs("peers") : Math.max(this.#leftMs("all"), closeStorageMs);
+    if (await waitAtMost(this.#clock, leftMs, Promise.all(running))) return;
+    this.#log.error("a step of the shutdown has not ended within the node's deadline", { step });
+  }
+
   /** Runs the hooks, finishes the work and then calls `leave`, which closes the services and the connections. */
   async close(timeoutMs: number, leave: () => Promise<void>): Promise<void> {
-    this.#deadline = { startMs: this.#clock.monotonic(), timeoutMs };
+    // A program may close a node that is terminating. The first deadline then applies.
+    this.#deadline ??= { startMs: this.#clock.monotonic(), timeoutMs };
     using _ = this.#clock.preventSkips?.(timeoutMs);
-    if (this.#hooks.size > 0) await this.#runHooks();
-    await this.#finishWork();
+    await (this.#finished ?? this.#finishAll());
     const leaving = leave();
     // Every wait for peers ends by itself before this. What remains is a disk that hangs, or a service of the
     // application. No step is skipped, because the folder must stay locked while its files are being written.
@@ -167,6 +241,11 @@ export class NodeLifecycle implements Lifecycle {
       { timeoutMs },
     );
     leaving.catch((error: unknown) => this.#log.error("the node failed to close", { error }));
+  }
+
+  async #finishAll(): Promise<void> {
+    if (this.#hooks.size > 0) await this.#runHooks();
+    await this.#finishWork();
   }
 
   async #runHooks(): Promise<void> {

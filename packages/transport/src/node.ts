@@ -72,6 +72,7 @@ import type {
 } from "./service.ts";
 import { standstillWarning } from "./standstill-warning.ts";
 import type { TelemetryFactory } from "./telemetry.ts";
+import { NodeTermination } from "./termination.ts";
 import type { TransportFactory } from "./transport.ts";
 import { version } from "./version.ts";
 
@@ -384,6 +385,8 @@ export interface NodeHandle {
    * with the node. Do not pass it to a loop that feeds a client's subscription, because the client
    * would take the end as final. Drop its connection instead, as `drainOnClose` does.
    *
+   * A SIGTERM aborts it only if the node has the option `closeOnSignals`.
+   *
    * @example
    * ```ts
    * const fetchRates = () => fetch("https://example.com/rates", { signal: node.closing });
@@ -442,6 +445,8 @@ export interface NodeHandle {
   close(options?: CloseOptions): Promise<void>;
   /** Calls {@link close} with the default timeout, at the end of the scope of `await using`. */
   [Symbol.asyncDispose](): Promise<void>;
+  /** @internal Shuts the node down for a SIGTERM that the program does not handle. */
+  readonly "~termination": NodeTermination;
 }
 
 /** A running node that has each of its services as a property. */
@@ -708,6 +713,7 @@ async function startNode<const M extends ServiceFactories>(
     if (mustWait) await closed.promise;
     else closed.promise.catch(logFailure);
   };
+  lifecycle.onTerminate("leave", async () => init.identity?.close());
   const aborting = onAbort(init.signal, () => void close().catch(logFailure));
   cleanup.add(() => aborting[Symbol.dispose]());
   const handle: NodeHandle = {
@@ -751,7 +757,12 @@ async function startNode<const M extends ServiceFactories>(
     beforeClose: (hook, options) => lifecycle.addHook(hook, options),
     close,
     [Symbol.asyncDispose]: () => close(),
+    "~termination": new NodeTermination({
+      lifecycle,
+      closed: () => (closing.signal.aborted ? closed.promise : undefined),
+    }),
   };
+  Object.defineProperty(handle, "~termination", { enumerable: false });
   return Object.defineProperties(
     handle,
     Object.fromEntries(
