@@ -72,4 +72,5 @@ export { relayOf } from "./relay-address.ts";
 export { libp2pKeyHead, parseSecretKey } from "./secret-key.ts";
 export { checkSecrets, looksLikeSecret } from "./secrets.ts";
 export type { Coordinates } from "./service.ts";
+export { type NodeTermination, type TerminationStage, terminationStages } from "./termination.ts";
 export { pathOf } from "./transport.ts";
