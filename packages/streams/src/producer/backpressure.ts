@@ -39,6 +39,7 @@ export class Backpressure {
   readonly budget = new SendBudget(oneTurn);
   /** Called when {@link outcome} has become `sent` or `closed`: pending sends can be settled. */
   onOutcome: (() => void) | undefined;
+  #isTerminated = false;
   readonly #producer: ProducerContext;
   #outcome: SendOutcome = "offline";
   #slow = none;
@@ -62,12 +63,18 @@ export class Backpressure {
     return this.#outcome;
   }
 
+  /** Leaves no room for further items, also after the producer has closed, so that sends wait instead of failing. */
+  terminate(): void {
+    this.#isTerminated = true;
+  }
+
   /** Works out the budget and the outcome again. Pending sends may add their items before it returns. */
   review(): void {
     this.#limitBudget();
     const before = this.#outcome;
     const { state } = this.#producer;
-    if (state === "online") this.#outcome = this.budget.isLeft ? "sent" : "full";
+    if (this.#isTerminated) this.#outcome = "full";
+    else if (state === "online") this.#outcome = this.budget.isLeft ? "sent" : "full";
     else this.#outcome = state;
     if (this.#outcome === before) return;
     if (this.#outcome === "sent" || this.#outcome === "closed") this.onOutcome?.();

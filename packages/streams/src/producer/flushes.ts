@@ -50,6 +50,7 @@ export class Flushes {
     const lostFrom = groups?.required?.lostFrom ?? Number.POSITIVE_INFINITY;
     for (const flush of this.#calls) {
       if (lostFrom < flush.call) {
+        if (this.#producer.environment.context.lifecycle.isTerminating) continue;
         const message = "the producer has closed, and items of a required group are lost";
         flush.reject(new MosaikError("CLOSED", message));
       } else if (sent >= flush.call) flush.resolve();

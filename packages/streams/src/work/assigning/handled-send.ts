@@ -55,11 +55,16 @@ export class HandledSend {
   }
 
   reject(error: unknown): void {
+    this.withdraw();
+    this.#result.reject(error);
+  }
+
+  /** Takes the items back, and leaves the call pending. */
+  withdraw(): void {
     this.#isRejected = true;
     for (const withdraw of this.#queued.values()) withdraw();
     this.#queued.clear();
     this.#end();
-    this.#result.reject(error);
   }
 
   #end(): void {

@@ -17,6 +17,8 @@ import type { GroupPack, LiveGroup } from "./live-group.ts";
  *    or if the producer closes and reports it as lost.
  * 2. While the node stops its workers and one of the groups has no worker, no `send()` waits until
  *    "handled". Its caller still has the item, so waiting would only use up the node's deadline.
+ *    A terminating node does not know whether the caller is a handler, and may not reject the calls of
+ *    its program. It withdraws their items once its handlers have ended, and leaves the calls pending.
  */
 export class RequiredGroups {
   readonly all: readonly LiveGroup[];
@@ -30,6 +32,7 @@ export class RequiredGroups {
   readonly #work: Disposable;
   /** True once the node has begun to stop its workers. */
   #isNodeLeaving = false;
+  #isTerminated = false;
   /** Ends the current wait of {@link drain}. */
   #wake: (() => void) | undefined;
   #finishedBeforeWait = 0;
@@ -38,7 +41,7 @@ export class RequiredGroups {
     this.all = groups;
     this.#context = context;
     this.#work = context.lifecycle.addWork(async () => {
-      this.#isNodeLeaving = true;
+      this.#isNodeLeaving ||= !context.lifecycle.isTerminating;
       this.review();
       this.#wake?.();
     });
@@ -63,7 +66,7 @@ export class RequiredGroups {
   beginSend(input: SendInput, count: number, signal: AbortSignal): HandledSend {
     signal.throwIfAborted();
     const refusal = this.#refusal();
-    if (refusal !== undefined) throw notSentError("CLOSED", refusal, input);
+    if (refusal !== undefined && !this.#isTerminated) throw notSentError("CLOSED", refusal, input);
     const copies = count * this.all.length;
     const send = new HandledSend(input, copies, signal, (settled) => this.#sends.delete(settled));
     this.#sends.add(send);
@@ -107,6 +110,13 @@ export class RequiredGroups {
     }
   }
 
+  /** Called when a terminating node begins to close the producer. */
+  terminate(): void {
+    this.#isTerminated = true;
+    this.#isNodeLeaving = true;
+    this.review();
+  }
+
   /** Rejects the calls that still wait. Their items are withdrawn, and so do not count as lost. */
   close(): void {
     this.#work[Symbol.dispose]();
@@ -135,6 +145,9 @@ export class RequiredGroups {
   }
 
   #rejectSends(reason: string): void {
-    for (const send of this.#sends) send.reject(withdrawnError(reason, send.input));
+    for (const send of this.#sends) {
+      if (this.#isTerminated) send.withdraw();
+      else send.reject(withdrawnError(reason, send.input));
+    }
   }
 }
