@@ -124,7 +124,7 @@ export class Functions {
   readonly #links = new Set<CallerLink>();
   readonly #server: Disposable;
   #isDraining = false;
-  #onLinksClosed: (() => void) | undefined;
+  #allLinksClosed: PromiseWithResolvers<void> | undefined;
   #closing: Promise<void> | undefined;
 
   /** @internal */
@@ -136,6 +136,7 @@ export class Functions {
     this.call = call as CallFunction; // the definition's schema has checked the answer
     this.#server = context.serve(FunctionProtocol, (link) => this.#accept(link));
     context.lifecycle.addWork((withinMs) => this.#drain(withinMs));
+    context.lifecycle.onTerminate("hand-over", () => this.#linksClosed());
     this.when = {
       available: (definition, options = {}) => {
         checkOptions("when.available()", options, { atLeast: true, peers: true, signal: true });
@@ -191,10 +192,11 @@ export class Functions {
     checkType(`the handler of "${name}"`, "a function", handler, typeof handler === "function");
     checkOptions("serve()", options, serveOptions);
     checkRule("allow", options.allow);
-    if (this.#closing !== undefined || this.#isDraining) {
+    const { lifecycle } = this.#environment.context;
+    if (this.#closing !== undefined || (this.#isDraining && !lifecycle.isTerminating)) {
       throw new MosaikError("CLOSED", "the functions service is closed");
     }
-    if (this.#environment.context.lifecycle.hasHotReloads) void this.#served.get(id)?.close();
+    if (lifecycle.hasHotReloads) void this.#served.get(id)?.close();
     const existing = this.#served.get(id);
     if (existing !== undefined) {
       const message = `this node already serves "${name}" version ${definition.version}; close error.data.served first`;
@@ -209,6 +211,7 @@ export class Functions {
       void closing.then(() => this.#closingFunctions.delete(closing));
     });
     this.#served.set(id, served);
+    if (this.#isDraining) void served.drain(0);
     aborting = closeOnAbort(options.signal, served, this.#environment.context.log);
     return served;
   }
@@ -304,17 +307,19 @@ export class Functions {
   /** Waits for the callers to receive their last answers and close their links. */
   async #linksClosed(): Promise<void> {
     const { context, closeTimeoutMs } = this.#environment;
-    if (this.#links.size === 0) return;
-    const closed = new Promise<void>((resolve) => {
-      this.#onLinksClosed = resolve;
-    });
+    if (this.#leavingLinks.length === 0) return;
+    this.#allLinksClosed ??= Promise.withResolvers();
     const idleMs = Math.min(closeTimeoutMs, answersDeadlineMs);
-    const watched = () => [...this.#links].map(({ link }) => link);
+    const watched = () => this.#leavingLinks.map(({ link }) => link);
     const timer = afterIdle(context.clock, { idleMs, watched, limit: context.lifecycle }, () => {
       for (const link of watched()) link.close("going-away");
     });
-    await closed;
+    await this.#allLinksClosed.promise;
     timer.cancel();
+  }
+
+  get #leavingLinks(): CallerLink[] {
+    return [...this.#links].filter((link) => this.#isLeaving(link));
   }
 
   #accept(link: FunctionLink): void {
@@ -327,7 +332,9 @@ export class Functions {
     const node = { context, discovery, caller: this.#caller, find };
     const accepted = new CallerLink(node, link, () => {
       this.#links.delete(accepted);
-      if (this.#links.size === 0) this.#onLinksClosed?.();
+      if (this.#allLinksClosed === undefined || this.#leavingLinks.length > 0) return;
+      this.#allLinksClosed.resolve();
+      this.#allLinksClosed = undefined;
     });
     this.#links.add(accepted);
     accepted.start();

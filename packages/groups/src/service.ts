@@ -113,6 +113,7 @@ class GroupsService implements Groups {
   readonly #serving: Disposable;
   #code: MemberCode | undefined;
   #closing: Promise<void> | undefined;
+  #isTerminated = false;
 
   constructor(
     context: ServiceContext,
@@ -134,6 +135,7 @@ class GroupsService implements Groups {
     });
     describeGroups(context, this.#memberships, systemSha256);
     this.#serving = context.serve(protocol, (link) => reception.accept(link));
+    context.lifecycle.onTerminate("hand-over", () => this.#terminate());
   }
 
   get joined(): readonly GroupId[] {
@@ -188,6 +190,9 @@ class GroupsService implements Groups {
     const code = this.#code;
     for (;;) {
       this.#checkOpen();
+      // A member that joined now would be missed by its group in a moment.
+      if (this.#isTerminated && !options.machine.isBuiltIn)
+        await this.#context.lifecycle.untilExit(options.signal);
       const present = this.#memberships.get(identity.id);
       if (present === undefined) break;
       if (!present.isEnding) {
@@ -235,6 +240,13 @@ class GroupsService implements Groups {
     return this.#closing;
   }
 
+  /** Ends the members of the application's groups. A data node ends its own members in a later step. */
+  async #terminate(): Promise<void> {
+    this.#isTerminated = true;
+    const ending = [...this.#memberships.values()].filter(({ isBuiltIn }) => !isBuiltIn);
+    await Promise.all(ending.map((one) => one.terminate()));
+  }
+
   async #end(): Promise<void> {
     await Promise.all([...this.#memberships.values()].map((one) => one.end()));
     this.#serving[Symbol.dispose]();
@@ -277,6 +289,7 @@ class GroupsService implements Groups {
       participation,
       group: identity.id,
       machineName: definition.name,
+      isBuiltIn: definition.isBuiltIn === true,
       signature: definition.signature,
       outlines: outlinesOf(definition),
       level: this.#protocol.version,
@@ -347,6 +360,7 @@ class GroupsService implements Groups {
       });
     } catch (error) {
       await release();
+      if (membership.isTerminated) await this.#context.lifecycle.untilExit(signal);
       throw error;
     }
   }

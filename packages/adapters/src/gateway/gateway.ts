@@ -168,7 +168,9 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
   const open = new OpenRequests(limits);
   // A closing node works until the server in front of it has drained, and a load balancer may still send requests
   // meanwhile. So only the streams end here, because they would keep that server open.
-  const following = onAbort(node.closing, () => open.endStreams());
+  const following = [node.closing, node["~termination"]?.signal].map((signal) =>
+    onAbort(signal, () => open.endStreams()),
+  );
 
   async function answer(context: Context, route: Route): Promise<Response> {
     const parameters = readParameters(context, route);
@@ -235,7 +237,7 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
   const close: Gateway["close"] = async (closeOptions = {}) => {
     checkOptions("close()", closeOptions, { timeoutMs: true });
     const { timeoutMs = drainTimeoutMsDefault } = closeOptions;
-    following[Symbol.dispose]();
+    for (const each of following) each[Symbol.dispose]();
     if (await waitAtMost(clock, timeoutMs, open.drain())) return;
     log.warn("the gateway closes although some requests have not been answered", { timeoutMs });
   };

@@ -21,6 +21,8 @@ export interface GatewayNode extends Pick<KeyspaceServices, "data" | "open" | "t
   readonly streams: Streams;
   /** Aborts when the node starts to close. The gateway then ends its event streams. */
   readonly closing: AbortSignal;
+  /** @internal Its signal takes the place of `closing` after a SIGTERM that the program does not handle. */
+  readonly "~termination"?: { readonly signal: AbortSignal };
 }
 
 /** A parameter as OpenAPI describes it. */

@@ -528,7 +528,7 @@ export class PendingCall implements OutgoingCall {
     const suspicion =
       this.#casualties < casualtiesMax
         ? ""
-        : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them, or a deploy has killed them. In a deploy, let nodes finish their calls with `closeOnSignals`";
+        : ". It was sent to no further handler, because two have died or fallen silent with it: its input may crash or block them, or a deploy has killed them. In a deploy, send SIGTERM and give nodes the time to finish their calls, which is `timeoutMs` of `closeOnSignals`";
     const message = `${why}; ${outcome}${suspicion}`;
     const data = { peer: this.#current?.handler.peer ?? this.#lost, reason };
     return new MosaikError("UNKNOWN_OUTCOME", message, { data });

@@ -231,11 +231,17 @@ export class FunctionServer implements ServedFunction {
    * calls. A subscription has nothing to finish, so it closes instead.
    */
   async drain(withinMs: number): Promise<void> {
-    if (this.definition.subscription) return this.close();
     const { closeTimeoutMs, withdrawn, context } = this.#environment;
+    const { subscription } = this.definition;
+    if (subscription && !context.lifecycle.isTerminating) return this.close();
     this.#isDraining = true;
     withdrawn.add(this.definition.id);
     this.#offer[Symbol.dispose]();
+    if (subscription) {
+      for (const [call, send] of this.#running)
+        if (this.#mayEnd(call)) this.#endSubscription(call, send, "closed");
+      return;
+    }
     const endsAtMs = context.clock.monotonic() + withinMs;
     const leftMs = (): number => Math.max(0, endsAtMs - context.clock.monotonic());
     // A streaming call without a deadline may never end, and would make every shutdown take its whole time.
@@ -243,7 +249,7 @@ export class FunctionServer implements ServedFunction {
       await this.#idleWithin(closeTimeoutMs);
       const calls = [...this.#running.keys()];
       const endless = calls.filter(({ timeoutMs }) => timeoutMs === Number.POSITIVE_INFINITY);
-      for (const call of endless) call.abort("its handler closes");
+      for (const call of endless) if (this.#mayEnd(call)) call.abort("its handler closes");
       // A handler that ignores its signal before it has returned its items must not be waited for either.
       if (endless.length === calls.length) return;
     }
@@ -361,7 +367,14 @@ export class FunctionServer implements ServedFunction {
   /** Waits for the running calls, and aborts them if they take too long. */
   async #finish(withinMs: number): Promise<void> {
     if (this.#running.size === 0 || (await this.#idleWithin(withinMs))) return;
-    for (const call of this.#running.keys()) call.abort("its handler closes");
+    for (const call of this.#running.keys())
+      if (this.#mayEnd(call)) call.abort("its handler closes");
+  }
+
+  /** The calls of a terminating node to itself run until the process ends, because its program would see them fail. */
+  #mayEnd(call: RunningCall): boolean {
+    const { lifecycle, peer } = this.#environment.context;
+    return this.#closing !== undefined || !lifecycle.isTerminating || call.peer !== peer;
   }
 
   /** Resolves with true as soon as no call runs, or with false after `withinMs`. */

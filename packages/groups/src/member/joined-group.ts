@@ -77,6 +77,8 @@ export interface JoinedGroupInit {
   readonly participation: Participation;
   readonly group: GroupId;
   readonly machineName: string;
+  /** True for the machine of a data node. */
+  readonly isBuiltIn: boolean;
   readonly signature: string;
   readonly outlines: readonly VersionOutline[];
   /** The latest feature level that this node knows (R20). */
@@ -120,6 +122,7 @@ export class JoinedGroup {
   readonly #problems: GroupProblems;
   readonly #meter: MeterScope;
   #ending: Promise<void> | undefined;
+  #isTerminated = false;
   #moving: Promise<void> | undefined;
   /** The attempt to leave, which all callers share. */
   #leaving: Promise<void> | undefined;
@@ -156,6 +159,10 @@ export class JoinedGroup {
     return this.#present;
   }
 
+  get isBuiltIn(): boolean {
+    return this.#init.isBuiltIn;
+  }
+
   get bonds(): PeerLinks | undefined {
     return this.#present?.bonds;
   }
@@ -163,6 +170,11 @@ export class JoinedGroup {
   /** True from the start of closing. */
   get isEnding(): boolean {
     return this.#ending !== undefined;
+  }
+
+  /** True if the member stops because its process is about to end. Its handles conceal that from the program. */
+  get isTerminated(): boolean {
+    return this.#isTerminated;
   }
 
   /** Calls a listener when it begins to close, or at once if it has. */
@@ -193,6 +205,12 @@ export class JoinedGroup {
   onReplaced(follow: (member: AnyMember | undefined) => void): Disposable {
     this.#followers.add(follow);
     return { [Symbol.dispose]: () => void this.#followers.delete(follow) };
+  }
+
+  /** As {@link end}, for a terminating node. */
+  terminate(): Promise<void> {
+    this.#isTerminated ||= !this.isEnding;
+    return this.end();
   }
 
   /** Transfers leadership and vote, then stops the member for all handles. */

@@ -451,6 +451,12 @@ export class KeyspaceClient implements Executor {
     for (const client of this.#clients.values()) client.acceptDataLoss();
   }
 
+  /** Gives pending writes a moment to finish, for a terminating node. Its program may still work under its locks. */
+  async finishWrites(): Promise<void> {
+    this.#gatherer.flush();
+    await Promise.all([...this.#clients.values()].map((one) => one.finishWrites()));
+  }
+
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
   close(): Promise<void> {
     this.#gatherer.flush();

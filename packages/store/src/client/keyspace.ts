@@ -95,6 +95,7 @@ export function keyspace(
     create: (context, { discovery }) => {
       const client = new KeyspaceClient(context, discovery, writeTimeoutMs);
       context.diagnostics.addSection(ClientSection, () => client.report());
+      context.lifecycle.onTerminate("hand-over", () => client.finishWrites());
       return {
         client,
         list: async (options) => {

@@ -411,10 +411,20 @@ export class SpaceClient {
     return this.#closing;
   }
 
-  async #close(): Promise<void> {
+  /** Gives pending writes and the releases of leases a moment to finish. All leases that are held stay held. */
+  async finishWrites(): Promise<void> {
+    const finishing = this.#writes.idle().then(() => this.#leaseWrites.idle());
+    await waitAtMost(this.context.clock, this.#closeWaitMs, finishing);
+  }
+
+  get #closeWaitMs(): number {
     // Without a data node nothing can finish, and closing should not take seconds to find that out.
-    const waitMs =
-      this.#connection.link === undefined ? 0 : this.context.lifecycle.limitMs(clientCloseWaitMs);
+    if (this.#connection.link === undefined) return 0;
+    return this.context.lifecycle.limitMs(clientCloseWaitMs);
+  }
+
+  async #close(): Promise<void> {
+    const waitMs = this.#closeWaitMs;
     // The writes go first, because they may have been made under a lock.
     const finishing = this.#writes
       .idle()

@@ -80,6 +80,12 @@ export class Exchange {
     return this.#environment.queued.bytes + this.#environment.overflowing.bytes;
   }
 
+  /** Drains the links to the subscribers of one kind, for a terminating node. Its own subscriptions stay open. */
+  async drain(kind: TopicIdentity["kind"]): Promise<void> {
+    const publishers = [...this.#publishers.values()].filter(({ topic }) => topic.kind === kind);
+    await Promise.all(publishers.map((publisher) => publisher.close()));
+  }
+
   /** Ends the links to publishers, and drains the links to subscribers. */
   async close(): Promise<void> {
     this.#isClosing = true;

@@ -69,12 +69,19 @@ export class Topics {
   readonly context: ServiceContext;
   readonly #buffers: Buffers;
   #closing: Promise<void> | undefined;
+  /** True once a terminating node sends no more messages. */
+  #isTerminated = false;
 
   /** @internal */
   constructor(context: ServiceContext, discovery: Discovery, tuning: TopicsEnvironment["tuning"]) {
     this.context = context;
     this[exchange] = new Exchange(context, discovery, tuning);
     this.#buffers = new Buffers(context.clock, tuning.totalBufferBytes);
+    context.lifecycle.onTerminate("hand-over", () => {
+      this.#isTerminated = true;
+      return this[exchange].drain("topic");
+    });
+    context.lifecycle.onTerminate("leave", () => this[exchange].drain("presence"));
   }
 
   /** @internal The memory that this node's messages take while they wait to be sent, in bytes. */
@@ -115,6 +122,7 @@ export class Topics {
       checkTopic(definition);
       checkSubject(subject);
       const bytes = encodeTopicValue(definition, value);
+      if (this.#isTerminated) return this.context.lifecycle.untilExit();
       const publisher = this[exchange].publisher(definition);
       // This node's own loops cannot read before the caller yields, so their buffers hold a whole burst until then.
       const { burstBytes } = publisher.environment.tuning;

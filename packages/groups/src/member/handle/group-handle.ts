@@ -225,12 +225,13 @@ export class GroupHandle implements UntypedGroup {
       throw new RangeError(`unknown consistency "${consistency}": expected "weak" or "strong"`);
     }
     signal?.throwIfAborted();
+    if (this.#init.group.isTerminated) await this.#init.context.lifecycle.untilExit(signal);
     this.#checkOpen();
     const waits = consistency === "strong" || !this.#shown.isReadable;
     if (waits) {
       if (member.machine.blockedBy) throw member.machine.blockedBy;
       const ready = new Promise<void>((resolve, failed) =>
-        member.requests.reads.read(resolve, failed),
+        member.requests.reads.read(resolve, this.#unlessTerminated(failed)),
       );
       await (signal === undefined ? ready : abortable(ready, signal));
       this.#member.caughtUp();
@@ -287,6 +288,7 @@ export class GroupHandle implements UntypedGroup {
       machineName: this.#init.definition.name,
       run,
       onFailure: this.#init.onLeadFailure,
+      signal: options.signal,
       link: (stop) => this.#link(stop, options.signal),
     });
     done.catch(ignore); // most callers never wait for it, and closing must not end their process
@@ -297,7 +299,7 @@ export class GroupHandle implements UntypedGroup {
   #link(stop: AbortController, signal: AbortSignal | undefined): Disposable {
     const close = (): void => stop.abort(closed());
     const aborting = onAbort(signal, (reason) => stop.abort(reason));
-    const ending = this.#init.group.onEnding(close);
+    const ending = this.#init.group.onEnding(this.#unlessTerminated(close));
     this.#running.add(close);
     if (this.#closing !== undefined) close();
     // A watch that is aborted between two reads is never resumed, so the abort itself must let go.
@@ -314,14 +316,16 @@ export class GroupHandle implements UntypedGroup {
     checkType("the target of transferLeadership()", "a peer id", to, isPeer);
     checkOptions("transferLeadership()", options, waitOptions);
     options.signal?.throwIfAborted();
-    this.#checkMayWrite();
-    const stop = new AbortController();
-    using _linked = this.#link(stop, options.signal);
-    stop.signal.throwIfAborted();
-    const { succession } = this.#member;
-    await (to === undefined
-      ? succession.giveWay(stop.signal)
-      : succession.transferTo(to, stop.signal));
+    await this.#concealingTermination(options.signal, async () => {
+      this.#checkMayWrite();
+      const stop = new AbortController();
+      using _linked = this.#link(stop, options.signal);
+      stop.signal.throwIfAborted();
+      const { succession } = this.#member;
+      await (to === undefined
+        ? succession.giveWay(stop.signal)
+        : succession.transferTo(to, stop.signal));
+    });
   }
 
   place(placement: Placement): void {
@@ -337,17 +341,43 @@ export class GroupHandle implements UntypedGroup {
     checkOptions("configure()", options, waitOptions);
     const { signal } = options;
     signal?.throwIfAborted();
-    this.#checkOpen();
-    const done = this.#member.operator.configure(settings);
-    await (signal === undefined ? done : abortable(done, signal));
+    await this.#concealingTermination(signal, () => {
+      this.#checkOpen();
+      const done = this.#member.operator.configure(settings);
+      return signal === undefined ? done : abortable(done, signal);
+    });
   }
 
   async leave(options: { readonly deleteFiles?: boolean } = {}): Promise<void> {
     checkOptions("leave()", options, { deleteFiles: "boolean" });
     const { deleteFiles = false } = options;
-    this.#checkOpen();
-    await this.#init.group.leave({ deleteFiles });
+    await this.#concealingTermination(undefined, () => {
+      this.#checkOpen();
+      return this.#init.group.leave({ deleteFiles });
+    });
     await this.close();
+  }
+
+  /** Runs a call, which stays pending instead if its node terminates meanwhile. */
+  async #concealingTermination(
+    signal: AbortSignal | undefined,
+    run: () => Promise<unknown>,
+  ): Promise<void> {
+    const { group, context } = this.#init;
+    try {
+      await run();
+    } finally {
+      if (group.isTerminated) await context.lifecycle.untilExit(signal);
+    }
+  }
+
+  /** Wraps a callback that tells the program of a failure or an end, which a terminating node conceals. */
+  #unlessTerminated<Args extends unknown[]>(
+    tell: (...args: Args) => void,
+  ): (...args: Args) => void {
+    return (...args) => {
+      if (!this.#init.group.isTerminated) tell(...args);
+    };
   }
 
   close(): Promise<void> {
@@ -376,6 +406,8 @@ export class GroupHandle implements UntypedGroup {
   }
 
   #closeStatus(): void {
+    // A data node closes its own handles, whose status the program can follow.
+    if (this.#init.group.isBuiltIn && this.#init.context.lifecycle.isTerminating) return;
     // A closing node ends its members without closing their handles.
     if (this.#init.group.isEnding) this.#aborting?.[Symbol.dispose]();
     this.#status.close();
@@ -405,7 +437,7 @@ export class GroupHandle implements UntypedGroup {
           show();
           this.#upgrade();
         },
-        () => this.#closeStatus(),
+        this.#unlessTerminated(() => this.#closeStatus()),
       ),
       member.onMoved(() => {
         this.#status.setLater(current);
@@ -462,9 +494,11 @@ export class GroupHandle implements UntypedGroup {
     awaits: Awaits<unknown, Value>,
   ): Promise<Value> {
     const signal = options?.signal;
-    const done = new Promise<Value>((resolve, failed) => {
+    const done = new Promise<Value>((resolve, reject) => {
       checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
+      if (this.#init.group.isTerminated) return;
+      const failed = this.#unlessTerminated(reject);
       this.#checkMayWrite();
       checkType("a batch", "an array of commands", commands, Array.isArray(commands));
       if (commands.length === 0 || commands.length > batchCommandsMax) {

@@ -20,6 +20,8 @@ interface LeadInit<Value> {
   readonly machineName: string;
   readonly run: (leadership: GroupLeadership) => Value | PromiseLike<Value>;
   readonly onFailure: (() => void) | undefined;
+  /** The signal of the caller. */
+  readonly signal: AbortSignal | undefined;
   /** Makes a controller abort when the caller gives up or the group closes. */
   readonly link: (stop: AbortController) => Disposable;
 }
@@ -32,7 +34,9 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
   const ended = Promise.withResolvers<void>();
   using throws = new LeadFailures(context, init.machineName, group.id);
   using _linked = init.link(stop);
+  let isTerminated = false;
   using _work = context.lifecycle.addWork((withinMs) => {
+    isTerminated = context.lifecycle.isTerminating && !signal.aborted;
     stop.abort(new MosaikError("CLOSED", "the node is closing"));
     return waitAtMost(context.clock, Math.min(withinMs, leadStopMs), ended.promise);
   });
@@ -44,6 +48,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
     }
   } finally {
     ended.resolve();
+    if (isTerminated) await context.lifecycle.untilExit(init.signal);
   }
 }
 

@@ -91,9 +91,11 @@ export class Campaigns {
       await earlier?.done.catch(() => {});
       return campaign.run(lead);
     };
+    let isTerminated = false;
     const work = lifecycle.addWork(async (withinMs) => {
       const running = runningWork();
       if (running !== undefined) await waitAtMost(clock, withinMs, running);
+      isTerminated = lifecycle.isTerminating && !stop.signal.aborted;
       stop.abort(new MosaikError("CLOSED", "the node is closed"));
       // A run that was allowed to finish may have used up `withinMs`, and still has to record its end.
       const stopMs = Math.min(electedStopMs(request.leaseMs), running ? Infinity : withinMs);
@@ -105,9 +107,11 @@ export class Campaigns {
       listening[Symbol.dispose]();
       if (this.#running.get(name)?.stop === stop) this.#running.delete(name);
     });
-    done.catch(() => {});
     this.#running.set(name, { stop, done });
-    return done;
+    // The function has been told to stop, but the code that awaits the election has not.
+    const outcome = done.finally(() => (isTerminated ? lifecycle.untilExit(signal) : undefined));
+    outcome.catch(() => {});
+    return outcome;
   }
 
   /** Refuses new campaigns. The closing node has already stopped the others, and has waited for their functions. */

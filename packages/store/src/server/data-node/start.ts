@@ -148,6 +148,7 @@ export class RunningDataNode implements DataNode {
       });
     if (this.#init.options.leaveOnClose)
       this.#resources.push(context.lifecycle.addWork((withinMs) => this.#leaveOnClose(withinMs)));
+    context.lifecycle.onTerminate("storage", () => this.close());
     this.#state = "open";
     void this.#lookForDefaultSpace();
     this.#review();
@@ -203,12 +204,13 @@ export class RunningDataNode implements DataNode {
   async close(): Promise<void> {
     this.#state = "closed";
     this.#review();
-    this.#endLeaving(closed());
+    const { isTerminating } = this.#init.context.lifecycle;
+    if (!isTerminating) this.#endLeaving(closed());
     for (const link of [...this.#links]) link.close();
     try {
       await this.#replicas.close();
     } finally {
-      this.#isReady.close();
+      if (!isTerminating) this.#isReady.close();
       this.#founded?.[Symbol.dispose]();
       this.#problems[Symbol.dispose]();
       for (const resource of this.#resources.splice(0)) resource[Symbol.dispose]();

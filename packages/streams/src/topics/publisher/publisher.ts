@@ -273,6 +273,8 @@ export class Publisher {
     for (const link of [...this.#links.values()]) {
       const message = "the node closes before a subscriber has confirmed its last messages";
       this.warnings.warn(message, { peer: link.peer, ...link.describe() });
+      // Closing the link would settle the calls that wait for it.
+      if (context.lifecycle.isTerminating) continue;
       link.close("going-away", this.#unknownOutcome(link.peer, closedEarly));
     }
   }

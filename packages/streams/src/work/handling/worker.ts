@@ -47,6 +47,7 @@ export class StreamWorker {
     this.#raw = raw;
     this.#onClosed = onClosed;
     const finish = (withinMs: number): Promise<void> => {
+      if (lifecycle.isTerminating && this.#closing === undefined) raw.freezeConditions();
       this.#closing ??= this.#close(withinMs);
       return this.#closing;
     };

@@ -75,6 +75,8 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
   #phase: Phase = "working";
   #membership: Membership = { state: "unregistered" };
   #closing: Promise<void> | undefined;
+  /** True if a terminating node has closed the worker. The loops over its events must then not end. */
+  #isTerminated = false;
 
   /** Creates a worker, which registers in the next turn of the event loop. */
   static start<Value, EventValue = Value>(init: WorkerInit<Value>): JobWorker<EventValue> {
@@ -160,8 +162,10 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     this.#requests.schedule();
     threads?.start(() => this.#changed());
     // With hot reloads, a handler may cause this call. It is detached, so that the node still waits for the worker.
-    const finish = (withinMs: number): Promise<void> =>
-      detached(() => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) }));
+    const finish = (withinMs: number): Promise<void> => {
+      this.#isTerminated = lifecycle.isTerminating && this.#closing === undefined;
+      return detached(() => this.close({ timeoutMs: Math.min(withinMs, queueLimits.timeoutMs) }));
+    };
     this.#closeHooks.push(
       lifecycle.addWork(finish, `queue ${queue.name}`, () => this.#isCalledByHandler()),
       closeOnAbort(signal, this, log),
@@ -452,7 +456,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     this.#stuck.close();
     this.#discardReports();
     this.#freeKeysAfterClose();
-    this.#events.close();
+    if (!this.#isTerminated) this.#events.close();
     this.#changed();
   }
 
