@@ -103,8 +103,8 @@ export interface DataOptions {
    */
   readonly quotaBytes?: number | undefined;
   /**
-   * Drains this data node whenever it closes, for a disk that dies with its machine. With
-   * `closeOnSignals`, that happens at SIGTERM. It needs `dir`.
+   * Drains this data node whenever it closes, for a disk that dies with its machine. That includes
+   * the shutdown on SIGTERM, whose time `closeOnSignals` sets. It needs `dir`.
    *
    * The drain may take until 80% of the shutdown's `timeoutMs`, so allow for copying the data. If it
    * is refused or overdue, the node logs why and closes. Unlike the drain of `dataNode.leave()`, it

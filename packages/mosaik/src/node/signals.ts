@@ -2,6 +2,7 @@ import { isMosaikError, type Logger } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
+import { declareCloser, echoMs, isWatched, slowShutdownMs, terminateNodes } from "../sigterm.ts";
 
 /** A node that closes on SIGTERM and SIGINT. */
 export interface SignalledNode {
@@ -22,11 +23,6 @@ interface SignalRegistry {
 }
 
 const signals = ["SIGTERM", "SIGINT"] as const;
-/**
- * A signal within this many milliseconds of the first counts as a duplicate. Ctrl-C goes to every
- * process in the terminal, and `npm run` or `node --watch` then forward it once more.
- */
-const echoMs = 500;
 /** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */
 const beforeExitMs = 3_000;
 /**
@@ -34,8 +30,6 @@ const beforeExitMs = 3_000;
  * ended, so a developer would wait for every open event stream and every long job after each edit.
  */
 const watchedTimeoutMsMax = 1_000;
-/** When a slow shutdown warns, in milliseconds. `docker stop` kills the process a second later. */
-const slowShutdownMs = 9_000;
 
 /** A bundler may put several copies of this module into one process, and only one of them may end it. */
 const registryKey = Symbol.for("mosaik.signals");
@@ -71,6 +65,7 @@ function createRegistry(): SignalRegistry {
       process.exit(process.exitCode ?? (signal === "SIGINT" ? 130 : 0));
     });
   };
+  declareCloser(listener);
   return { nodes, listener };
 }
 
@@ -108,22 +103,26 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
         }),
       ),
     );
-  // Node.js sets this variable for the process that it watches, and removes `--watch` from its arguments.
-  const isWatched = process.env["WATCH_REPORT_DEPENDENCIES"] !== undefined;
   const leftMs = (timeoutMs: number): number => {
-    const allowedMs = isWatched ? Math.min(timeoutMs, watchedTimeoutMsMax) : timeoutMs;
+    const allowedMs = isWatched() ? Math.min(timeoutMs, watchedTimeoutMsMax) : timeoutMs;
     return Math.max(0, allowedMs - (systemClock.monotonic() - startMs));
   };
-  // Clients go first, because their handlers may need the data nodes of this process to finish.
-  for (const isDataNode of [false, true]) {
-    const nodes = all.filter((node) => node.isDataNode === isDataNode);
-    await forEach(nodes, "the node failed to close", ({ node, timeoutMs }) =>
-      node.close({ timeoutMs: leftMs(timeoutMs) }),
+  const close = (isDataNode: boolean) =>
+    forEach(
+      all.filter((node) => node.isDataNode === isDataNode),
+      "the node failed to close",
+      ({ node, timeoutMs }) => node.close({ timeoutMs: leftMs(timeoutMs) }),
     );
-  }
+  // The nodes without the option get the time that the program has allowed for the others.
+  const longestMs = Math.max(...all.map(({ timeoutMs }) => timeoutMs));
+  const othersLeftMs = (): number => leftMs(longestMs);
+  // Clients go first, because their handlers may need the data nodes of this process to finish.
+  await Promise.all([close(false), terminateNodes("hand-over", othersLeftMs)]);
+  await close(true);
   await forEach(all, "beforeExit of closeOnSignals failed", async ({ beforeExit }) => {
     if (await waitAtMost(systemClock, beforeExitMs, Promise.resolve(beforeExit?.()))) return;
     throw new Error(`it has not finished after ${beforeExitMs} ms`);
   });
+  await terminateNodes("leave", othersLeftMs);
   return isClean && !all.some((node) => node.hasFailedShutdown());
 }

@@ -253,6 +253,14 @@ describe.each(Object.entries(sources))("a loop over %s", (_name, prepare) => {
       expect(await items.next()).toEqual(done);
     });
   }
+
+  test("goes on waiting when its node terminates, until its signal aborts", async (scene) => {
+    const reading = drain(await withUnreadItems(scene));
+    await scene.node["~termination"].advance("leave", 25_000);
+    expect(await Promise.race([reading, scene.network.sleep(1_000)])).toBeUndefined();
+    scene.abort();
+    expect(await atOnce(scene, reading)).toBeGreaterThan(0);
+  });
 });
 
 test("a finite read and receive() reject when their signal aborts", async ({

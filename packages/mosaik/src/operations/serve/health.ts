@@ -15,6 +15,8 @@ import type { HttpResponse, HttpServer } from "./http.ts";
 export interface ProbedNode extends Pick<NodeHandle, "closing" | "status"> {
   readonly discovery: Pick<Discovery, "joined">;
   /** @internal */
+  readonly "~termination"?: { readonly signal: AbortSignal };
+  /** @internal */
   readonly groups?: Pick<Groups, "unready">;
   /** @internal */
   readonly dataNode?: Pick<DataNode, "unreadySpace" | "awaitsHolders"> | undefined;
@@ -95,9 +97,11 @@ function probesOf(node: ProbedNode): Endpoints {
   return { "/healthz": () => textResponse(200, "ok"), "/readyz": () => readiness(node) };
 }
 
-function readiness({ closing, status, discovery, groups, dataNode }: ProbedNode): HttpResponse {
+function readiness(node: ProbedNode): HttpResponse {
+  const { closing, status, discovery, groups, dataNode } = node;
   // Check this first: a closing node has left its groups, so none of them would count as unready.
-  if (closing.aborted) return textResponse(503, "the node is closing");
+  if (closing.aborted || node["~termination"]?.signal.aborted)
+    return textResponse(503, "the node is closing");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
   // It goes on writing to the files that it has open, but they end with its process.
   if (dataNode && status.value.problems.some(({ name }) => name === FilesRemoved.name))
