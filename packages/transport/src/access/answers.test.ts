@@ -181,6 +181,14 @@ describe("the renewal of an answer", () => {
     () => Promise.reject(new MosaikError("NO_QUORUM", "down")),
     () => Promise.reject(new MosaikError("TIMEOUT", "slow")),
     () => Promise.reject(new DOMException("slow", "TimeoutError")),
+    () =>
+      Promise.reject(
+        new TypeError("fetch failed", { cause: Object.assign(new Error(), { code: "ETIMEDOUT" }) }),
+      ),
+    () =>
+      Promise.reject(
+        new Error("the lookup has failed", { cause: new MosaikError("NO_QUORUM", "no majority") }),
+      ),
   ])("never ends a yes with a timeout or a retryable error (%#)", async (outage) => {
     const { world, state } = await allowed(outage);
     // Nor does the outage use up the time for errors, or finish what one error has begun.

@@ -406,10 +406,15 @@ function isVerdict(error: unknown): boolean {
   return isMosaikError(error, "VERIFICATION_FAILED");
 }
 
-/** True for an error that cannot be meant as a refusal. `AbortSignal.timeout()` causes a `TimeoutError`. */
-function isOutage(error: unknown): boolean {
+/**
+ * True for an error that cannot be meant as a refusal. `AbortSignal.timeout()` causes a `TimeoutError`, and `fetch` gives
+ * its timeouts as the cause of a `TypeError`.
+ */
+function isOutage(error: unknown, causesLeft = 8): boolean {
   if (isMosaikError(error)) return error.retryable || error.code === "TIMEOUT";
-  return error instanceof Error && error.name === "TimeoutError";
+  if (!(error instanceof Error)) return false;
+  const isTimeout = /TimeoutError$/.test(error.name) || Reflect.get(error, "code") === "ETIMEDOUT";
+  return isTimeout || (causesLeft > 0 && isOutage(error.cause, causesLeft - 1));
 }
 
 /** True if the last answer can stand although the latest evaluation has failed. */
