@@ -51,6 +51,7 @@ test("a copy keeps the class, the shape, its own primitive fields, and numbers a
 
 test.each<[string, unknown]>([
   ["a cause", new Error("outer", { cause: failure })],
+  ["a cause that is a request", new Error("outer", { cause: { url: `/?key=${secret}` } })],
   ["an AggregateError", new AggregateError([failure])],
   ["the cause of our own error", new MosaikError("CLOSED", "", { cause: failure })],
   ["the data of our own error", new MosaikError("CLOSED", "", { data: { all: [failure] } })],

@@ -32,6 +32,16 @@ export function redactError(thrown: unknown): unknown {
   return isObject(thrown) ? new Redaction().ofThrown(thrown) : thrown;
 }
 
+/** Like {@link redactError}, for the `cause` of an error. */
+export function redactCause(cause: unknown): unknown {
+  return new Redaction().ofCause(cause);
+}
+
+/** True for a `cause` that is an object without a message, such as a request. It counts as an object field, and not as an error. */
+export function isDataCause(cause: unknown): boolean {
+  return isObject(cause) && typeof read(cause, "message") !== "string";
+}
+
 /** Redacts the fact `error`, whatever was thrown, and the errors anywhere in the other facts. Never throws. */
 export function redactFacts(facts: LogFacts): LogFacts {
   // Most lines have only primitive facts, and most of those are at a level that nobody writes.
@@ -80,6 +90,10 @@ class Redaction {
     }
   }
 
+  ofCause(cause: unknown): unknown {
+    return isDataCause(cause) ? this.#ofPart(cause, 0) : this.ofThrown(cause);
+  }
+
   /** Keeps data that mosaik has put together, apart from the errors in it. */
   ofOwnData(value: unknown, depth: number): unknown {
     if (!isObject(value)) return value;
@@ -112,7 +126,7 @@ class Redaction {
   }
 
   #ofField(error: object, key: PropertyKey, value: unknown = read(error, key)): unknown {
-    if (key === "cause") return this.ofThrown(value);
+    if (key === "cause") return this.ofCause(value);
     if (typeof value === "function") return omittedText;
     if (!isObject(value)) return value;
     return isOwnError(error) ? this.ofOwnData(value, 0) : this.#ofPart(value, 0);

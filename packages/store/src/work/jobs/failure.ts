@@ -1,4 +1,4 @@
-import { isError, redactError, summarizeValue } from "@mosaik/primitives/internal";
+import { isError, redactCause, redactError, summarizeValue } from "@mosaik/primitives/internal";
 import { queueLimits } from "./queue/operations/limits.ts";
 
 /** The thread of a handler has ended in the middle of a run. */
@@ -34,7 +34,8 @@ export function describeFailure(
     try {
       if (!isError(value)) {
         const text = typeof value === "string" ? value : undefined;
-        parts.push(label + (text || summarizeValue(redactError(value), lengthMax)));
+        const redacted = value === thrown ? redactError(value) : redactCause(value);
+        parts.push(label + (text || summarizeValue(redacted, lengthMax)));
         continue;
       }
       // The stack was written when the error was created, and lacks later changes to its name or message.

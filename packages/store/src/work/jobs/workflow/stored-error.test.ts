@@ -40,6 +40,7 @@ const failure = Object.assign(new Error("402"), {
 test.each<[string, unknown]>([
   ["an error", failure],
   ["a plain object", { config }],
+  ["a cause that is a request", new Error("no", { cause: { url: `/?key=${secret}` } })],
   ["the cause of a PermanentError", new PermanentError("no", { cause: failure })],
   ["an error in a field of a PermanentError", Object.assign(new PermanentError(), { failure })],
   ["a member of an AggregateError", new AggregateError([failure, { config }])],

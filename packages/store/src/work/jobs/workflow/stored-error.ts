@@ -2,9 +2,11 @@ import type { Logger } from "@mosaik/primitives";
 import {
   decodeUtf8,
   encodeUtf8,
+  isDataCause,
   isError,
   isOwnError,
   isPermanent,
+  redactCause,
   redactError,
   summarizeValue,
 } from "@mosaik/primitives/internal";
@@ -56,7 +58,8 @@ export function decodeStepError(bytes: Uint8Array): Error {
   return fromData(JSON.parse(decodeUtf8(bytes)));
 }
 
-function toData(thrown: unknown, left: Room): StoredError {
+/** @param isData - true for a cause that is no error, whose own text is omitted too. */
+function toData(thrown: unknown, left: Room, isData = false): StoredError {
   left.errors--;
   const { textLength } = storedErrorLimits;
   const text = (value: unknown): string => String(value).slice(0, textLength);
@@ -71,7 +74,7 @@ function toData(thrown: unknown, left: Room): StoredError {
     const {
       message = typeof thrown === "string"
         ? thrown
-        : summarizeValue(redactError(thrown), textLength),
+        : summarizeValue(isData ? redactCause(thrown) : redactError(thrown), textLength),
     } = error;
     const members = Array.isArray(error.errors) && error.errors.every(isError) ? error.errors : [];
     if (String(message).length > textLength) left.cut.add("message");
@@ -79,8 +82,9 @@ function toData(thrown: unknown, left: Room): StoredError {
       name: text(name),
       message: text(message),
       ...(stack !== undefined && { stack: text(stack) }),
-      ...plainFields(error, left.cut),
-      ...(cause !== undefined && fits("cause") && { cause: toData(cause, left) }),
+      ...plainFields(error, left.cut, isData),
+      ...(cause !== undefined &&
+        fits("cause") && { cause: toData(cause, left, isDataCause(cause)) }),
       ...(members.length > 0 && {
         errors: members.flatMap((member) => (fits("errors") ? [toData(member, left)] : [])),
       }),
@@ -91,12 +95,16 @@ function toData(thrown: unknown, left: Room): StoredError {
 }
 
 /** Short fields come first, so that the body of a response cannot push out its `code` and `status`. */
-function plainFields(error: object, cut: Set<string>): Pick<StoredError, "fields" | "omitted"> {
+function plainFields(
+  error: object,
+  cut: Set<string>,
+  isData: boolean,
+): Pick<StoredError, "fields" | "omitted"> {
   // Only the application or mosaik puts fields on these errors. Libraries attach requests, with their credentials.
   const keepsText = isOwnError(error) || isPermanent(error);
   const encoded = Object.entries(error).flatMap(([key, value]) => {
     if (["name", "message", "stack", "cause"].includes(key)) return [];
-    const field = encodeField(value, keepsText || typeof value === "string");
+    const field = encodeField(value, keepsText || (typeof value === "string" && !isData));
     return field === undefined ? [] : [{ key, ...field }];
   });
   let lengthLeft = storedErrorLimits.fieldsLength;
