@@ -182,8 +182,8 @@ export interface JobSteps {
    * the function. The function runs **at least once**, because its worker may crash before the
    * result is stored. If the function throws, only this step is retried. The handler stays
    * where it is during the backoff, and another job uses its slot. Steps may run in parallel, and the
-   * job does not end while one of them is running. If the handler returns without awaiting a function that still
-   * has steps to run, as in `forEach(async …)`, the job becomes a dead letter that undoes nothing.
+   * job does not end while one of them is running. If the handler returns without awaiting a function whose next
+   * step is open, as in `forEach(async …)`, the job becomes a dead letter that undoes nothing.
    *
    * @returns A copy of the result, as superjson decodes it. A result that cannot be encoded or
    * exceeds 256 KiB makes the job a dead letter.
