@@ -115,6 +115,8 @@ export class KeyspaceClient implements Executor {
   readonly #spaceChecks = new Set<SpaceCheck>();
   /** Limits the writes that wait for those checks, which no space has counted yet. */
   readonly #waitingBytes = new ByteBudget();
+  /** The ends of the writes that take several requests. Between two requests, the client of a space has nothing pending. */
+  readonly #stepwiseWrites = new Set<Promise<void>>();
   readonly #unfinished = new UnfinishedWrites();
   #lastPosition = 0;
   #closing: Promise<void> | undefined;
@@ -174,7 +176,7 @@ export class KeyspaceClient implements Executor {
           submit: (write) => this.#submit(write),
         });
     this.#clients.set(space, client);
-    if (this.#closing !== undefined) void client.close();
+    if (this.#closing !== undefined) void client.close(this.#stepwiseWrites);
     return client;
   }
 
@@ -294,9 +296,13 @@ export class KeyspaceClient implements Executor {
     const position = ++this.#lastPosition;
     const isHeld = this.#unfinished.holdOn(collection.name, keys);
     const writes = this.#unfinished.beginSteps(kind, collection.name, keys);
+    const ended = Promise.withResolvers<void>();
+    if (kind === "write") this.#stepwiseWrites.add(ended.promise);
     try {
       return await steps({ position, isSeries: kind === "series", isHeld });
     } finally {
+      this.#stepwiseWrites.delete(ended.promise);
+      ended.resolve();
       this.#unfinished.end(writes);
       for (const client of this.#clients.values()) client.resume(position);
     }
@@ -454,14 +460,17 @@ export class KeyspaceClient implements Executor {
   /** Gives pending writes a moment to finish, for a terminating node. Its program may still work under its locks. */
   async finishWrites(): Promise<void> {
     this.#gatherer.flush();
-    await Promise.all([...this.#clients.values()].map((one) => one.finishWrites()));
+    await Promise.all(
+      [...this.#clients.values()].map((one) => one.finishWrites(this.#stepwiseWrites)),
+    );
   }
 
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
   close(): Promise<void> {
     this.#gatherer.flush();
     this.#locator[Symbol.dispose]();
-    const closeAll = () => Promise.all([...this.#clients.values()].map((one) => one.close()));
+    const closeAll = () =>
+      Promise.all([...this.#clients.values()].map((one) => one.close(this.#stepwiseWrites)));
     this.#closing ??= closeAll().then(() => {});
     return this.#closing;
   }

@@ -406,15 +406,21 @@ export class SpaceClient {
   }
 
   /** Gives pending writes a moment to finish, releases all leases, and fails what is left. */
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
+  close(stepwise: ReadonlySet<Promise<void>>): Promise<void> {
+    this.#closing ??= this.#close(stepwise);
     return this.#closing;
   }
 
   /** Gives pending writes and the releases of leases a moment to finish. All leases that are held stay held. */
-  async finishWrites(): Promise<void> {
-    const finishing = this.#writes.idle().then(() => this.#leaseWrites.idle());
+  async finishWrites(stepwise: ReadonlySet<Promise<void>>): Promise<void> {
+    const finishing = this.#writesEnded(stepwise).then(() => this.#leaseWrites.idle());
     await waitAtMost(this.context.clock, this.#closeWaitMs, finishing);
+  }
+
+  /** @param stepwise - the ends of the writes that may still make further requests. */
+  #writesEnded(stepwise: ReadonlySet<Promise<void>>): Promise<void> {
+    if (stepwise.size === 0) return this.#writes.idle();
+    return Promise.all(stepwise).then(() => this.#writes.idle());
   }
 
   get #closeWaitMs(): number {
@@ -423,11 +429,10 @@ export class SpaceClient {
     return this.context.lifecycle.limitMs(clientCloseWaitMs);
   }
 
-  async #close(): Promise<void> {
+  async #close(stepwise: ReadonlySet<Promise<void>>): Promise<void> {
     const waitMs = this.#closeWaitMs;
     // The writes go first, because they may have been made under a lock.
-    const finishing = this.#writes
-      .idle()
+    const finishing = this.#writesEnded(stepwise)
       .then(() => this.leases.releaseAll())
       .then(() => this.#leaseWrites.idle());
     await waitAtMost(this.context.clock, waitMs, finishing);

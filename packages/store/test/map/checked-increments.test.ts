@@ -87,6 +87,16 @@ test("an increment gets through beside a node that never stops writing its key",
     expect(added.length).toBeLessThan(1_000);
   }));
 
+test("a closing node finishes an increment that its last handler has not awaited", () =>
+  withClients(async (node, other) => {
+    const stock = await node.open(Stock);
+    node.data.client.context.lifecycle.addWork(async () => {
+      stock.increment("tea").catch(() => {}); // the value below tells
+    });
+    await node.close();
+    expect(await (await other.open(Stock)).get("tea")).toBe(1);
+  }));
+
 test("a closing node finishes an increment that was not awaited", () =>
   withClients(async (node, other) => {
     const counting = (await node.open(Stock)).increment("tea");

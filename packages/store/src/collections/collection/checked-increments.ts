@@ -1,9 +1,9 @@
 import { fail, isMosaikError, MosaikError, ok, type Result } from "@mosaik/primitives";
-import { abortable, Deadline, waitAtMost } from "@mosaik/primitives/internal";
+import { abortable, Deadline } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WriteOrder } from "../../client/client.ts";
 import { defaultTransactionTimeoutMs } from "../../client/patience.ts";
 import type { HeldReservation } from "../../client/reserver.ts";
-import { clientCloseWaitMs, lossesBeforeReserving } from "../../config.ts";
+import { lossesBeforeReserving } from "../../config.ts";
 import { encodeNumberValue } from "../../engine/encoding/value-format.ts";
 import { type Call, type CollectionRef, call, inCollection } from "../../engine/operation.ts";
 import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
@@ -89,13 +89,8 @@ class IncrementBatch {
   }
 
   async #run(): Promise<void> {
-    const { clock, lifecycle } = this.#client.context;
     const writing = this.#client.runSteps("write", this.#collection, [this.#key], (order) =>
       this.#write(order),
-    );
-    // Between two requests the client has no pending write, so a closing node would not wait for this one.
-    using _work = lifecycle.addWork((withinMs) =>
-      waitAtMost(clock, Math.min(withinMs, clientCloseWaitMs), Promise.allSettled([writing])),
     );
     try {
       for (const [member, outcome] of (await writing).outcomes) {
