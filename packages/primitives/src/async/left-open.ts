@@ -17,6 +17,9 @@ interface Scope {
 /** It is created when it is first needed, because in Node 22 such a variable slows down every promise. */
 let scopes: AsyncVariable<Scope> | undefined;
 
+/** The logs that have got the warning. A function returns in every term, and one line says enough. */
+const warned = /* @__PURE__ */ new WeakSet<Logger>();
+
 /**
  * Counts a resource as open for {@link warnIfLeftOpen}, until its signal aborts or the result is disposed of.
  *
@@ -36,7 +39,7 @@ export function countAsOpen(signal: AbortSignal | undefined, listening: Disposab
 }
 
 /**
- * Calls the function of a leader, and logs a warning if it returns while something that it has opened is still open.
+ * Calls the function of a leader, and logs one warning for each log if it returns while something that it has opened is still open.
  *
  * @param title - names the function, as in `the function of lead()`.
  */
@@ -52,7 +55,8 @@ export async function warnIfLeftOpen<Result>(
     const result = await scopes.run(scope, run);
     const count = [...open].filter(({ signal }) => !signal?.aborted).length;
     // A closing node closes all of them.
-    if (count > 0 && !context.lifecycle.isClosing) {
+    if (count > 0 && !context.lifecycle.isClosing && !warned.has(context.log)) {
+      warned.add(context.log);
       context.log.warn(
         `${title} has returned while something that it has opened, such as a worker or a served function, is still open. ` +
           "That goes on beside the next leader, or ends now if it has the function's signal. To run it on the leader " +
