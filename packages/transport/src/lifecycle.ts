@@ -269,7 +269,7 @@ export class NodeLifecycle implements Lifecycle {
     await waitAtMost(this.#clock, withinMs, Promise.all(running));
     if (!deadline.signal.aborted) return;
     this.#log.warn(
-      "the node closes although a function of beforeClose() has not finished: drop the connections of endless responses when node.closing aborts, and allow for slow requests in timeoutMs",
+      "the node closes although a function of beforeClose() has not finished: drop the connections of endless responses when node.closing aborts, which on SIGTERM needs the option closeOnSignals, and allow for slow requests in timeoutMs",
       { waitedMs: withinMs },
     );
   }

@@ -92,7 +92,9 @@ export class InspectorHandler {
     this.#readKey = readKey;
     this.#folder = folder;
     this.#rights = new DataRights(node, readKey);
-    this.#closing = onAbort(node.closing, () => this.close());
+    // After a SIGTERM too, the feed of an open page would keep the program's server from draining.
+    const ending = AbortSignal.any([node.closing, node["~termination"].signal]);
+    this.#closing = onAbort(ending, () => this.close());
   }
 
   /** Never rejects, because errors become responses. */

@@ -117,7 +117,9 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
   const longestMs = Math.max(...all.map(({ timeoutMs }) => timeoutMs));
   const othersLeftMs = (): number => leftMs(longestMs);
   // Clients go first, because their handlers may need the data nodes of this process to finish.
-  await Promise.all([close(false), terminateNodes("hand-over", othersLeftMs)]);
+  await Promise.all([close(false), terminateNodes("work", othersLeftMs)]);
+  // Until now, their handlers may have sent through the nodes without the option.
+  await terminateNodes("hand-over", othersLeftMs);
   await close(true);
   await forEach(all, "beforeExit of closeOnSignals failed", async ({ beforeExit }) => {
     if (await waitAtMost(systemClock, beforeExitMs, Promise.resolve(beforeExit?.()))) return;

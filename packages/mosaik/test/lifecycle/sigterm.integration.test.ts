@@ -137,6 +137,23 @@ test.for([
     lines: ["closed"],
     end: 0,
   },
+  {
+    title:
+      "keeps a default node publishing for the hooks of a node with closeOnSignals",
+    source: `
+      const { defineTopic, rawCodec } = await import("mosaik");
+      const News = defineTopic("news", { codec: rawCodec });
+      const plain = await createNode(options);
+      const node = await createNode({ ...options, closeOnSignals: { timeoutMs: 10_000 } });
+      node.beforeClose(async () => {
+        await pause(100);
+        await plain.topics.publish(News, "last", new Uint8Array(1));
+        console.log("published");
+      });
+      raise();`,
+    lines: ["published"],
+    end: 0,
+  },
 ])("SIGTERM $title", { timeout }, async ({ source, lines, end }) => {
   expect(await start(source).ended).toEqual({ lines, end });
 });

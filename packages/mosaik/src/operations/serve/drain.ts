@@ -63,8 +63,8 @@ export interface DrainOptions {
  * socket is destroyed, including WebSockets. Their clients then reconnect, as after a crash.
  *
  * Call this before the server accepts connections, so that it knows all sockets. An endless
- * response, such as server-sent events, counts as a running request. To shut down sooner, destroy
- * it when `node.closing` aborts. Do not end its loop instead: graphql-ws and tRPC would tell their
+ * response, such as server-sent events, counts as a running request. To shut down sooner, pass
+ * `closeOnSignals`, and destroy it when `node.closing` aborts. Do not end its loop instead: graphql-ws and tRPC would tell their
  * clients that the subscription is complete, and the clients would not come back.
  *
  * @param server - A `node:http` or `node:https` server, such as the result of `app.listen()` in
