@@ -187,7 +187,7 @@ export interface MemberWiring {
    */
   readonly placed?: { readonly exists: Watch<boolean> } | undefined;
   /**
-   * Until this promise resolves, the member replays its log, but appends nothing and meets nobody (R24). A node whose
+   * Until this promise resolves, a member whose level could rise appends nothing and meets nobody (R24). A node whose
    * groups can only run together passes it, so that none raises its level before all have passed their replay.
    */
   readonly isolatedUntil?: Promise<void> | undefined;

@@ -8,7 +8,7 @@ import { outlinesOf } from "../machine/outline.ts";
 import type { Frame } from "../peers/frames.ts";
 import { PeerLinks, type PeerLinksListener } from "../peers/peer-links.ts";
 import { digestOutlines } from "../peers/signature-check.ts";
-import type { RaftLimits } from "../raft/limits.ts";
+import { firstLevel, type RaftLimits } from "../raft/limits.ts";
 import type { RaftEntry } from "../raft/log.ts";
 import { type MemberId, memberId, noInstance, votersOf } from "../raft/membership.ts";
 import type { Input, Placement, RaftEvent } from "../raft/node.ts";
@@ -131,7 +131,9 @@ export class GroupNode<Command, Result, Query, Answer> {
 
   #meetOthers(): void {
     const { machine } = this;
-    const { isolatedUntil } = this.#init;
+    const { machineLevel = firstLevel } = this.#driver.status.committedConfiguration;
+    const mayRaiseLevel = machineLevel < (this.definition.latestLevel ?? firstLevel);
+    const isolatedUntil = mayRaiseLevel ? this.#init.isolatedUntil : undefined;
     if (!machine.replaysInIsolation && isolatedUntil === undefined) return this.bonds.start();
     this.#driver.suspend();
     Promise.all([machine.startup.done, isolatedUntil]).then(
