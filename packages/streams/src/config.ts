@@ -3,6 +3,7 @@ import type { BufferPool } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ConsumerCounts } from "./consumer/consumer-counts.ts";
 import type { BacklogBudget } from "./producer/backlog-budget.ts";
+import type { KeptBudget } from "./producer/keeping/kept-budget.ts";
 import type { QueueLimits } from "./producer/outgoing-queue.ts";
 
 /** Options of {@link streams}. */
@@ -57,6 +58,8 @@ export interface StreamsEnvironment {
   readonly queueMemory: QueueLimits;
   /** The limits on what all producers do for consumers that subscribe late. */
   readonly backlogs: BacklogBudget;
+  /** The limits on what all producers keep for the case of a lost connection. */
+  readonly keptBudget: KeptBudget;
   /** How many consumers the node has for each stream. */
   readonly consumerCounts: ConsumerCounts;
   /**
@@ -169,6 +172,35 @@ export const lagDefaults = {
   maxItems: 65_536,
   maxBytes: 8 * 1024 * 1024,
 } as const;
+
+/**
+ * How long a producer keeps the items of a consumer after it has noticed the loss of their connection, in milliseconds.
+ * It covers an outage of 15 seconds and the longest backoff. If it is too long, crashed consumers use memory.
+ */
+export const absentConsumerMs = 30_000;
+
+/**
+ * How long a consumer waits before it confirms items that no credit has confirmed, in milliseconds. If this is too
+ * short, a quiet stream needs a message for each item. If it is too long, its producer holds items that have arrived.
+ */
+export const confirmDelayMs = 4_000;
+
+/** What all producers of a node keep for the case of a lost connection. Beyond these limits, consumers get gaps. */
+export const keptLimits = {
+  /** The memory of all kept items, which is enough for 32 full queues. */
+  bytesMax: 256 * 1024 * 1024,
+  /** The memory of the items for one peer, so that it cannot crowd out the others. */
+  bytesPerPeerMax: 64 * 1024 * 1024,
+  /** The memory is measured after this many new bytes, so it can exceed its limits by this much. */
+  measureBytes: 4 * 1024 * 1024,
+  /** The absent consumers of all peers. */
+  absentMax: 8_192,
+  /** The absent consumers of one peer, which is about as many links as a connection carries. */
+  absentPerPeerMax: 1_024,
+} as const;
+
+/** The memory that a kept pack uses beside its buffer, in bytes. It matters if items are sent one at a time. */
+export const keptPackOverheadBytes = 256;
 
 /** Defaults of the option `recent`, which are the size of one consumer's queue. */
 export const recentDefaults = { items: 65_536, bytes: 8 * 1024 * 1024 } as const;

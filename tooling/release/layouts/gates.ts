@@ -7,4 +7,6 @@ import type { Gates } from "./compatibility.ts";
  *     "message mosaik/streams > <pause>": { protocol: "streams", version: 2 },
  *     "message mosaik/streams > <pause>": { announcedBy: "message mosaik/streams > <subscribe> > canPause" },
  */
-export const gates: Gates = {};
+export const gates: Gates = {
+  "message mosaik/streams > <confirm>": { announcedBy: "message mosaik/streams > <accepted> > keeps" },
+};

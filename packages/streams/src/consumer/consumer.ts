@@ -180,8 +180,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   }
 
   /**
-   * Iterates over the items until the consumer is closed. Gaps are skipped: use {@link deliveries}
-   * to see them. Leaving the loop closes the consumer.
+   * Iterates over the items until the consumer is closed. Gaps are skipped, and the node logs the
+   * lost items and reports a problem: use {@link deliveries} to handle gaps yourself. Leaving the loop closes the consumer.
    *
    * @throws `CLOSED` if an earlier loop was left.
    */

@@ -30,6 +30,8 @@ export interface InboxSelection {
   readonly isConflating?: boolean;
   /** Where an earlier consumer has stopped. */
   readonly position?: StreamPosition;
+  /** Called when the application passes over lost items without seeing their gap, unless it has chosen to lose them. */
+  readonly onUnseenLoss?: (producer: PeerId, items: number) => void;
 }
 
 /**
@@ -66,7 +68,7 @@ export type Delivery<Item> =
 /**
  * What {@link Consumer.deliveries} yields for the `initialState` of a producer. It replaces
  * everything that this producer has sent before. A producer sends its state again if it has
- * restarted, or if its `recent` items do not cover a lost connection.
+ * restarted, or if it no longer has the items that a lost connection has missed.
  */
 export interface InitialState<Item> {
   readonly kind: "initial-state";
@@ -97,6 +99,8 @@ interface InboxEntry {
   caughtUpWith?: RawSource;
   /** The reason of a gap, if it has one. */
   reason?: unknown;
+  /** How many items of a gap the consumer has not chosen to lose. */
+  unintended?: number;
 }
 
 /**
@@ -114,6 +118,7 @@ export class Inbox<Item> implements RawListener {
   readonly reader: InboxReader<Item>;
   readonly #definition: StreamDefinition<Item, never>;
   readonly #matches: InboxSelection["matches"];
+  readonly #onUnseenLoss: InboxSelection["onUnseenLoss"];
   readonly #isConflating: boolean;
   readonly #spans: ConsumerSpans | undefined;
   /** Cost of the taken items that were not acknowledged. */
@@ -131,6 +136,7 @@ export class Inbox<Item> implements RawListener {
     this.#spans = spans;
     this.#definition = definition;
     this.#matches = selection.matches;
+    this.#onUnseenLoss = selection.onUnseenLoss;
     this.#isConflating = selection.isConflating ?? false;
     this.#position = new Map(selection.position);
     this.reader = new InboxReader(this);
@@ -169,9 +175,10 @@ export class Inbox<Item> implements RawListener {
     this.reader.wake();
   }
 
-  onGap(source: RawSource, count: number | undefined, reason?: unknown): void {
+  onGap(source: RawSource, count: number | undefined, reason?: unknown, isUnintended = false): void {
     const gap = this.#addGap(source, count);
     gap.reason ??= reason;
+    if (isUnintended) gap.unintended = (gap.unintended ?? 0) + (count ?? 0);
     this.reader.wake();
   }
 
@@ -202,8 +209,10 @@ export class Inbox<Item> implements RawListener {
   take(): Item | typeof emptyInbox {
     let entry = this.#entries[this.#head];
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
-      if (entry.frames === undefined || entry.items === 0) this.#removeHead();
-      else {
+      if (entry.frames === undefined || entry.items === 0) {
+        this.#removeHead();
+        if (entry.unintended) this.#onUnseenLoss?.(entry.source.peer, entry.unintended);
+      } else {
         const item = this.#takeFrom(entry, entry.frames);
         if (!(item instanceof LeftOut)) return item;
       }
@@ -279,6 +288,7 @@ export class Inbox<Item> implements RawListener {
           this.#moveTo(entry);
           entry.items = 0;
           entry.reason = undefined;
+          entry.unintended = 0;
         }
         if (count === 0) continue;
         return { kind: "gap", count, producer, ...(reason !== undefined && { reason }) };

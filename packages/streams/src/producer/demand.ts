@@ -3,7 +3,7 @@ import type { Subscribers } from "./subscribers.ts";
 
 /** What has to be done for each item. It is worked out when a subscription changes, so that sending only reads it. */
 export interface Demand {
-  /** True if an item must be kept for a consumer or a group, or as a recent item. */
+  /** True if an item must be kept for a consumer, which may be absent, for a group, or as a recent item. */
   readonly hasReceivers: boolean;
   readonly hasGroups: boolean;
   /** True if an item is needed even if no filter matches it. */
@@ -15,11 +15,11 @@ export interface Demand {
 /** The demand of a producer that has these settings and these subscribers. */
 export function demandOf(
   { recent, traces }: ProducerSettings,
-  { receivers = [], groups, selections }: Audience = {},
+  { receivers = [], groups, selections, kept }: Audience = {},
 ): Demand {
   const hasGroups = groups !== undefined && groups.size > 0;
   const hasSelections = selections !== undefined && !selections.empty;
-  const keepsAll = hasGroups || recent !== undefined;
+  const keepsAll = hasGroups || recent !== undefined || kept?.hasClaims === true;
   return {
     hasReceivers: keepsAll || receivers.length > 0,
     hasGroups,
@@ -30,6 +30,7 @@ export function demandOf(
 
 interface Audience {
   readonly receivers?: Subscribers["receivers"];
+  readonly kept?: Subscribers["kept"] | undefined;
   readonly groups?: Subscribers["groups"];
   readonly selections?: Subscribers["selections"] | undefined;
 }

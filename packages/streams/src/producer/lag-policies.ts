@@ -1,6 +1,6 @@
 // The lag policies: when a producer waits for its consumers, and which of them it leaves behind.
 import { packBytes } from "../config.ts";
-import type { LaggingConsumer, QueueSpace, Space } from "./outgoing-queue.ts";
+import type { LaggingConsumer, LagPolicy, QueueSpace, Space } from "./outgoing-queue.ts";
 
 const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
 export const onePack: Space = { itemsLeft: Infinity, bytesLeft: packBytes };
@@ -48,6 +48,11 @@ export function spaceLeft(consumers: Iterable<LaggingConsumer>, waits: boolean):
  */
 export function holdsUp({ queue, isPaced }: LaggingConsumer): boolean {
   return queue.policy === "disconnect" && !isPaced && !hasSpace(firstHalf(queue));
+}
+
+/** True if a consumer with this policy has chosen to lose the items that it is too slow for. */
+export function dropsItems(policy: LagPolicy): boolean {
+  return policy === "drop-oldest" || policy === "latest";
 }
 
 /** True if there is space for an item. */

@@ -88,15 +88,8 @@ export class SendQueue implements OutgoingQueue {
     const packs: EncodedPack[] = [];
     let unwanted = this.#goneItems + Math.max(0, sequence - this.#position);
     for (const pack of this.#packs.filter((each) => each !== undefined)) {
-      const { frames, items } = pack;
-      if (unwanted === 0) packs.push(pack);
-      else if (unwanted < items) {
-        let at = 0;
-        for (let item = 0; item < unwanted; item++)
-          at += frameHeaderBytes + frameLength(frames, at);
-        packs.push({ frames: frames.subarray(at), items: items - unwanted });
-      }
-      unwanted = Math.max(0, unwanted - items);
+      if (unwanted < pack.items) packs.push(withoutFirstItems(pack, unwanted));
+      unwanted = Math.max(0, unwanted - pack.items);
     }
     return packs;
   }
@@ -257,6 +250,14 @@ export class SendQueue implements OutgoingQueue {
       this.#head = 0;
     }
   }
+}
+
+/** Returns the rest of a pack to which no filter applies. It shares the pack's buffer. */
+export function withoutFirstItems(pack: EncodedPack, count: number): EncodedPack {
+  if (count === 0) return pack;
+  let at = 0;
+  for (let item = 0; item < count; item++) at += frameHeaderBytes + frameLength(pack.frames, at);
+  return { ...pack, frames: pack.frames.subarray(at), items: pack.items - count };
 }
 
 /** Sum of a part of an array. */

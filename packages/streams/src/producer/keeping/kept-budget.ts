@@ -1,0 +1,89 @@
+import type { PeerId } from "@mosaik/primitives";
+import { keptLimits } from "../../config.ts";
+
+/** The kept items of one producer, as the budget sees them. */
+export interface BudgetedItems {
+  /** The memory that they use, in bytes. */
+  readonly bytes: number;
+  /** The memory that the items for each peer use. Bytes that peers share count for each of them. */
+  bytesByPeer(): ReadonlyMap<PeerId, number>;
+  /** Gives up the oldest items, for one peer or for all, until the rest uses at most so many bytes. */
+  shrinkTo(bytes: number, peer?: PeerId): void;
+}
+
+/** What one producer keeps, for one peer or for all. */
+interface Holding {
+  readonly items: BudgetedItems;
+  readonly bytes: number;
+}
+
+/**
+ * Limits what all producers of a node keep for consumers that may lose their connection, or have lost it. It is apart
+ * from the memory of the queues, so that absent consumers never slow down or disconnect the present consumers.
+ */
+export class KeptBudget {
+  readonly #producers = new Set<BudgetedItems>();
+  readonly #absentByPeer = new Map<PeerId, number>();
+  #absent = 0;
+  #bytes = 0;
+  /** The bytes that were added since the limits were last enforced. */
+  #newBytes = 0;
+
+  /** Includes the items of a producer, until the result is disposed. */
+  add(items: BudgetedItems): Disposable {
+    this.#producers.add(items);
+    return { [Symbol.dispose]: () => void this.#producers.delete(items) };
+  }
+
+  /** Takes the place of an absent consumer, until the result is disposed. Returns `undefined` if none is free. */
+  admitAbsent(peer: PeerId): Disposable | undefined {
+    const isFull = this.#absent >= keptLimits.absentMax;
+    if (isFull || (this.#absentByPeer.get(peer) ?? 0) >= keptLimits.absentPerPeerMax)
+      return undefined;
+    this.#countAbsent(peer, 1);
+    return { [Symbol.dispose]: () => this.#countAbsent(peer, -1) };
+  }
+
+  /** Counts bytes that a producer has begun to keep, or has freed if they are negative. It may shrink any producer's items. */
+  count(bytes: number): void {
+    this.#bytes += bytes;
+    if (bytes <= 0 || this.#bytes <= keptLimits.bytesPerPeerMax) return;
+    this.#newBytes += bytes;
+    if (this.#newBytes < keptLimits.measureBytes) return;
+    this.#newBytes = 0;
+    this.#enforce();
+  }
+
+  #countAbsent(peer: PeerId, by: 1 | -1): void {
+    const absent = (this.#absentByPeer.get(peer) ?? 0) + by;
+    if (absent === 0) this.#absentByPeer.delete(peer);
+    else this.#absentByPeer.set(peer, absent);
+    this.#absent += by;
+  }
+
+  /** The shares come first, so that a peer which exceeds its share costs the others nothing. */
+  #enforce(): void {
+    const byPeer = new Map<PeerId, Holding[]>();
+    for (const items of this.#producers) {
+      for (const [peer, bytes] of items.bytesByPeer()) {
+        const holdings = byPeer.get(peer) ?? [];
+        holdings.push({ items, bytes });
+        byPeer.set(peer, holdings);
+      }
+    }
+    for (const [peer, holdings] of byPeer) shrink(holdings, keptLimits.bytesPerPeerMax, peer);
+    const all = Array.from(this.#producers, (items) => ({ items, bytes: items.bytes }));
+    shrink(all, keptLimits.bytesMax);
+  }
+}
+
+/** Shrinks the largest holdings until all of them together are within a limit. */
+function shrink(holdings: readonly Holding[], bytesMax: number, peer?: PeerId): void {
+  let excess = holdings.reduce((sum, { bytes }) => sum + bytes, 0) - bytesMax;
+  if (excess <= 0) return;
+  for (const { items, bytes } of holdings.toSorted((one, other) => other.bytes - one.bytes)) {
+    items.shrinkTo(Math.max(0, bytes - excess), peer);
+    excess -= bytes;
+    if (excess <= 0) return;
+  }
+}
