@@ -15,9 +15,9 @@ export interface StreamsOptions {
 /** Advanced settings of the streams service. All of them have defaults. */
 export interface StreamsTuning {
   /**
-   * How long a closing producer waits while none of its consumers makes progress, in
+   * How long a closing producer waits while none of its consumers makes progress or works, in
    * milliseconds. If this is too short, a consumer that pauses loses the last items. If it is too
-   * long, one stuck consumer delays the exit of the program. Required groups get more time, see
+   * long, one stuck consumer delays the exit of the program. Running handlers, running loops and required groups get more time, see
    * {@link Producer.close}. Default: 2,000.
    */
   readonly closeTimeoutMs?: number;
@@ -84,17 +84,23 @@ export const retryTimings: RetryTimings = {
 export const closeTimeoutMsDefault = 2_000;
 
 /**
- * How long a producer that closes without its node waits for its required groups to finish their next
- * item, in milliseconds. It equals the default deadline of `node.close()`, and is longer than the time
+ * How long a closing producer waits for required groups, running handlers and running loops to finish
+ * their next item, in milliseconds. It equals the default deadline of `node.close()`, and is longer than the time
  * for which the keys of a crashed worker are held.
  */
-export const requiredGroupsCloseMs = 25_000;
+export const closingWorkMs = 25_000;
 
 /**
- * The share of a closing node's remaining time for which it waits for required groups. It needs the
+ * The share of a closing node's remaining time for which it waits for such work. It needs the
  * rest to tell its peers what was lost, and that it is leaving.
  */
-export const requiredGroupsCloseShare = 0.95;
+export const closingWorkShare = 0.95;
+
+/**
+ * How often a consumer tells a closing producer that its loop is running, in milliseconds. It must be well below
+ * {@link closeTimeoutMsDefault}.
+ */
+export const workReportIntervalMs = 500;
 
 /** The maximum length of a consumer group's name. */
 export const groupNameLengthMax = 128;

@@ -9,4 +9,7 @@ import type { Gates } from "./compatibility.ts";
  */
 export const gates: Gates = {
   "message mosaik/streams > <confirm>": { announcedBy: "message mosaik/streams > <accepted> > keeps" },
+  "message mosaik/streams > <closing>": { announcedBy: "message mosaik/streams > <subscribe> > reportsWork" },
+  // It is only sent in answer to `closing`.
+  "message mosaik/streams > <working>": { announcedBy: "message mosaik/streams > <closing> > kind" },
 };

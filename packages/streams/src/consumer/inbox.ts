@@ -155,6 +155,10 @@ export class Inbox<Item> implements RawListener {
     return items;
   }
 
+  get isLoopRunning(): boolean {
+    return this.reader.isLoopRunning;
+  }
+
   /** The position after the items and gaps that have been taken. */
   get position(): StreamPosition {
     const head = this.#entries[this.#head];
@@ -424,6 +428,11 @@ export interface LoopOwner {
 
 /** Waits for the content of an inbox. Concurrent reads are served in the order in which they started. */
 class InboxReader<Item> {
+  /**
+   * True from when a loop gets a value until it asks for the next. A caller of {@link receive} does not count, because
+   * nothing says that it will call again.
+   */
+  isLoopRunning = false;
   readonly #inbox: Inbox<Item>;
   /** The pending reads, each with the result that it gets if the inbox ends. */
   readonly #reads = new PendingCalls<
@@ -505,6 +514,7 @@ class InboxReader<Item> {
     const takeResult: TakeFromInbox<IteratorResult<Value>> = () => {
       if (isOver || signal?.aborted) return done; // a read was pending at the end: it takes nothing
       const value = take();
+      this.isLoopRunning = value !== emptyInbox;
       return value === emptyInbox ? emptyInbox : { done: false, value };
     };
     return {

@@ -17,6 +17,8 @@ interface WaitingProducer {
  * that, unless the application has made it.
  */
 export class ReadingProgress {
+  /** The cost of all items that the application has taken. */
+  readCost = 0;
   readonly #clock: Clock;
   readonly #costMax: number;
   readonly #producers: () => Iterable<WaitingProducer>;
@@ -34,6 +36,7 @@ export class ReadingProgress {
 
   /** Counts items that the application has taken. `credited` has just got credit for them, and needs no report. */
   count(cost: number, credited?: WaitingProducer): void {
+    this.readCost += cost;
     this.#cost += cost;
     if (this.#cost < this.#costMax) return;
     this.#cost = 0;

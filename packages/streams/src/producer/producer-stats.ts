@@ -118,6 +118,13 @@ export class ProducerStats {
     return new LossWatch(this.#context, (problems) => problems.set(ConsumerLosing, facts, message));
   }
 
+  /** Logs the items that a closing producer has not sent to a consumer that wants all of them. */
+  reportGivenUp(consumer: PeerId, items: number): void {
+    const message =
+      "data loss: the producer closed before a consumer had taken its last items, and has given them up: await flush() before close(), or use an event log";
+    this.#context.log.child(this.#stream).error(message, { consumer, items });
+  }
+
   /** Warns of consumers that had not confirmed the last item when the producer closed. */
   warnOfUnfinished(consumers: readonly PeerId[]): void {
     if (consumers.length === 0) return;
@@ -137,13 +144,14 @@ export class ProducerStats {
     this.#context.log.child(this.#stream).warn(message, { consumers });
   }
 
-  /** Counts the items of a consumer group that the producer gives up. */
-  countUnfinished(group: LiveGroup, items: number): void {
+  /** Counts the items of a consumer group that the producer gives up, because it closes or the group seems abandoned. */
+  countUnfinished(group: LiveGroup, items: number, cause: "closed" | "abandoned"): void {
     if (items === 0) return;
     this.countGroupLoss(group, items);
     const message =
       "data loss: the producer closed, or a consumer group had no members for too long, before the group had finished its items: await flush() before close(), or use an event log";
-    this.#context.log.child(this.#stream).warn(message, { group: group.name, items });
+    const level = cause === "closed" ? "error" : "warn";
+    this.#context.log.child(this.#stream)[level](message, { group: group.name, items });
   }
 
   /** Counts the items that a slow consumer group loses because the producer does not wait for it, and warns once. */

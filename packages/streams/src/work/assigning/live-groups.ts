@@ -214,7 +214,7 @@ export class LiveGroups {
     this.#stall?.cancel();
     this.required?.close();
     for (const group of this.all) {
-      this.#forget(group);
+      this.#forget(group, "closed");
       group.lose(group.queue.unfinished);
       group.share();
     }
@@ -232,7 +232,7 @@ export class LiveGroups {
       onLeave: (member, returned) => {
         if (this.#groups.get(name) === group && group.members.size === 0 && !group.isRequired) {
           const timer = context.clock.after(idleGroupMs, () => {
-            this.#forget(group);
+            this.#forget(group, "abandoned");
             this.#init.producer.progressed();
           });
           this.#idle.set(group, timer);
@@ -246,13 +246,13 @@ export class LiveGroups {
   }
 
   /** Gives up a group with the items that it still has. Its members must be closed separately. */
-  #forget(group: LiveGroup): void {
+  #forget(group: LiveGroup, cause: "closed" | "abandoned"): void {
     this.#idle.get(group)?.cancel();
     this.#startedBy.delete(group);
     this.#idle.delete(group);
     this.#groups.delete(group.name);
     group.close();
-    this.#init.stats.countUnfinished(group, group.queue.unfinished);
+    this.#init.stats.countUnfinished(group, group.queue.unfinished, cause);
   }
 
   #spaceOf({ queue }: LiveGroup): Space {

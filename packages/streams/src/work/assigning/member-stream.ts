@@ -96,6 +96,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly backlog = undefined;
   /** The value of the group's counter when it last gave this member items. The higher, the more recently. */
   servedAt = 0;
+  /** When the member last finished an item that this producer waits for, in milliseconds of the monotonic clock. */
+  finishedAtMs = Number.NEGATIVE_INFINITY;
   readonly #member: JoiningMember;
   readonly #owner: MemberOwner;
   readonly #clock: Clock;
@@ -129,6 +131,8 @@ export class MemberStream implements LinkListener<StreamMessage> {
   #isRetrying = false;
   /** When the member last said that it is busy with other producers, while items of this producer were waiting. */
   #workedAtMs = Number.NEGATIVE_INFINITY;
+  /** When the member last failed an item that had not failed before. */
+  #firstFailureAtMs = Number.NEGATIVE_INFINITY;
   /** When the member last finished or failed an item, and since when it had been working on that item. */
   readonly #lastOutcome = { atMs: Number.NEGATIVE_INFINITY, sinceMs: 0 };
   #parcels = 0;
@@ -171,6 +175,19 @@ export class MemberStream implements LinkListener<StreamMessage> {
     const ownMs =
       this.#repeatsSince === undefined ? this.#member.link.stalledMs : now - this.#repeatsSince;
     return Math.min(ownMs, now - this.#workedAtMs);
+  }
+
+  /**
+   * The time since a handler was running for an item that has never failed, or was keeping such an item waiting.
+   * The member reports every other outcome at once, so it needs no message for this, which a handler that computes
+   * would keep it from sending. Retries do not count, or an item that always fails would delay every shutdown.
+   */
+  get idleMs(): number {
+    const held = Array.from(this.#assigned.values(), ({ item }) => item);
+    const isRunning = held.some((item) => item === item.lane.first && item.failures === 0);
+    const isFull = this.#isWaiting && this.#owner.queue.peek(this)?.failures === 0;
+    if (isRunning || (isFull && this.#member.isAwaited)) return 0;
+    return this.#clock.monotonic() - this.#firstFailureAtMs;
   }
 
   get uptimeMs(): number {
@@ -373,8 +390,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
    */
   #noteProgress(): void {
     const hasItems = this.#isWaiting || this.#assigned.size > 0;
-    if (hasItems && this.#member.isAwaited && !this.#isRetrying)
-      this.#workedAtMs = this.#clock.monotonic();
+    if (!hasItems || !this.#member.isAwaited || this.#isRetrying) return;
+    this.#workedAtMs = this.#clock.monotonic();
+    this.finishedAtMs = this.#workedAtMs;
   }
 
   /** Counts a gap as acknowledged. Returns false if the member acknowledges more than it was sent. */
@@ -401,6 +419,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
       if (failed?.item.failures === 0) firstFailures++;
       if (!this.#takeBack(id, reason)) return false;
     }
+    if (firstFailures > 0) this.#firstFailureAtMs = now;
     // A report does not say in which order its items ended, so failures beside a success are not consecutive.
     if (done.length > 0) this.#owner.circuits.succeed(this);
     else if (returned.length > 0) this.#owner.circuits.giveBack(this, firstFailures, now);
@@ -421,6 +440,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
     if (assigned === undefined) return false;
     const { item } = assigned;
     this.#recordOutcome(assigned, now);
+    this.finishedAtMs = now;
     this.#forget(id);
     this.#highestTried = -1;
     this.#isRetrying = false;

@@ -1,6 +1,6 @@
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import { requiredGroupsCloseMs, requiredGroupsCloseShare } from "../../config.ts";
+import { closingWorkMs, closingWorkShare } from "../../config.ts";
 import { notSentError, type SendInput, withdrawnError } from "../../producer/send-errors.ts";
 import { HandledSend } from "./handled-send.ts";
 import type { GroupPack, LiveGroup } from "./live-group.ts";
@@ -99,13 +99,13 @@ export class RequiredGroups {
   async drain(): Promise<void> {
     const { lifecycle } = this.#context;
     while (!lifecycle.isClosing && !this.isDrained) {
-      const wasWoken = await this.#wait(requiredGroupsCloseMs);
+      const wasWoken = await this.#wait(closingWorkMs);
       if (!wasWoken) break;
     }
     // If the node has begun to close meanwhile, its deadline replaces that of the producer.
     while (lifecycle.isClosing && !this.isDrained) {
       const leftMs = lifecycle.limitMs(Number.POSITIVE_INFINITY);
-      const wasWoken = await this.#wait(Math.floor(leftMs * requiredGroupsCloseShare));
+      const wasWoken = await this.#wait(Math.floor(leftMs * closingWorkShare));
       if (!wasWoken) return;
     }
   }
