@@ -191,20 +191,6 @@ export const absentConsumerMs = 30_000;
  */
 export const confirmDelayMs = 4_000;
 
-/** What all producers of a node keep for the case of a lost connection. Beyond these limits, consumers get gaps. */
-export const keptLimits = {
-  /** The memory of all kept items, which is enough for 32 full queues. */
-  bytesMax: 256 * 1024 * 1024,
-  /** The memory of the items for one peer, so that it cannot crowd out the others. */
-  bytesPerPeerMax: 64 * 1024 * 1024,
-  /** The memory is measured after this many new bytes, so it can exceed its limits by this much. */
-  measureBytes: 4 * 1024 * 1024,
-  /** The absent consumers of all peers. */
-  absentMax: 8_192,
-  /** The absent consumers of one peer, which is about as many links as a connection carries. */
-  absentPerPeerMax: 1_024,
-} as const;
-
 /** The memory that a kept pack uses beside its buffer, in bytes. It matters if items are sent one at a time. */
 export const keptPackOverheadBytes = 256;
 

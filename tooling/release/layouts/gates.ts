@@ -8,8 +8,17 @@ import type { Gates } from "./compatibility.ts";
  *     "message mosaik/streams > <pause>": { announcedBy: "message mosaik/streams > <subscribe> > canPause" },
  */
 export const gates: Gates = {
-  "message mosaik/streams > <confirm>": { announcedBy: "message mosaik/streams > <accepted> > keeps" },
-  "message mosaik/streams > <closing>": { announcedBy: "message mosaik/streams > <subscribe> > reportsWork" },
+  "message mosaik/streams > <confirm>": {
+    announcedBy: "message mosaik/streams > <accepted> > keeps",
+  },
+  "message mosaik/streams > <state>": {
+    announcedBy: "message mosaik/streams > <subscribe> > readsSecondState",
+  },
+  "message mosaik/streams > <closing>": {
+    announcedBy: "message mosaik/streams > <subscribe> > reportsWork",
+  },
   // It is only sent in answer to `closing`.
-  "message mosaik/streams > <working>": { announcedBy: "message mosaik/streams > <closing> > kind" },
+  "message mosaik/streams > <working>": {
+    announcedBy: "message mosaik/streams > <closing> > kind",
+  },
 };

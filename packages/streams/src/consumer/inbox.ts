@@ -68,7 +68,8 @@ export type Delivery<Item> =
 /**
  * What {@link Consumer.deliveries} yields for the `initialState` of a producer. It replaces
  * everything that this producer has sent before. A producer sends its state again if it has
- * restarted, or if it no longer has the items that a lost connection has missed.
+ * restarted, if it no longer has the items that a lost connection has missed, or if the state was
+ * taken in the middle of a `sendMany()`.
  */
 export interface InitialState<Item> {
   readonly kind: "initial-state";
@@ -179,7 +180,12 @@ export class Inbox<Item> implements RawListener {
     this.reader.wake();
   }
 
-  onGap(source: RawSource, count: number | undefined, reason?: unknown, isUnintended = false): void {
+  onGap(
+    source: RawSource,
+    count: number | undefined,
+    reason?: unknown,
+    isUnintended = false,
+  ): void {
     const gap = this.#addGap(source, count);
     gap.reason ??= reason;
     if (isUnintended) gap.unintended = (gap.unintended ?? 0) + (count ?? 0);

@@ -160,6 +160,14 @@ export class NewestQueue implements OutgoingQueue {
     }
   }
 
+  clear(): void {
+    this.#waiting.clear();
+    this.#waitingBytes = 0;
+    this.#lostKeys = 0;
+    this.#told = this.#seen;
+    this.#toldSkipped = this.#seenSkipped;
+  }
+
   #add({ key, frame, index, skipped }: NewestItem): void {
     const older = this.#waiting.get(key);
     if (older !== undefined) {

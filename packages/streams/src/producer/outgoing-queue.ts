@@ -116,6 +116,8 @@ export interface OutgoingQueue extends QueueSpace {
   addCredit(cost: number): boolean;
   /** Drops the oldest items until the queue is within its limits. */
   trim(): void;
+  /** Drops all waiting items, and forgets the gaps and filtered items that the consumer has not been told of. */
+  clear(): void;
 }
 
 /** The parts of a {@link OutgoingQueue} that the lag policies look at. */

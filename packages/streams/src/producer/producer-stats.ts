@@ -165,9 +165,9 @@ export class ProducerStats {
 
   /** Counts the items that were queued or in flight for a consumer with `wait` when its node closed, and warns. */
   countLeftBehind(stream: OutgoingStream, received: number): void {
-    const { queue, backlog, info } = stream;
+    const { info } = stream;
     const inFlight = Math.max(0, figuresOf(stream).items - received);
-    const items = inFlight + queue.waiting.items + (backlog?.queue.waiting.items ?? 0);
+    const items = inFlight + stream.unsentItems;
     if (items === 0) return;
     this.countLost(items);
     const message =
@@ -258,16 +258,17 @@ export class ProducerStats {
 /** Returns the statistics of one subscription of a producer. */
 export function figuresOf({
   queue,
-  backlog,
+  backlogs,
   isPassive,
   uptimeMs,
 }: OutgoingStream | MemberStream): Omit<SubscriptionInfo, "stream" | "peer"> {
-  const { items = 0, bytes = 0, filtered = 0 } = backlog?.queue ?? {};
+  const total = (figure: "items" | "bytes" | "filtered"): number =>
+    [...backlogs].reduce((sum, backlog) => sum + backlog.queue[figure], queue[figure]);
   return {
-    items: items + queue.items,
-    bytes: bytes + queue.bytes,
+    items: total("items"),
+    bytes: total("bytes"),
     dropped: queue.dropped,
-    filtered: filtered + queue.filtered,
+    filtered: total("filtered"),
     uptimeMs,
     ...(isPassive && { passive: true }),
   };

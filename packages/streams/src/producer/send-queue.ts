@@ -176,6 +176,16 @@ export class SendQueue implements OutgoingQueue {
     }
   }
 
+  clear(): void {
+    for (let pack = this.#packs[this.#head]; pack !== undefined; pack = this.#packs[this.#head]) {
+      const items = pack.items - this.#goneItems;
+      this.#dropped += items;
+      this.#advance(pack.frames.byteLength - this.#goneBytes, items);
+    }
+    this.#gap = 0;
+    this.#skipped = 0;
+  }
+
   #takeHead(frames: Uint8Array, items: number, cost: number): TakenFrames {
     const head = this.#packs[this.#head];
     const buffer = head?.buffer;

@@ -21,6 +21,14 @@ export interface WaitingSend {
   readonly handled: HandledSend | undefined;
   /** The number of its items that are queued. */
   sent: number;
+  /** Settles when all of its items are queued, or when it is given up. */
+  queued?: Promise<void>;
+}
+
+/** No other call may append items until this list has settled and `run` has been called. */
+interface Pause {
+  readonly list: WaitingSend;
+  readonly run: () => void;
 }
 
 /** Why a closed producer refuses a call. */
@@ -36,6 +44,7 @@ export class WaitingSends {
   readonly #raw: RawProducer;
   readonly #calls = new PendingCalls<WaitingSend>();
   #isAppending = false;
+  #pause: Pause | undefined;
 
   constructor(raw: RawProducer) {
     this.#raw = raw;
@@ -43,7 +52,7 @@ export class WaitingSends {
 
   /** True if a new item has to wait behind others, even if there is room. */
   get isBusy(): boolean {
-    return this.#isAppending || this.#calls.size > 0;
+    return this.#isAppending || this.#calls.size > 0 || this.#pause !== undefined;
   }
 
   /**
@@ -64,9 +73,41 @@ export class WaitingSends {
       const reason = `sends of ${weight} bytes are already pending: await send() or sendMany() before sending more`;
       throw notSentError("OVERLOADED", reason, call.input);
     }
-    const queued = this.#calls.add(call, call.signal, bytes);
+    call.queued = this.#calls.add(call, call.signal, bytes);
     this.settle();
-    return queued;
+    return call.queued;
+  }
+
+  /**
+   * If a list is queued in part, calls `run` once its caller has seen it settle, and before a later call appends an
+   * item. Returns false if there is no such list. Only the first `run` for a list is called. A list that waits until
+   * "handled" does not count, because later calls must not wait for its workers.
+   */
+  pauseAfterList(run: () => void): boolean {
+    const [first] = this.#calls;
+    if (first === undefined) return false;
+    const list = first.call;
+    if (list.sent === 0 || list.handled !== undefined) return false;
+    if (this.#pause !== undefined) return true;
+    const pause = { list, run };
+    this.#pause = pause;
+    // By the next turn of the event loop, the code that awaits the call has run.
+    const endSoon = () => this.#raw.environment.context.clock.soon(() => this.#end(pause));
+    void list.queued?.then(endSoon, endSoon);
+    return true;
+  }
+
+  /** Ends a pause whose list has settled now, because a closing producer cannot wait for the next turn. */
+  endPause(): void {
+    const [first] = this.#calls;
+    if (this.#pause !== undefined && this.#pause.list !== first?.call) this.#end(this.#pause);
+  }
+
+  #end(pause: Pause): void {
+    if (this.#pause !== pause) return;
+    if (this.#raw.state !== "closed") pause.run();
+    this.#pause = undefined;
+    this.settle();
   }
 
   /** Appends items for as long as there is room, or rejects all calls if the producer is closed. */
@@ -75,6 +116,7 @@ export class WaitingSends {
     this.#isAppending = true;
     try {
       for (const { call, resolve, reject } of this.#calls) {
+        if (this.#isPaused(call)) return;
         this.#append(call, resolve);
         if (this.#mustWait()) return;
         if (this.#raw.backpressure.outcome === "closed") reject(closedError(call));
@@ -82,6 +124,11 @@ export class WaitingSends {
     } finally {
       this.#isAppending = false;
     }
+  }
+
+  #isPaused(call: WaitingSend): boolean {
+    if (this.#raw.backpressure.outcome === "closed") return false;
+    return this.#pause !== undefined && this.#pause.list !== call;
   }
 
   #mustWait(): boolean {

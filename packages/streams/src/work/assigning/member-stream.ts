@@ -93,7 +93,7 @@ export class MemberStream implements LinkListener<StreamMessage> {
   readonly selection = undefined;
   readonly isPassive = false;
   readonly lag = undefined;
-  readonly backlog = undefined;
+  readonly backlogs: readonly never[] = [];
   /** The value of the group's counter when it last gave this member items. The higher, the more recently. */
   servedAt = 0;
   /** When the member last finished an item that this producer waits for, in milliseconds of the monotonic clock. */
