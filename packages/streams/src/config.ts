@@ -191,6 +191,9 @@ export const absentConsumerMs = 30_000;
  */
 export const confirmDelayMs = 4_000;
 
+/** The shortest time between two log lines that count missed items, in milliseconds. */
+export const missedLogIntervalMs = 10_000;
+
 /** The memory that a kept pack uses beside its buffer, in bytes. It matters if items are sent one at a time. */
 export const keptPackOverheadBytes = 256;
 

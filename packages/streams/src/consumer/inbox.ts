@@ -31,7 +31,7 @@ export interface InboxSelection {
   /** Where an earlier consumer has stopped. */
   readonly position?: StreamPosition;
   /** Called when the application passes over lost items without seeing their gap, unless it has chosen to lose them. */
-  readonly onUnseenLoss?: (producer: PeerId, items: number) => void;
+  readonly onUnseenLoss?: (items: number) => void;
 }
 
 /**
@@ -221,7 +221,7 @@ export class Inbox<Item> implements RawListener {
     for (; entry !== undefined; entry = this.#entries[this.#head]) {
       if (entry.frames === undefined || entry.items === 0) {
         this.#removeHead();
-        if (entry.unintended) this.#onUnseenLoss?.(entry.source.peer, entry.unintended);
+        if (entry.unintended) this.#onUnseenLoss?.(entry.unintended);
       } else {
         const item = this.#takeFrom(entry, entry.frames);
         if (!(item instanceof LeftOut)) return item;

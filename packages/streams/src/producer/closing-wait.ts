@@ -52,11 +52,14 @@ export class ClosingWait {
   /** Resolves when `isEmpty` does, when nothing has moved or worked for the timeout, or at the node's deadline. */
   async until(isEmpty: Promise<void>): Promise<void> {
     const { clock, lifecycle } = this.#context;
+    // The test kit would take the repeated checks for idle time, and a skip does not move the monotonic clock.
+    const noSkips = clock.preventSkips?.(closingWorkMs);
     const expired = Promise.withResolvers<void>();
     const timeout = { idleMs: this.#timeoutMs, watched: () => [this], limit: lifecycle };
     const timer = afterIdle(clock, timeout, expired.resolve);
     await Promise.race([isEmpty, expired.promise]);
     timer.cancel();
+    noSkips?.[Symbol.dispose]();
   }
 
   #workLeftMs(): number {

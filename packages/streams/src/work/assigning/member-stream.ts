@@ -184,7 +184,9 @@ export class MemberStream implements LinkListener<StreamMessage> {
    */
   get idleMs(): number {
     const held = Array.from(this.#assigned.values(), ({ item }) => item);
-    const isRunning = held.some((item) => item === item.lane.first && item.failures === 0);
+    const isRunning = held.some(
+      (item) => item === item.lane.first && item.failures === 0 && !item.isWithdrawn,
+    );
     const isFull = this.#isWaiting && this.#owner.queue.peek(this)?.failures === 0;
     if (isRunning || (isFull && this.#member.isAwaited)) return 0;
     return this.#clock.monotonic() - this.#firstFailureAtMs;
