@@ -10,6 +10,7 @@ import {
   type StreamWorker,
 } from "../src/index.ts";
 import { Cluster, inCluster, type Node } from "./cluster.ts";
+import { warningsAndErrors } from "./logs.ts";
 
 const hasAsyncContext = !("document" in globalThis);
 
@@ -297,7 +298,7 @@ describe("an item that always fails", () => {
 
   /** Sends an item that fails, an item with the same key, and an item with another key. */
   async function startFailing(cluster: Cluster) {
-    const [atHub, atMember] = [warnings(), warnings()];
+    const [atHub, atMember] = [warningsAndErrors(), warnings()];
     const hub = await cluster.nodeWith({ log: atHub.log });
     const node = await cluster.nodeWith({ log: atMember.log });
     const producer = hub.streams.produce(ByDigit);
@@ -345,7 +346,7 @@ describe("an item that always fails", () => {
       expect(events).toEqual([0, 10, "flushed"]);
     }));
 
-  it("ends flush() with a warning if the producer closes while the group has no members", () =>
+  it("ends flush() with an error in the log if the producer closes while the group has no members", () =>
     inCluster(async (cluster) => {
       const { producer, worker, atHub } = await startFailing(cluster);
       await worker.close();
@@ -691,19 +692,19 @@ describe("the key of an aborted handler", () => {
 });
 
 describe("a producer", () => {
-  it("that closes too early warns, and tells the group how many items it has not finished", () =>
+  it("that gives up a group logs an error, and tells the group how many items it has not finished", () =>
     inCluster(async (cluster) => {
-      const { log, lines } = warnings();
+      const { log, lines } = warningsAndErrors();
       const [hub, node] = [await cluster.nodeWith({ log }), await cluster.node()];
       const producer = hub.streams.produce(Count);
       const gaps: unknown[] = [];
       const onGap = (gap: unknown) => gaps.push(gap);
       node.streams.work(Count, group, (item) => (item < 3 ? undefined : forever()), { onGap });
       for (const number of numbers(10)) await producer.send(number);
-      await cluster.within(2_100, producer.close());
+      await cluster.within(25_100, producer.close());
       await cluster.sleep(100);
       expect(gaps).toEqual([{ producer: hub.peer, count: 7 }]);
-      expect(lines).toMatchObject([{ facts: { group, items: 7 } }]);
+      expect(lines).toMatchObject([{ level: "error", facts: { group, items: 7 } }]);
     }));
 
   it("that drops the oldest items keeps the order of the others, and reports the exact number", () =>
@@ -751,7 +752,7 @@ describe("a producer", () => {
   it("tells only one member of the items that are unfinished when it closes", () =>
     inCluster(async (cluster) => {
       const producer = (await cluster.node()).streams.produce(Count);
-      const members = await membersOf(cluster, 3, () => 5_000);
+      const members = await membersOf(cluster, 3, () => 30_000);
       await producer.when.subscribed({ atLeast: 3 });
       for (const number of numbers(3)) await producer.send(number);
       await producer.close();

@@ -56,13 +56,13 @@ describe("a consumer of several producers with backlogs", { tags: "slow" }, () =
     }),
   );
 
-  it("holds up no closing producer once it has stopped reading", () =>
+  it("holds up its closing producers for only 25 seconds once its loop hangs", () =>
     inCluster(async (cluster) => {
       const { seen, sent } = await fanIn(cluster, {});
       const closed = Promise.all(sent.map(async (producer) => (await producer).close()));
       await cluster.sleep(5_000);
       seen.isReading = false;
-      await cluster.within(2_300, closed);
+      await cluster.within(25_800, closed);
     }));
 
   it("holds up no closing producer with the items of others if it has chosen to lose items", () =>
@@ -113,13 +113,16 @@ describe("a worker of several producers with backlogs", { tags: "slow" }, () => 
       }),
   );
 
-  it.each(["fails", "hangs"] as const)("holds up no closing producer whose item %s", (task) =>
+  it.each([
+    ["fails", 20_000],
+    ["hangs", 40_000],
+  ] as const)("does not keep a closing producer open whose item %s", (task, withinMs) =>
     inCluster(async (cluster) => {
       const { producers } = await fanIn(cluster, {}, 2);
       const [unlucky, ...others] = producers;
       for (const producer of others) await producer.sendMany(range(60));
       await unlucky?.send(task);
-      await cluster.within(20_000, Promise.resolve(unlucky?.close()));
+      await cluster.within(withinMs, Promise.resolve(unlucky?.close()));
     }),
   );
 

@@ -133,10 +133,16 @@ describe("a producer", () => {
     }));
 
   it.each([
-    { who: "a consumer without credit", items: 20, more: {} },
-    { who: "a consumer that ignores the end", items: 0, more: {} },
-    { who: "a group's member", items: 20, more: { group: { name: "workers", concurrency: 1 } } },
-  ])("closes although $who keeps asking for the load", ({ items, more }) =>
+    { who: "a consumer without credit", items: 20, more: {}, waitMs: 2_000 },
+    { who: "a consumer that ignores the end", items: 0, more: {}, waitMs: 2_000 },
+    // It holds an item, as a member does whose handler is running.
+    {
+      who: "a group's member",
+      items: 20,
+      more: { group: { name: "workers", concurrency: 1 } },
+      waitMs: 25_000,
+    },
+  ])("closes although $who keeps asking for the load", ({ items, more, waitMs }) =>
     inCluster(async (cluster) => {
       const { node, producer, open } = await rig(cluster);
       const { link } = await open();
@@ -144,7 +150,7 @@ describe("a producer", () => {
       await cluster.until(() => producer.consumers.length === 1);
       for (let item = 0; item < items; item++) producer.trySend("x".repeat(1_000));
       const closing = producer.close();
-      for (let round = 0; round < 10; round++) {
+      for (let ms = 0; ms < waitMs + 3_000; ms += 500) {
         link.send({ kind: "ask-load", stream: encodeId(Text.id) });
         await cluster.sleep(500);
       }

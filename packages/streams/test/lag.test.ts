@@ -4,6 +4,7 @@ import { warnings } from "../../discovery/test/cluster.ts";
 import { type Consumer, defineStream, type LagOptions } from "../src/index.ts";
 import { Account, itemBytes, numbered, numberOf } from "./account.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
+import { warningsAndErrors } from "./logs.ts";
 
 const Bytes = defineStream<Uint8Array>("bytes", { codec: rawCodec });
 /** Reads all the time; what it got can be looked at. */
@@ -280,7 +281,7 @@ describe("a consumer that does not read", () => {
       }),
   );
 
-  it("says once that it has lost items", () =>
+  it("says once that it was too slow, and counts the items that it has lost", () =>
     inCluster(async (cluster) => {
       const { log, lines } = warnings();
       const [n0, n1, n2] = await Promise.all([
@@ -299,6 +300,10 @@ describe("a consumer that does not read", () => {
       }
       expect(lines).toEqual([
         { message: expect.stringContaining("items are lost"), facts: { producer: n0.peer } },
+        {
+          message: expect.stringContaining("has missed items"),
+          facts: { items: slow.totals.gaps },
+        },
       ]);
     }));
 
@@ -364,9 +369,9 @@ describe("a producer that closes before a consumer has read", () => {
     ["wait", { policy: "wait" }, undefined, 1],
     ["drop-oldest", { policy: "drop-oldest", maxItems: 50 }, undefined, 0],
     ["latest", {}, "latest", 0],
-  ] as const)("leaves it a gap of all that it has not sent: %s", (_, lag, choice, warned) =>
+  ] as const)("leaves it a gap of all that it has not sent: %s", (_, lag, choice, errors) =>
     inCluster(async (cluster) => {
-      const { log, lines } = warnings();
+      const { log, lines } = warningsAndErrors();
       const [n0, n1] = await Promise.all([cluster.nodeWith({ log }), cluster.node()]);
       const producer = n0.streams.produce(Bytes, { lag });
       const options = { tuning: { windowBytes: 10_000 }, ...(choice && { lag: choice }) };
@@ -383,7 +388,8 @@ describe("a producer that closes before a consumer has read", () => {
       await cluster.within(100, consumer.when.unsubscribed());
       const { items, gaps } = consumer.totals;
       expect([items + gaps, items < 200]).toEqual([400, true]);
-      expect(lines).toMatchObject(Array(warned).fill({ facts: { consumers: [n1.peer] } }));
+      const error = { level: "error", facts: { consumer: n1.peer, items: gaps } };
+      expect(lines).toMatchObject(Array(errors).fill(error));
     }),
   );
 

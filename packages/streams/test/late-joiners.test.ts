@@ -219,11 +219,15 @@ describe("an initial state", () => {
       expect(readers.map((seen) => seen.flat())).toEqual([[0], [0], [0]]);
     }));
 
-  it("is sent again only if the recent items do not cover a lost connection", () =>
+  it("is sent again only if the producer no longer has what a lost connection has missed", () =>
     inCluster(async (cluster) => {
       const nodes = await pair(cluster);
       const initialState = (): Tick[] => ticks(0, producer.position.sequence);
-      const producer = nodes[0].streams.produce(Ticks, { initialState, recent: { items: 2 } });
+      const producer = nodes[0].streams.produce(Ticks, {
+        initialState,
+        recent: { items: 2 },
+        lag: { maxItems: 2 },
+      });
       const consumer = nodes[1].streams.consume(Ticks, { start: "initial-state" });
       const seen = read(consumer);
       await consumer.when.caughtUp();

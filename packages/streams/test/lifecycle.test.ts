@@ -244,11 +244,11 @@ describe("options out of range", () => {
 });
 
 describe("a subscription that was lost", () => {
-  it("is established again immediately, with a gap of exactly the items sent in between", () =>
+  it("is established again immediately, with a gap of exactly the items that were not kept", () =>
     inCluster(async (cluster) => {
       const [n0, n1] = await Promise.all([cluster.node(), cluster.node()]);
       const producer = n0.streams.produce(Text, { onlineWhen: { atLeast: 0 } });
-      const consumer = n1.streams.consume(Text);
+      const consumer = n1.streams.consume(Text, { lag: "drop-oldest" });
       await cluster.within(3_000, consumer.when.subscribed());
       await producer.send("before");
       await cluster.until(() => consumer.totals.items === 1);

@@ -1,9 +1,9 @@
 import { rawCodec } from "@mosaik/primitives";
 import "@mosaik/primitives/system";
 import { describe, expect, it } from "vitest";
-import { warnings } from "../../discovery/test/cluster.ts";
 import { defineStream, type ProduceOptions, type Producer } from "../src/index.ts";
 import { type Cluster, inCluster } from "./cluster.ts";
+import { warningsAndErrors } from "./logs.ts";
 
 const Raw = defineStream<number>("raw");
 /** All of its items have one key. */
@@ -15,7 +15,7 @@ const fail = () => Promise.reject(new Error("the database is down"));
 
 async function rig(cluster: Cluster, options: ProduceOptions<number> = {}) {
   await cluster.node(); // a seed that outlives the others
-  const { log, lines } = warnings();
+  const { log, lines } = warningsAndErrors();
   const hub = await cluster.nodeWith({ log });
   const producer = hub.streams.produce(Entries, { requiredGroups: ["ledger"], ...options });
   const startWorker = async (handle: (item: number) => unknown = () => {}, group = "ledger") => {
@@ -238,7 +238,7 @@ describe('a send until "handled"', () => {
           (item, { signal }) => producer.send(item, { until: "handled", signal }),
           { concurrency: 32 },
         );
-        const { log, lines } = warnings();
+        const { log, lines } = warningsAndErrors();
         const source = (await cluster.nodeWith({ log })).streams.produce(Raw);
         await sendAll(source, 60);
         await source.flush();

@@ -38,6 +38,7 @@ import { moves } from "../../../packages/store/test/spaces/simulation/workload.t
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
+import { outages } from "../../../packages/streams/test/outages/simulation/workload.ts";
 import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
 import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
@@ -112,6 +113,8 @@ const solitary: readonly Workload[] = [
   slowLinks,
   // It aims its own faults, and needs calm between them.
   lifetimes,
+  // It aims its own faults, because a longer outage or a crash would excuse a gap.
+  outages,
   // It has up to twenty machines, and needs calm to tell that nothing may be lost.
   fleet,
   // It needs no data nodes, and some of its seeds last for 15 minutes.

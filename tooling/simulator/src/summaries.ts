@@ -30,6 +30,7 @@ const summaries: Readonly<Record<string, string>> = {
   moves: "Data and locks that are moved between three spaces",
   names: "Releases that create one name in different spaces, with drops, moves and a restore",
   offers: "Hundreds of streams, functions and topics that come and go, with partial catalogs",
+  outages: "Plain loops over a stream, whose connections are cut for up to 15 seconds",
   outbox: "PostgreSQL outboxes, with late commits, and failing relays and databases",
   pipelines: "Four stages of streams with required groups, through crashes, deploys and outages",
   placement: "Where replicas live while machines are added, drained, restarted and lost",

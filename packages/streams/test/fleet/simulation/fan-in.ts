@@ -10,8 +10,8 @@ interface Line {
 
 /** The items of each producer, which fill a window more than three times. */
 const itemsEach = 26;
-/** A closing producer gives up after two seconds. The consumer's last report may be merged, and takes time to arrive. */
-const giveUpMsMax = 2_500;
+/** A closing producer gives up a loop that hangs after 25 seconds. The loop's last report comes late, and takes time to arrive. */
+const giveUpMsMax = 26_500;
 
 /** A consumer that loses nothing from one producer loses nothing from many. */
 export async function playFanIn(stage: Stage, round: FanIn): Promise<void> {

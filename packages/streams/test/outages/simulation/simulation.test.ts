@@ -1,0 +1,15 @@
+/** @module-tag slow */
+
+import { simulate } from "@mosaik/simulator";
+import { expect, it } from "vitest";
+import { outages } from "./workload.ts";
+
+// More seeds: pnpm sim outages --seeds 200
+it.each([1, 2, 3])(
+  "a plain loop gets every item once and in order across outages of 15 seconds (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([outages], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    expect(counts["consumed"]).toBeGreaterThan(0);
+  },
+);
