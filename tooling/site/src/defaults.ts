@@ -142,6 +142,11 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
       time(streams.closeTimeoutMsDefault),
       "tuning.streams.closeTimeoutMs",
     ],
+    ["The same wait for a running handler or loop", time(streams.closingWorkMs)],
+    [
+      "Time for which a producer keeps the items of a lost consumer",
+      time(streams.absentConsumerMs),
+    ],
     ["Consumers of a producer", count(streams.consumersMaxDefault), "maxConsumers"],
     ["Consumers from one node", count(streams.consumersPerPeerMaxDefault), "maxConsumersPerPeer"],
     ["Consumer groups of a producer", count(streams.groupsMax)],
