@@ -106,14 +106,21 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "close-awaits-subscriptions",
     bug: "a function that closes waits for its subscriptions",
-    patches: [{ from: 'this.#endSubscription(call, send, "closed");', to: "void [call, send];" }],
+    patches: [
+      {
+        from: 'of this.#running) this.#endSubscription(call, send, "closed");',
+        to: "of this.#running) void [call, send];",
+      },
+    ],
     violation: /still runs .* after its function closed/,
     seed: 1,
   },
   {
     name: "closing-node-keeps-subscriptions",
     bug: "a closing node treats a subscription like any other streaming call",
-    patches: [{ from: "if (this.definition.subscription) return this.close();", to: "" }],
+    patches: [
+      { from: "const { subscription } = this.definition;", to: "const subscription = false;" },
+    ],
     violation: /still runs .* after its node began to close/,
     seed: 1,
   },

@@ -45,8 +45,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     patches: [
       { from: "context.serve(StreamProtocol,", to: "this.server = context.serve(StreamProtocol," },
       {
-        from: "await Promise.all(this.#closingProducers.values());",
-        to: "await Promise.all(this.#closingProducers.values()); this.server[Symbol.dispose]();",
+        from: "this.#missedItems[Symbol.dispose]();",
+        to: "this.#missedItems[Symbol.dispose](); this.server[Symbol.dispose]();",
       },
     ],
     violation: /for incompatible/,
