@@ -1,9 +1,10 @@
 import { encodeId } from "@mosaik/primitives";
 import type { CloseReason, Link } from "@mosaik/transport";
 import { frame, frameKinds } from "@mosaik/transport/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { attemptsMax } from "../src/config.ts";
 import { defineStream, type StreamStart } from "../src/index.ts";
+import { KeptBudget } from "../src/producer/keeping/kept-budget.ts";
 import { type Settle, type StreamMessage, StreamProtocol } from "../src/wire.ts";
 import { type Cluster, inCluster, type ManualNode } from "./cluster.ts";
 
@@ -55,6 +56,34 @@ describe("a producer", () => {
       noted.link.send(subscribe(node));
       await cluster.until(() => noted.messages.length > 0);
       expect(noted.messages[0]).toMatchObject({ entry: good.discovery.catalog.value.me.version });
+    }));
+
+  it("starts a new consumer without an id at the next item, whatever it keeps for another", () =>
+    inCluster(async (cluster) => {
+      const { node, producer, open } = await rig(cluster);
+      (await open()).link.send(subscribe(node));
+      await cluster.until(() => producer.consumers.length === 1);
+      await producer.sendMany(["a", "b"]);
+      await cluster.sleep(1_000);
+      const second = await open();
+      second.link.send(subscribe(node));
+      await cluster.until(() => second.messages.length > 0);
+      expect(second.messages[0]).toMatchObject({ kind: "accepted", sequence: 2 });
+    }));
+
+  it("keeps nothing for the earlier subscription of a consumer that has noticed a loss first", () =>
+    inCluster(async (cluster) => {
+      using count = vi.spyOn(KeptBudget.prototype, "count");
+      const { node, producer, open } = await rig(cluster);
+      const links = [(await open()).link, (await open()).link];
+      for (const link of links) link.send({ ...subscribe(node), consumerId: "one" });
+      await cluster.until(() => producer.consumers.length === 2);
+      links[0]?.close("timeout");
+      links[1]?.close("done");
+      await cluster.until(() => producer.consumers.length === 0);
+      await producer.send("a");
+      await cluster.sleep(100);
+      expect(count.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0)).toBe(0);
     }));
 
   it("refuses a stream that it does not produce", () =>

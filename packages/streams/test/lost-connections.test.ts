@@ -64,11 +64,47 @@ describe("a consumer whose connection is lost", () => {
   it("gets the newest items that fit into its lag limit", () =>
     inCluster(async (cluster) => {
       const lag = { maxItems: 7 };
-      const { consumer, outage } = await subscribed(cluster, { ...alwaysOnline, lag });
+      const { consumer, send, outage } = await subscribed(cluster, { ...alwaysOnline, lag });
       const got = read(consumer);
-      await outage(0);
-      expect(got).toEqual(range(3, 10));
+      await outage(0, () => send(3));
+      expect(got).toEqual(range(6, 13));
     }));
+
+  it("gets every item of a producer that has filled its queue behind the items under way", () =>
+    inCluster(async (cluster) => {
+      const lag = { policy: "wait", maxItems: 100 } as const;
+      const { trader, consumer, send } = await subscribed(cluster, { lag });
+      const got = read(consumer);
+      const cut = cluster.memory.partition([trader.peer]);
+      const sending = send(20_000);
+      await cluster.sleep(10_000);
+      cut[Symbol.dispose]();
+      await cluster.within(30_000, sending);
+      await cluster.until(() => got.at(-1) === 19_999);
+      expect(got).toEqual(range(0, 20_000));
+    }));
+
+  it("shares the memory of its items with a crowd that returns together", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const Files = defineStream<Uint8Array>("files", { codec: rawCodec });
+      const feed = await cluster.node();
+      const files = feed.streams.produce(Files, alwaysOnline);
+      const tuning = { windowBytes: 1_024 };
+      for (let count = 0; count < 3; count++) {
+        const { streams } = await cluster.node();
+        for (let each = 0; each < 8; each++) streams.consume(Files, { tuning });
+      }
+      await files.when.subscribed({ atLeast: 24 });
+      const cut = cluster.memory.partition([feed.peer]);
+      await cluster.until(() => files.consumers.length === 0, 10_000);
+      await files.sendMany(Array(70).fill(new Uint8Array(100_000)));
+      cut[Symbol.dispose]();
+      await cluster.until(() => files.consumers.length === 24, 25_000);
+      feed.streams.produce(Quotes, { recent: { items: 1 } }).trySend({ n: 1 });
+      const got = read((await cluster.node()).streams.consume(Quotes, { start: "first" }));
+      await cluster.until(() => got.length === 1, 5_000);
+    }),
+  );
 
   it("gets its items in the version that it reads", () =>
     inCluster(async (cluster) => {
@@ -173,17 +209,23 @@ describe("items that are missing after 30 seconds", () => {
     }));
 });
 
-it("a quiet stream keeps nothing five seconds after its last item, even if nobody reads it", () =>
-  inCluster(async (cluster) => {
-    using count = vi.spyOn(KeptBudget.prototype, "count");
-    const keptBytes = () => count.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
-    const { send } = await subscribed(cluster);
-    await send(3);
-    await cluster.sleep(100);
-    expect(keptBytes()).toBeGreaterThan(0);
-    await cluster.sleep(4_900);
-    expect(keptBytes()).toBe(0);
-  }));
+it.each([1, 40])(
+  "a quiet stream keeps nothing five seconds after its last item, even if its %i consumers do not read",
+  (consumers) =>
+    inCluster(async (cluster) => {
+      using count = vi.spyOn(KeptBudget.prototype, "count");
+      const keptBytes = () => count.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
+      const { producer, send } = await subscribed(cluster);
+      const others = [await cluster.node(), await cluster.node()];
+      for (let count = 1; count < consumers; count++) others[count % 2]?.streams.consume(Quotes);
+      await producer.when.subscribed({ atLeast: consumers });
+      await send(3);
+      await cluster.sleep(100);
+      expect(keptBytes()).toBeGreaterThan(0);
+      await cluster.sleep(4_900);
+      expect(keptBytes()).toBe(0);
+    }),
+);
 
 describe("the budget of a node", { tags: "slow" }, () => {
   const item = new Uint8Array(2 ** 20);

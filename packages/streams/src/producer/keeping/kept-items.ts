@@ -7,9 +7,13 @@
 // A consumer that is back gets a new claim, which begins where it continues.
 import type { PeerId, Timer } from "@mosaik/primitives";
 import { absentConsumerMs, type StreamsEnvironment } from "../../config.ts";
+import type { BacklogBytes } from "../backlog-budget.ts";
 import type { EncodedPack, Lag } from "../outgoing-queue.ts";
 import type { BudgetedItems } from "./kept-budget.ts";
 import { KeptPacks } from "./kept-packs.ts";
+
+/** Finding the oldest claimed item reads all claims. With more claims than this, the changes of a while share one search. */
+const crowd = { claims: 32, searchDelayMs: 50 } as const;
 
 /** The consumer that items are kept for. */
 export interface Claimant {
@@ -24,10 +28,12 @@ type ClaimPhase =
   | { readonly state: "absent"; readonly expiry: Timer; readonly place: Disposable }
   | { readonly state: "ended" };
 
-/** A consumer's right to the items from a sequence on. Only {@link KeptItems} changes it. */
+/** A consumer's right to the items from a sequence on. Only {@link KeptItems} changes its other fields. */
 export interface Claim extends Claimant {
   /** The first item that the consumer has not confirmed, and that the budget has not taken away. */
   from: number;
+  /** The first item that has not been sent to the consumer. Its subscription sets this function. */
+  unsentFrom: () => number;
   phase: ClaimPhase;
 }
 
@@ -35,7 +41,7 @@ export interface Claim extends Claimant {
  * The items that a producer keeps for its consumers, in packs that all of them share.
  *
  * Invariants:
- * 1. A pack is kept only while a claim covers one of its items, and within the lag limits and the node's budget.
+ * 1. A pack is kept only while a claim covers one of its items, and within a window, the lag limits and the node's budget.
  * 2. A claim never reaches back before the item with which its consumer was accepted, so no consumer gets an item
  *    only because it was kept for another.
  */
@@ -48,6 +54,7 @@ export class KeptItems implements BudgetedItems {
   readonly #budgeted: Disposable;
   /** The bytes that the budget knows of. */
   #countedBytes = 0;
+  #search: Timer | undefined;
 
   /** @param onExpiry - Called when an absent consumer was given up. */
   constructor(environment: StreamsEnvironment, lag: Lag, onExpiry: () => void) {
@@ -66,6 +73,11 @@ export class KeptItems implements BudgetedItems {
     return this.#packs.bytes;
   }
 
+  /** Where the items of {@link packsFrom} lie, for the budget of backlogs. */
+  get place(): BacklogBytes {
+    return this.#packs.place;
+  }
+
   /** Adds the producer's next pack, whose first item has this sequence. */
   push(pack: EncodedPack, sequence: number): void {
     if (!this.hasClaims) return;
@@ -74,8 +86,10 @@ export class KeptItems implements BudgetedItems {
   }
 
   /** Begins to keep the items from a sequence on for a consumer that has just subscribed. */
-  open({ peer, consumerId }: Claimant, from: number): Claim {
-    const claim: Claim = { peer, consumerId, from, phase: { state: "connected" } };
+  open({ peer, consumerId }: Claimant, from: number, windowBytes: number): Claim {
+    const phase = { state: "connected" } as const;
+    const claim: Claim = { peer, consumerId, from, unsentFrom: () => from, phase };
+    this.#packs.allowFor(windowBytes);
     this.#claims.add(claim);
     return claim;
   }
@@ -84,7 +98,7 @@ export class KeptItems implements BudgetedItems {
   confirm(claim: Claim, sequence: number): void {
     if (sequence <= claim.from) return;
     claim.from = sequence;
-    this.#dropUnclaimed();
+    this.#dropUnclaimedSoon();
   }
 
   /** Goes on keeping the items of a consumer whose link was lost, if the node has room for another absent consumer. */
@@ -93,6 +107,8 @@ export class KeptItems implements BudgetedItems {
     const { context, keptBudget } = this.#environment;
     const place = keptBudget.admitAbsent(claim.peer);
     if (place === undefined) return this.end(claim);
+    const unsentFrom = claim.unsentFrom();
+    claim.unsentFrom = () => unsentFrom; // which lets go of the subscription
     const expiry = context.clock.after(absentConsumerMs, () => {
       this.end(claim);
       this.#onExpiry();
@@ -112,7 +128,7 @@ export class KeptItems implements BudgetedItems {
 
   /** The sequence of the oldest item that is still kept for a claim. It is infinite if there is none. */
   oldestOf(claim: Claim): number {
-    return Math.max(claim.from, this.#packs.oldest);
+    return Math.max(claim.from, this.#packs.oldestFor(claim.unsentFrom()));
   }
 
   /** Returns the items from a sequence on, which must not be before {@link oldestOf} the consumer's claim. */
@@ -136,7 +152,7 @@ export class KeptItems implements BudgetedItems {
     }
     claim.phase = { state: "ended" };
     this.#claims.delete(claim);
-    this.#dropUnclaimed();
+    this.#dropUnclaimedSoon();
   }
 
   close(): void {
@@ -163,7 +179,15 @@ export class KeptItems implements BudgetedItems {
     return [...this.#claims].filter((each) => each.peer === peer && each.consumerId === consumerId);
   }
 
+  #dropUnclaimedSoon(): void {
+    if (this.#claims.size <= crowd.claims) return this.#dropUnclaimed();
+    const { clock } = this.#environment.context;
+    this.#search ??= clock.after(crowd.searchDelayMs, () => this.#dropUnclaimed());
+  }
+
   #dropUnclaimed(): void {
+    this.#search?.cancel();
+    this.#search = undefined;
     let first = Number.POSITIVE_INFINITY;
     for (const { from } of this.#claims) first = Math.min(first, from);
     this.#packs.dropBefore(first);

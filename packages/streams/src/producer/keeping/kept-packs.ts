@@ -1,5 +1,6 @@
-import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
+import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
 import { keptPackOverheadBytes } from "../../config.ts";
+import type { BacklogBytes } from "../backlog-budget.ts";
 import type { EncodedPack, Lag } from "../outgoing-queue.ts";
 import { withoutFirstItems } from "../send-queue.ts";
 
@@ -14,14 +15,19 @@ interface KeptPack {
   readonly bufferOffset: number;
 }
 
+type Limits = Pick<Lag, "maxItems" | "maxBytes">;
+
 /**
- * The newest packs of a producer, as far as the lag limits allow. It holds their buffers and copies nothing.
+ * The newest packs of a producer, as far as they fit into a window and a queue. It holds their buffers and copies nothing.
  *
  * A `SendQueue` cannot serve here. It trims item by item, which a fast stream would pay for all the time, and it counts
  * only the frames, although a small pack keeps its whole buffer in memory.
  */
 export class KeptPacks {
-  readonly #lag: Lag;
+  readonly #lag: Limits;
+  /** The lag limits, with room for the items that the largest window lets be under way. */
+  #withWindow: Limits;
+  readonly #source = Symbol("kept items");
   /** The packs, from index `#head` on. Their items are consecutive. */
   #packs: (KeptPack | undefined)[] = [];
   #head = 0;
@@ -30,6 +36,20 @@ export class KeptPacks {
 
   constructor(lag: Lag) {
     this.#lag = lag;
+    this.#withWindow = lag;
+  }
+
+  /** Where all packs end, so that the backlogs of several consumers count their shared bytes once. */
+  get place(): BacklogBytes {
+    return { source: this.#source, end: this.#end.offset };
+  }
+
+  /** Makes room for the items that a consumer with this window can have under way. */
+  allowFor(windowBytes: number): void {
+    const { maxItems, maxBytes } = this.#lag;
+    if (maxBytes + windowBytes <= this.#withWindow.maxBytes) return;
+    const items = Math.ceil(windowBytes / itemCost(0));
+    this.#withWindow = { maxItems: maxItems + items, maxBytes: maxBytes + windowBytes };
   }
 
   /** The memory that all packs use, in bytes. */
@@ -37,19 +57,31 @@ export class KeptPacks {
     return this.#bytesAt(this.#head);
   }
 
-  /** The sequence of the oldest item within the lag limits. It is infinite if there is none. */
-  get oldest(): number {
+  /**
+   * The sequence of the oldest item for a consumer whose unsent items begin at a sequence. It is infinite if there is
+   * none. Only unsent items count against the lag limits, as in a queue: a producer that waits for its consumer fills
+   * both the window and the queue before it notices an outage.
+   */
+  oldestFor(unsentFrom: number): number {
     const first = this.#packs[this.#head];
     if (first === undefined) return Number.POSITIVE_INFINITY;
-    let { sequence, offset } = first;
-    while (sequence < first.sequence + first.pack.items && this.#exceedsLag(sequence, offset)) {
-      offset += frameHeaderBytes + frameLength(first.pack.frames, offset - first.offset);
+    const fitting = this.#firstWithinLag();
+    return fitting <= unsentFrom ? first.sequence : fitting;
+  }
+
+  #firstWithinLag(): number {
+    const index = this.#search((kept) => !this.#exceeds(this.#lag, kept.sequence, kept.offset));
+    const before = index > this.#head ? this.#packs[index - 1] : undefined;
+    if (before === undefined) return (this.#packs[index] ?? this.#end).sequence;
+    let { sequence, offset } = before;
+    while (this.#exceeds(this.#lag, sequence, offset)) {
+      offset += frameHeaderBytes + frameLength(before.pack.frames, offset - before.offset);
       sequence++;
     }
     return sequence;
   }
 
-  /** Adds the producer's next pack, and drops the packs that lie wholly beyond the lag limits. */
+  /** Adds the producer's next pack, and drops the packs that lie wholly beyond a window and a queue. */
   push(pack: EncodedPack, sequence: number): void {
     const end = this.#end;
     const last = this.#packs.at(-1);
@@ -62,7 +94,7 @@ export class KeptPacks {
     end.bufferOffset = bufferOffset + (pack.buffer?.bytes ?? pack.frames).byteLength;
     for (;;) {
       const second = this.#packs[this.#head + 1];
-      if (second === undefined || !this.#exceedsLag(second.sequence, second.offset)) return;
+      if (!second || !this.#exceeds(this.#withWindow, second.sequence, second.offset)) return;
       this.#dropFirst();
     }
   }
@@ -92,9 +124,8 @@ export class KeptPacks {
   }
 
   /** True if the items from this place on are too many. As in a queue, a single item never is. */
-  #exceedsLag(sequence: number, offset: number): boolean {
+  #exceeds({ maxItems, maxBytes }: Limits, sequence: number, offset: number): boolean {
     const items = this.#end.sequence - sequence;
-    const { maxItems, maxBytes } = this.#lag;
     return items > 1 && (items > maxItems || this.#end.offset - offset > maxBytes);
   }
 
