@@ -1,4 +1,4 @@
-import { memoryStorage } from "@mosaik/groups/memory";
+import { MemoryDisk, memoryStorage } from "@mosaik/groups/memory";
 import { describe, expect, test } from "vitest";
 import { everySpaceOffer, nodesOffering } from "../../src/client/offers.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
@@ -111,6 +111,26 @@ test(
       expect(servesEverySpace(laptop)).toBe(false);
       await laptop.close();
       expect(servesEverySpace(await cluster.restart(laptop))).toBe(false);
+    }),
+);
+
+test.each([0, 3_000, 6_000])(
+  "a data node that closes while its disk is busy remembers a space that it has met after %i ms",
+  (afterMs) =>
+    inCluster(async (cluster) => {
+      const disk = new MemoryDisk({
+        onCall: async ({ kind }) => {
+          if (kind === "rename") await cluster.sleep(3_000);
+          return "done" as const;
+        },
+      });
+      const options = { founders: "this-node", servesEverySpace: true } as const;
+      const laptop = await cluster.dataNode({ ...options, storage: memoryStorage({ disk }) });
+      await cluster.sleep(afterMs);
+      await cluster.dataNode({ founders: 1, space: "events" });
+      await cluster.until(() => !servesEverySpace(laptop));
+      await laptop.close();
+      expect(servesEverySpace(await cluster.restart(laptop, { seededWith: "none" }))).toBe(false);
     }),
 );
 

@@ -201,8 +201,14 @@ export class LocalReplicas {
   }
 
   async close(): Promise<void> {
+    const wasOpen = this.#isOpen;
     this.#isOpen = false;
     await this.#change;
+    // A change is dropped while another is under way, and no further poll will repeat it now.
+    if (wasOpen && this.#hasMetOtherSpace !== this.#saved.hasMetOtherSpace) {
+      const message = "this data node could not store that it has met another space";
+      await this.#save().catch((error: unknown) => this.#init.context.log.warn(message, { error }));
+    }
     const closing = [...this.#held.values()].map(({ running }) => running.close());
     const outcomes = await Promise.allSettled(closing);
     this.#problems[Symbol.dispose]();
