@@ -9,6 +9,7 @@ export const projectDocuments = [
   "bench/README.md",
   "packages/*/README.md",
   "tooling/{doctest,release,scripts,simulator}/README.md",
+  "tooling/release/{frozen,layouts}/README.md",
 ];
 
 /** The page of the site that shows a file of the repository, such as `guides/index.md`, if there is such a page. */
