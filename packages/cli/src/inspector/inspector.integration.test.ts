@@ -321,13 +321,21 @@ describe("a user can do no more than the application's node", () => {
     expect(await tryAll(alone)).toEqual(all);
   });
 
-  test("in a network without a secret, a user may only read, and with a wrong read key only list", async () => {
+  test("in a network without a secret, a user may only read, and only list if another user runs the data node", async () => {
     const open = { network: "open", mdns: false };
-    await using data = await createNode({ ...open, listen: ["127.0.0.1:0"], data: "memory" });
+    const memory = { listen: ["127.0.0.1:0"], data: "memory" } as const;
+    await using data = await createNode({ ...open, ...memory });
     await using client = await createNode({ ...open, listen: [], seeds: data.addresses });
     const noChange = { list: "ok", change: "NOT_ALLOWED", isDeleted: false, isToldItMayAct: false };
     expect(await tryAll(client)).toEqual({ ...noChange, read: "ok" });
-    expect(await tryAll(client, otherKey)).toEqual({ ...noChange, read: "NOT_ALLOWED" });
+    // A wrong read key takes nothing away from the proof of the same user.
+    expect(await tryAll(client, otherKey)).toEqual({ ...noChange, read: "ok" });
+
+    const theirs = { network: "theirs", mdns: false };
+    const diagnostics: object = { localKey: async () => randomBytes(32).toString("hex") };
+    await using foreign = await createNode({ ...theirs, ...memory, diagnostics });
+    await using guest = await createNode({ ...theirs, listen: [], seeds: foreign.addresses });
+    expect(await tryAll(guest, otherKey)).toEqual({ ...noChange, read: "NOT_ALLOWED" });
   });
 });
 

@@ -48,7 +48,7 @@ test.for([
   {
     title: "closes all nodes of all copies of mosaik, also one that is created meanwhile",
     source: `
-      const copy = await import(new URL("sigterm.ts?copy", import.meta.resolve("mosaik")));
+      const copy = await import("../../src/sigterm.ts?copy");
       const second = await createNode({ ...options, closeOnSignals: false });
       copy.terminateOnSigterm({ termination: second["~termination"], isDataNode: false, log: console });
       slowly(second);
@@ -138,8 +138,7 @@ test.for([
     end: 0,
   },
   {
-    title:
-      "keeps a default node publishing for the hooks of a node with closeOnSignals",
+    title: "keeps a default node publishing for the hooks of a node with closeOnSignals",
     source: `
       const { defineTopic, rawCodec } = await import("mosaik");
       const News = defineTopic("news", { codec: rawCodec });

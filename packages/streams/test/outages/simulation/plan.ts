@@ -4,7 +4,7 @@ import type { Dice, FaultName } from "@mosaik/simulator";
 const outageMsMax = 15_000;
 
 /** One cut of the connections of a machine. */
-export interface Outage {
+interface Outage {
   readonly fault: FaultName;
   readonly ms: number;
   /** The index of the machine. The first is that of the producer. */
