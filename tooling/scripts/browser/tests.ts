@@ -60,6 +60,7 @@ export const nodeTests: string[] = [
   "packages/primitives/src/async/on-abort.test.ts", // counts the listeners of a signal
   "packages/primitives/src/time/deadline.test.ts", // counts the listeners of a signal
   "packages/primitives/src/async/watch.test.ts", // uncaught errors of the process
+  "packages/primitives/src/telemetry/redact-error.test.ts", // how the console of Node shows it
   "packages/groups/src/group-key.test.ts", // how the console of Node shows it
   "packages/functions/test/native-streams.test.ts", // node:stream
   "packages/streams/test/send-many.test.ts", // counts the listeners of a signal
