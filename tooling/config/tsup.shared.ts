@@ -36,7 +36,8 @@ function lightSources(together: readonly (readonly string[])[] = []): Plugin {
       build.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         // V8 keeps the text of every module in memory, with two bytes for each character if a single one needs
         // them. The declarations keep the docstrings, and every line stays where it is.
-        const code = withoutDocstrings(path, readFileSync(path, "utf8"));
+        const light = withoutDocstrings(path, readFileSync(path, "utf8"));
+        const code = withPureDefinitions(path, light);
         // esbuild writes a file for each set of entry points that reach some code, and a file costs a start as much
         // as 20 kB of code. Entry points that import each other reach the same code.
         const others = lists.find((list) => list.includes(path))?.filter((one) => one !== path);
@@ -142,6 +143,30 @@ function withoutDocstrings(path: string, code: string): string {
   const edits = parse(path, code)
     .comments.filter(({ type, value }) => type === "Block" && value.startsWith("*"))
     .map(({ start, end }) => ({ start, end, text: "" }));
+  return applyEdits(code, edits);
+}
+
+/** Matches a constant that holds a layout, a Valibot schema or a definition, all of which are built without side effects. */
+const definition =
+  /\b(layout|v)\.\w|: Layout<|\bdefine(Action|Message|Problem|Protocol|Section)[<(]/;
+
+/**
+ * Marks those constants as pure, so that an application's bundler drops the ones that a page does not use. The function
+ * around each covers its arguments too, in which a bundler would keep every read of a property.
+ */
+function withPureDefinitions(path: string, code: string): string {
+  const constants = parse(path, code).program.body.flatMap((node) => {
+    const statement = node.type === "ExportNamedDeclaration" ? node.declaration : node;
+    return statement?.type === "VariableDeclaration" ? statement.declarations : [];
+  });
+  const edits = constants.flatMap(({ start, end, init }) => {
+    const isBuilt = init?.type === "CallExpression" || init?.type === "ObjectExpression";
+    if (!isBuilt || !definition.test(code.slice(start, end))) return [];
+    return [
+      { start: init.start, end: init.start, text: "/* @__PURE__ */ (() => (" },
+      { start: init.end, end: init.end, text: "))()" },
+    ];
+  });
   return applyEdits(code, edits);
 }
 
