@@ -5,6 +5,7 @@
  * @module
  */
 
+export type { RunDelivery } from "./consumer/inbox.ts";
 export type { StreamIdentity } from "./define-stream.ts";
 export {
   type ConsumedStream,

@@ -1,4 +1,6 @@
+import type { PeerId } from "@mosaik/primitives";
 import type { Consumer } from "./consumer/consumer.ts";
+import type { RunDelivery } from "./consumer/inbox.ts";
 import type { ConsumeOptions } from "./consumer/raw-consumer.ts";
 import type { StreamGap } from "./gap.ts";
 import type { ProducerPosition } from "./start.ts";
@@ -26,12 +28,19 @@ export interface Recorder extends AsyncDisposable {
 /** What an event log needs to record a stream. */
 export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "signal"> {
   readonly consumer: Consumer<Item>;
+  /** True if the recorder has no option `peers`. */
+  readonly recordsAll: boolean;
+  /** Reads the consumer until it is closed. */
+  deliveries(): AsyncIterable<RunDelivery<Item>>;
+  /** Says that the log has appended or skipped all items of a run before a number. */
+  confirm(producer: PeerId, incarnation: string, sequence: number): void;
   /** Returns the position of this node's own producer of the stream, if it has one. */
   ownPosition(): ProducerPosition | undefined;
 }
 
 /** An event log, as `node.open` returns it. This package cannot import its type. */
 export interface RecordingLog<Item> {
+  readonly name: string;
   /** The log must accept the items of the stream. */
   readonly append: (event: Item) => Promise<{ readonly offset: number }>;
   /** @internal */

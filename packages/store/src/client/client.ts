@@ -107,7 +107,7 @@ export class KeyspaceClient implements Executor {
   readonly writeTimeoutMs: number;
   readonly usage: Usage = new Usage();
   readonly strayWrites: StrayWrites;
-  readonly #discovery: Discovery;
+  readonly discovery: Discovery;
   readonly #locator: SpaceLocator;
   readonly #gatherer: Gatherer;
   /** The clients of the spaces that have been used. On a laptop, they are all the client of the default space. */
@@ -128,7 +128,7 @@ export class KeyspaceClient implements Executor {
   ) {
     this.writeTimeoutMs = writeTimeoutMs;
     this.context = context;
-    this.#discovery = discovery;
+    this.discovery = discovery;
     this.#locator = new SpaceLocator(context, discovery, (space) => this.inSpace(space));
     this.strayWrites = new StrayWrites(context);
     // Any call may flush the gathered write, which must not count as a write of that caller.
@@ -138,7 +138,7 @@ export class KeyspaceClient implements Executor {
 
   /** The spaces that have data nodes, the default space first. It is the only one while no data node is known. */
   spaces(): string[] {
-    const spaces = servedSpaces(this.context, this.#discovery);
+    const spaces = servedSpaces(this.context, this.discovery);
     return spaces.length > 0 ? spaces : [defaultSpace];
   }
 
@@ -166,7 +166,7 @@ export class KeyspaceClient implements Executor {
     const usesDefaultSpace = space !== defaultSpace && this.#locator.fallsBackToDefault(space);
     const client = usesDefaultSpace
       ? this.inSpace()
-      : new SpaceClient(this.context, this.#discovery, space, {
+      : new SpaceClient(this.context, this.discovery, space, {
           usage: this.usage,
           writeTimeoutMs: this.writeTimeoutMs,
           flush: () => this.#gatherer.flush(),

@@ -5,7 +5,7 @@ import { inventoryKind } from "../engine/common-operations.ts";
 import { holderKind, leaseKind } from "../engine/lock/ending-operations.ts";
 import { lockKind } from "../engine/lock/operations.ts";
 import type { Kind } from "../engine/operation.ts";
-import { eventLogKind } from "../work/event-log/operations/log-operations.ts";
+import { eventLogKind } from "../work/event-log/operations/log-kind.ts";
 import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
 import { storeReceipt } from "../work/outbox/receipt-operations.ts";
 import { queueKind } from "../work/queue-kind.ts";
@@ -16,7 +16,7 @@ import { toolsKind } from "./tools/operations.ts";
 /**
  * The latest level of the store's rules that this release knows. A space rises to it once all its data nodes know it.
  */
-export const latestLevel = 1;
+export const latestLevel = 2;
 
 /**
  * The kinds of collections that every data node knows. Data nodes must agree on the result, the cost and the effect of

@@ -57,7 +57,8 @@ import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/request
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { repairRecord } from "../../src/server/names/operations.ts";
-import { blockLayout, blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
+import { blockLayout } from "../../src/work/event-log/operations/blocks.ts";
+import { blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
 import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
 import {

@@ -36,7 +36,10 @@ import { forgetMove, repairRecord } from "../../src/server/names/operations.ts";
 import { groupRef } from "../../src/work/event-log/group-names.ts";
 import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { createGroup } from "../../src/work/event-log/operations/group-operations.ts";
-import { recordEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import {
+  recordEvents,
+  recordRound,
+} from "../../src/work/event-log/operations/record-operations.ts";
 import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/work/jobs/index.ts";
 import { sweepSchedules } from "../../src/work/jobs/schedule/firing-operations.ts";
 import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";
@@ -306,6 +309,22 @@ async function useEventLogs({ node, cluster }: Stage): Promise<void> {
   const recorded = { name: "recorded", kind: "event-log", codec: "raw" };
   await node.data.client.run(
     call(recorded, recordEvents, { source: encodeKey("a"), sequence: 0, events: [{ value }] }),
+  );
+  // The first round adopts that mark, the second waits for the first recorder, and the third has given up.
+  const others = [{ peer: node.peer, recordsAll: true }];
+  for (const [slot, sequence, givesUpAt] of [
+    [0, 1],
+    [1, 4],
+    [1, 4, 2],
+  ] as const) {
+    const runs = [{ name: "a", lacks: [{ from: 0, to: sequence }], givesUpAt }];
+    const series = [{ run: 0, sequence, events: [{ value }] }];
+    await node.data.client.run(
+      call(recorded, recordRound, { stream: "5", slot, number: sequence, others, runs, series }),
+    );
+  }
+  await node.data.client.run(
+    call(recorded, recordEvents, { source: encodeKey("a"), sequence: 7, events: [{ value }] }),
   );
   await node.data.client.run(call(groupRef(recorded, "audit"), createGroup, { kind: "first" }));
 }

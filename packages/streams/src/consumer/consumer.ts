@@ -19,6 +19,7 @@ import {
   type Inbox,
   type InitialState,
   type LoopOwner,
+  type RunDelivery,
 } from "./inbox.ts";
 import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
 
@@ -207,6 +208,11 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     const iterate = () =>
       this.#inbox.reader.deliveries(this.#owner) as AsyncIterator<Delivery<Item> | State>;
     return { [Symbol.asyncIterator]: iterate };
+  }
+
+  /** @internal For recorders, whose consumers have no filter and no states. */
+  "~runDeliveries"(): AsyncIterable<RunDelivery<Item>> {
+    return { [Symbol.asyncIterator]: () => this.#inbox.reader.runDeliveries(this.#owner) };
   }
 
   /**

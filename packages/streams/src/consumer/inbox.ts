@@ -81,6 +81,23 @@ export interface InitialState<Item> {
   readonly sequence: number;
 }
 
+/** An item or a gap, with its place in a run of its producer. */
+export type RunDelivery<Item> = {
+  readonly producer: PeerId;
+  readonly incarnation: string;
+  /** The number of the item, or of the item that follows the gap. */
+  readonly sequence: number;
+} & (
+  | {
+      readonly kind: "item";
+      readonly item: Item;
+      /** The item as it was received, in this version of the stream. It keeps its whole pack in memory. */
+      readonly encoded: Uint8Array;
+      readonly version: number;
+    }
+  | { readonly kind: "gap"; readonly count: number | undefined }
+);
+
 /** The items of one pack or state that have not been taken yet, or a gap. */
 interface InboxEntry {
   source: RawSource;
@@ -318,6 +335,28 @@ export class Inbox<Item> implements RawListener {
     return undefined;
   }
 
+  /** Takes the next item or gap with its place in its run. The inbox must have no filter and no states. */
+  takeRunDelivery(): RunDelivery<Item> | undefined {
+    let entry = this.#entries[this.#head];
+    for (; entry !== undefined; entry = this.#entries[this.#head]) {
+      const { frames, sequence, offset, items: count } = entry;
+      const { peer: producer, incarnation, version } = entry.source;
+      if (frames === undefined) {
+        this.#removeHead();
+        if (count === 0) continue;
+        return { kind: "gap", producer, incarnation, sequence, count };
+      }
+      const item = this.#takeFrom(entry, frames);
+      if (item instanceof LeftOut)
+        return { kind: "gap", producer, incarnation, sequence: sequence + 1, count: 1 };
+      const start = offset + frameHeaderBytes;
+      const bytes = new Uint8Array(frames.buffer, frames.byteOffset + start, entry.offset - start);
+      const encoded = entry.traces ? itemOfTraced(bytes) : bytes;
+      return { kind: "item", producer, incarnation, sequence, item, encoded, version };
+    }
+    return undefined;
+  }
+
   /** Takes a whole state. Its items that cannot be decoded become a gap behind it. */
   #takeState(entry: InboxEntry, frames: Uint8Array): InitialState<Item> {
     const { source, sequence } = entry;
@@ -498,6 +537,11 @@ class InboxReader<Item> {
   /** Iterates over items and gaps with their origin. */
   deliveries(owner: LoopOwner): AsyncIterator<Delivery<Item> | InitialState<Item>> {
     return this.#iterate(owner, () => this.#inbox.takeDelivery() ?? emptyInbox);
+  }
+
+  /** Iterates over items and gaps with their places in their runs. */
+  runDeliveries(owner: LoopOwner): AsyncIterator<RunDelivery<Item>> {
+    return this.#iterate(owner, () => this.#inbox.takeRunDelivery() ?? emptyInbox);
   }
 
   /** Iterates over arrays of up to `max` items. */

@@ -207,6 +207,7 @@ export class ConsumerGroup<Value> {
       at: new Date(atMs),
       id: decodeName(id),
       key: decodeName(key),
+      missingBefore: 0,
       value,
       gap: gapOf(offset, { key, gapEnd }),
       attempts: record.attempt,

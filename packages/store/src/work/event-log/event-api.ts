@@ -51,6 +51,11 @@ export interface EventInfo {
   readonly at: Date;
   readonly id: string | undefined;
   readonly key: string | undefined;
+  /**
+   * For an event that a recorder has appended, the number of items that the log lacks between it and
+   * the previous recorded item of its producer's run. It is 0 for all other events.
+   */
+  readonly missingBefore: number;
 }
 
 /**
@@ -225,6 +230,11 @@ export interface EventLogStatus {
   readonly nextOffset: number;
   /** The size of its events, in bytes. */
   readonly bytes: number;
+  /**
+   * How many items of recorded streams the log has never got. It is the sum of `missingBefore` of all
+   * events, including those that the retention has removed, and of the missing ends that recorders know of.
+   */
+  readonly missingItems: number;
   readonly groups: readonly ConsumerGroupStatus[];
 }
 

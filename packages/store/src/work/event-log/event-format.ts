@@ -26,8 +26,8 @@ import { encodeName } from "../jobs/queue/job-format.ts";
 import { queueLimits } from "../jobs/queue/operations/limits.ts";
 import type { EventFacts, Start } from "../jobs/queue/operations/records/feed-record.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
+import { bytesOfEvent } from "./operations/blocks.ts";
 import { logLimits } from "./operations/limits.ts";
-import { bytesOfEvent } from "./operations/log-layout.ts";
 import type { NewEvent } from "./operations/log-operations.ts";
 
 /** The names of {@link EventOptions}. */

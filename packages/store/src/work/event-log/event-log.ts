@@ -1,4 +1,4 @@
-import type { ChangeStream } from "@mosaik/primitives";
+import { type ChangeStream, isMosaikError } from "@mosaik/primitives";
 import {
   checkOptions,
   checkType,
@@ -27,15 +27,16 @@ import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
 import { EventReader, type FallbackListener } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
+import { bytesOfEvent } from "./operations/blocks.ts";
 import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
-import { bytesOfEvent } from "./operations/log-layout.ts";
 import {
   type AppendResult,
   appendEvents,
   getLog,
+  getMissingItems,
   type NewEvent,
 } from "./operations/log-operations.ts";
-import { StreamRecorder } from "./recorder.ts";
+import { StreamRecorder } from "./recorder/recorder.ts";
 
 const appendOptions = { ...eventOptions, ...waitOptions };
 const eventWithValue = { value: true, ...eventOptions };
@@ -180,7 +181,7 @@ export class EventLog<Value, Input = Value> {
   }
 
   /**
-   * Reads the extent of the log, and how far each of its consumer groups has come.
+   * Reads the extent of the log, what its recordings lack, and how far each of its consumer groups has come.
    *
    * @example
    * ```ts
@@ -190,7 +191,13 @@ export class EventLog<Value, Input = Value> {
    */
   async status(options?: WaitOptions): Promise<EventLogStatus> {
     checkOptions("status()", options, waitOptions);
-    const { head, groups: names } = await this.#client.run(call(this.#log, getLog, null), options);
+    const [{ head, groups: names }, missingItems] = await Promise.all([
+      this.#client.run(call(this.#log, getLog, null), options),
+      this.#client.run(call(this.#log, getMissingItems, null), options).catch((error: unknown) => {
+        if (isMosaikError(error, "UNSUPPORTED")) return 0; // Level 1 counts none.
+        throw error;
+      }),
+    ]);
     const groups = await Promise.all(
       names.map(async (name) => {
         const reading = call(groupRef(this.#log, name), getProgress, null);
@@ -199,7 +206,7 @@ export class EventLog<Value, Input = Value> {
       }),
     );
     const { first, next, bytes } = head;
-    return { firstOffset: first, nextOffset: next, bytes, groups: groups.flat() };
+    return { firstOffset: first, nextOffset: next, bytes, missingItems, groups: groups.flat() };
   }
 
   /**

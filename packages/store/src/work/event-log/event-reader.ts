@@ -3,7 +3,6 @@ import {
   changeStream,
   checkOptions,
   checkType,
-  layout,
   onAbort,
   waitOptions,
 } from "@mosaik/primitives/internal";
@@ -13,7 +12,7 @@ import type { Start } from "../jobs/queue/operations/records/feed-record.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
 import { LogTail, type TailPage } from "./log-tail.ts";
-import { blockLayout } from "./operations/log-layout.ts";
+import { decodeBlock, recordedId } from "./operations/blocks.ts";
 import type { EventPage } from "./operations/log-operations.ts";
 import { readSizedPage } from "./sized-page.ts";
 
@@ -127,8 +126,9 @@ export class EventReader<Value> {
     const { signal } = this.#ended;
     const usage = this.#client.usage.of(this.#log);
     for (const [, { value: bytes, version }] of blocks.entries) {
-      const { atMs, firstOffset, events } = layout.decode(blockLayout, bytes);
-      for (const [index, { id, key, value: encoded }] of events.entries()) {
+      const { atMs, firstOffset, events } = decodeBlock(bytes);
+      for (const [index, event] of events.entries()) {
+        const { key, value: encoded, missingBefore = 0 } = event;
         const offset = firstOffset + index;
         if (offset < this.#offset || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
@@ -143,8 +143,9 @@ export class EventReader<Value> {
           offset,
           version,
           at: new Date(atMs),
-          id: decodeName(id),
+          id: "run" in event ? recordedId(event) : decodeName(event.id),
           key: decodeName(key),
+          missingBefore,
           value,
         };
       }

@@ -164,6 +164,7 @@ async function handle<Value>(
     at: new Date(facts.atMs),
     id: decodeName(facts.id),
     key: decodeName(facts.key),
+    missingBefore: 0,
     // An offset is used again after a restore, or after the log was dropped, but then at a later time.
     idempotencyKey: idempotencyKeyOf([log, group, id, facts.atMs]),
     attempt,

@@ -1,9 +1,15 @@
+import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { ReadResult } from "../../engine/requests.ts";
-import type { Start } from "../jobs/queue/operations/records/feed-record.ts";
 import { logLimits } from "./operations/limits.ts";
-import { type EventPage, readEvents } from "./operations/log-operations.ts";
+import {
+  type BlockPage,
+  type EventPage,
+  type PageRequest,
+  readBlocks,
+  readEvents,
+} from "./operations/log-operations.ts";
 
 /** The longest that an enlarged page should occupy its link, in milliseconds. The node's other answers wait behind it. */
 const transferMsMax = 300;
@@ -21,12 +27,18 @@ export interface SizedPage extends ReadResult<EventPage> {
 export async function readSizedPage(
   client: KeyspaceClient,
   log: CollectionRef,
-  request: { readonly start: Start; readonly scale: number },
-  send: (read: Call<EventPage>) => Promise<ReadResult<EventPage>>,
+  request: PageRequest,
+  send: <Page extends BlockPage>(read: Call<Page>) => Promise<ReadResult<Page>>,
 ): Promise<SizedPage> {
   const { clock } = client.context;
-  const sentMs = clock.monotonic();
-  const page = await send(call(log, readEvents, request));
+  let sentMs = clock.monotonic();
+  // The refusal is not remembered, because a plain page hides the missing items as soon as the level has risen.
+  const page = await send(call(log, readBlocks, request)).catch(async (error: unknown) => {
+    if (!isMosaikError(error, "UNSUPPORTED")) throw error;
+    sentMs = clock.monotonic();
+    const plain = await send(call(log, readEvents, request));
+    return { ...plain, output: { ...plain.output, missingItems: 0 } };
+  });
   // A page that is not full says nothing about the bandwidth.
   if (page.output.blocks.isLast) return { ...page, nextScale: 1 };
   const { minRttMs } = client.at(log);

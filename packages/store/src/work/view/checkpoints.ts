@@ -26,7 +26,7 @@ import { Values } from "../../engine/encoding/values.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { counterKey, type Key, type Range } from "../../engine/table.ts";
-import { type EventPage, readEvents } from "../event-log/operations/log-operations.ts";
+import { type BlockPage, readEvents } from "../event-log/operations/log-operations.ts";
 import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
 import { isRestored } from "./copies.ts";
 import type { LogViewDefinition } from "./define-view.ts";
@@ -236,7 +236,7 @@ function isBetter(a: ViewProgress, b: ViewProgress, first: number): boolean {
   return lacks(a) === lacks(b) ? a.nextOffset > b.nextOffset : lacks(a) < lacks(b);
 }
 
-function readAfter(log: CollectionRef, { nextOffset, version }: ViewProgress): Call<EventPage> {
+function readAfter(log: CollectionRef, { nextOffset, version }: ViewProgress): Call<BlockPage> {
   return call(log, readEvents, {
     start: { kind: "resume", offset: nextOffset, version },
     scale: 1,
@@ -249,7 +249,7 @@ export async function pageAfter(
   log: CollectionRef,
   progress: ViewProgress,
   options: WaitOptions | undefined,
-): Promise<EventPage | undefined> {
+): Promise<BlockPage | undefined> {
   try {
     return await client.run(readAfter(log, progress), options);
   } catch (error) {

@@ -207,9 +207,12 @@ export class LogView<Value> extends View<Value> {
     this.#fallback ??= new MosaikError("UNREADABLE_VALUE", message, { data: { offset, fields } });
   }
 
-  #foldEvent({ value, version, offset, at, id, key }: LoggedEvent<unknown>): void {
+  #foldEvent({ value, version, offset, at, id, key, missingBefore }: LoggedEvent<unknown>): void {
     try {
-      this.fold(value, (): EventInfo => ({ offset, at: new Date(at.getTime()), id, key }));
+      this.fold(
+        value,
+        (): EventInfo => ({ offset, at: new Date(at.getTime()), id, key, missingBefore }),
+      );
     } catch (cause) {
       const message = `its functions threw on the event with the offset ${offset}: ${thrownMessage(cause)}`;
       const error = new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } });

@@ -2,7 +2,7 @@ const KiB = 1_024;
 
 /** The limits of event logs. Data nodes must agree on them. */
 export const logLimits = {
-  /** The most events in one write. */
+  /** The most events in one append, and in one block. */
   batchEvents: 256,
   /** A block is full at this size, in bytes. A larger event has a block of its own. */
   blockBytes: (32 * KiB) as number,
@@ -12,6 +12,14 @@ export const logLimits = {
   groups: 128,
   /** How long a log remembers how far it has recorded a producer that sends nothing more, in milliseconds. */
   sourceMs: (90 * 86_400_000) as number,
+  /** The most events and runs in one round of a recorder. */
+  roundEvents: 8_192,
+  roundRuns: 256,
+  /** The most other recorders that a round names, and the most that the mark of a run remembers. */
+  otherRecorders: 32,
+  runWriters: 16,
+  /** The most gaps of one recorder that the mark of a run stores. Its later gaps follow once those are passed. */
+  lackedRanges: 128,
   /** How often the retention by age runs at most, in milliseconds. */
   trimMs: 1_000,
   /**

@@ -1,8 +1,9 @@
-import { invariant, layout } from "@mosaik/primitives/internal";
+import { invariant } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../engine/table.ts";
 import type { EventFacts } from "../../jobs/queue/operations/records/feed-record.ts";
+import { type Block, decodeBlock, type StoredEvent, withId } from "./blocks.ts";
 import { logLimits } from "./limits.ts";
-import { type Block, blockLayout, findBlock, type StoredEvent } from "./log-layout.ts";
+import { findBlock } from "./log-layout.ts";
 
 /** An event, with what its run or its job has to know about it. */
 export interface FoundEvent {
@@ -24,8 +25,9 @@ export class LogEvents {
   /** The event at an offset that the log has. */
   at(offset: number): FoundEvent {
     const block = this.#blockOf(offset);
-    const event = block.events[offset - block.firstOffset];
-    invariant(event !== undefined, "a log keeps all events that are in flight or in a cursor");
+    const stored = block.events[offset - block.firstOffset];
+    invariant(stored !== undefined, "a log keeps all events that are in flight or in a cursor");
+    const event = withId(stored);
     const bytes = event.value.length + logLimits.overheadBytes;
     return { offset, event, facts: { atMs: block.atMs, bytes, id: event.id, key: event.key } };
   }
@@ -35,7 +37,7 @@ export class LogEvents {
       if (offset >= block.firstOffset && offset < block.firstOffset + block.events.length)
         return block;
     }
-    const block = layout.decode(blockLayout, findBlock(this.#log, offset).value);
+    const block = decodeBlock(findBlock(this.#log, offset).value);
     if (this.#blocks.unshift(block) > logLimits.cachedBlocks) this.#blocks.pop();
     return block;
   }

@@ -4,9 +4,10 @@
  * | key | value |
  * |---|---|
  * | `h` | the {@link LogHead}; readers follow it to learn of new events |
- * | `b` last offset | a {@link Block} |
+ * | `hm` | how many items the recordings lack; it begins with `h`, so that readers learn of a change |
+ * | `b` last offset | a block; see `blocks.ts` |
  * | `i` id | the offset and the fingerprint of the event with that id; it expires when the duplicate window ends |
- * | `s` run | how far a run of a stream's producer is recorded; it expires long after its last item |
+ * | `s` run stream | how far a run of a stream's producer is recorded; see `run-mark.ts` |
  * | `g` name | nothing: a consumer group |
  * | `t` | nothing: it expires when the retention next has something to do |
  *
@@ -14,7 +15,7 @@
  */
 
 import { MosaikError } from "@mosaik/primitives";
-import { invariant, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
+import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import {
   counterKey,
@@ -35,6 +36,7 @@ import { logLimits } from "./limits.ts";
 /** The keys and key prefixes of a log. */
 export const logKeys = {
   head: "h",
+  missing: "hm",
   block: "b",
   id: "i",
   source: "s",
@@ -59,21 +61,6 @@ export interface LogHead {
   wakeAt: number;
 }
 
-/** An event as it is stored. Its id and its key are encoded like those of a job. */
-export interface StoredEvent {
-  readonly id?: Key | undefined;
-  readonly key?: Key | undefined;
-  readonly trace?: Uint8Array | undefined;
-  readonly value: Uint8Array;
-}
-
-/** Successive events that one write has appended. */
-export interface Block {
-  readonly atMs: number;
-  readonly firstOffset: number;
-  readonly events: readonly StoredEvent[];
-}
-
 /** The layout of a {@link LogHead}. */
 export const logHeadLayout: Layout<LogHead> = layout.struct({
   first: counterLayout,
@@ -84,20 +71,6 @@ export const logHeadLayout: Layout<LogHead> = layout.struct({
   trimmedAtMs: counterLayout,
   trimmedVersion: counterLayout,
   wakeAt: counterLayout,
-});
-
-/** The layout of a {@link Block}. The time comes first, so that it can be read without loading the block. */
-export const blockLayout: Layout<Block> = layout.struct({
-  atMs: layout.float,
-  firstOffset: counterLayout,
-  events: layout.list(
-    layout.struct({
-      id: layout.optional(layout.latin1()),
-      key: layout.optional(layout.latin1()),
-      trace: layout.optional(layout.bytes(traceBytesMax)),
-      value: layout.bytes(),
-    }),
-  ),
 });
 
 /** Reads the head of a log. The result is a copy that the caller may change. */
@@ -121,16 +94,24 @@ export function storeLogHead(table: Table, head: LogHead): void {
   table.put(logKeys.head, layout.encode(logHeadLayout, head));
 }
 
+/** How many items the recordings in a log lack. */
+export function readMissingItems(table: ReadonlyTable): number {
+  const entry = table.get(logKeys.missing);
+  return entry === undefined ? 0 : layout.decode(counterLayout, entry.value);
+}
+
+/** Adds to that number. It stops at the largest safe integer, so that no count can make the writes of recorders fail. */
+export function addMissingItems(table: Table, items: number): void {
+  if (items === 0) return;
+  const total = Math.min(readMissingItems(table) + items, Number.MAX_SAFE_INTEGER);
+  table.put(logKeys.missing, layout.encode(counterLayout, total));
+}
+
 /** The names of the consumer groups of a log. */
 export function readGroupNames(table: ReadonlyTable): string[] {
   return take(table, prefixRange(logKeys.group), logLimits.groups).map(([key]) =>
     String(decodeKey(key.slice(1))),
   );
-}
-
-/** The bytes that an event adds to a write or a block, roughly. */
-export function bytesOfEvent({ id, key, trace, value }: StoredEvent): number {
-  return 8 + (id?.length ?? 0) + (key?.length ?? 0) + (trace?.length ?? 0) + value.length;
 }
 
 /** The range of the block that holds an offset, and of all later blocks. */

@@ -1,20 +1,17 @@
 import { MosaikError } from "@mosaik/primitives";
 import { inBatches, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { pageEntriesMax } from "../../../config.ts";
-import { boundWrites } from "../../../engine/bound-operations.ts";
 import { type Page, pageLayout, pageOf } from "../../../engine/common-operations.ts";
 import {
-  type CollectionRef,
   defineRead,
   defineWrite,
-  type Kind,
   noInput,
   type ReadOperation,
   type WriteContext,
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
-import { counterKey, type Key, prefixRange, type Table, take } from "../../../engine/table.ts";
+import type { Entry, Key, ReadonlyTable, Table } from "../../../engine/table.ts";
 import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import { type Start, startLayout } from "../../jobs/queue/operations/records/feed-record.ts";
 import {
@@ -29,29 +26,22 @@ import {
   needsToCompare,
   otherValueWarning,
 } from "../../jobs/queue/operations/records/fingerprints.ts";
-import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
-import { queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
-import { change } from "../../jobs/queue/operations/transitions/change.ts";
-import { groupRef } from "../group-names.ts";
-import { updateGroup } from "./feed.ts";
+import { appendBlocks } from "./appending.ts";
+import { asPlainBlock, type Block, blockLayout, bytesOfEvent, type StoredEvent } from "./blocks.ts";
 import { logLimits } from "./limits.ts";
 import {
-  blockLayout,
   blocksFrom,
-  bytesOfEvent,
   type LogHead,
   logHeadLayout,
   logKeys,
   offsetOf,
   readGroupNames,
   readLogHead,
-  type StoredEvent,
-  storeLogHead,
+  readMissingItems,
 } from "./log-layout.ts";
-import { applyRetention, needsRetention } from "./retention.ts";
 
 /** An event to append. */
-export interface NewEvent extends StoredEvent {
+export interface NewEvent extends Omit<StoredEvent, "missingBefore"> {
   /** Whether its id stays taken for the duplicate window. A recorder has its own way to find duplicates. */
   readonly opensWindow?: boolean | undefined;
 }
@@ -112,18 +102,8 @@ export const appendEvents: WriteOperation<readonly NewEvent[], readonly AppendRe
         return duplicate ?? { offset, isNew: true };
       });
       if (fresh.length === 0) return outcomes;
-      const bytesBefore = head.bytes;
-      head.createdIn ||= context.version;
-      for (const batch of inBatches(fresh, blockLimits)) {
-        const block = { atMs: context.now, firstOffset: head.next, events: batch };
-        const bytes = layout.encode(blockLayout, block);
-        head.next += batch.length;
-        head.bytes += bytes.length;
-        table.put(logKeys.block + counterKey(head.next - 1), bytes);
-      }
-      storeLogHead(table, head);
-      if (head.groups > 0) offerToGroups(table, context, log, head.bytes - bytesBefore);
-      if (needsRetention(table, head)) applyRetention(table, head, context, log);
+      const encode = (block: Block<StoredEvent>) => layout.encode(blockLayout, block);
+      appendBlocks(table, head, inBatches(fresh, blockLimits), encode, context, log);
       return outcomes;
     },
   });
@@ -178,84 +158,6 @@ export const checkIds: ReadOperation<readonly (readonly [id: Key, isTaken: boole
     },
   });
 
-/** Tells the groups with a free slot about new events. Any other group looks for events when it gets a slot. */
-function offerToGroups(
-  table: Table,
-  context: WriteContext,
-  log: CollectionRef,
-  bytes: number,
-): void {
-  // Dispatching copies the events for each group. If the copies could make the append exceed a quota, the groups'
-  // timers dispatch instead.
-  const names = readGroupNames(table);
-  const dispatchesNow = context.payer === undefined && context.hasRoom(3 * bytes * names.length);
-  for (const name of names) {
-    const group = context.table(groupRef(log, name));
-    if (take(group, prefixRange(queueKeys.freeWorker), 1).length === 0) continue;
-    if (dispatchesNow) change(group, context, () => {});
-    else updateGroup(group, context, (queue) => queue.wakeBy(context.now));
-  }
-}
-
-/** Successive items of one run of a producer. */
-export interface RecordedItems {
-  /** Names the run. */
-  readonly source: Key;
-  /** The number of the first item in that run. */
-  readonly sequence: number;
-  readonly events: readonly NewEvent[];
-}
-
-/** What a write of a recorder has done. */
-interface Recorded {
-  /** How many items are missing right before its first item, and whether this write has found that gap. */
-  readonly missed: number;
-  readonly isNewGap: boolean;
-}
-
-/** How far a run is recorded, and its latest gap: the `missed` items before the item `gapEnd`. */
-const markLayout = layout.struct({
-  next: counterLayout,
-  gapEnd: counterLayout,
-  missed: counterLayout,
-});
-
-/**
- * Appends the items of a producer's run that are not recorded yet. Duplicates are found with a high-water mark for each
- * run. Unlike event ids, the mark also preserves the order, and outlasts the duplicate window.
- */
-export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
-  name: "log.record",
-  countAdded: ({ events }) => events.length,
-  needs: "add",
-  input: layout.struct({
-    source: encodedText(queueLimits.idLength),
-    sequence: counterLayout,
-    events: appendEvents.input,
-  }),
-  output: layout.struct({
-    missed: counterLayout,
-    isNewGap: layout.flag,
-  }),
-  run: (table, { source, sequence, events }, context, log) => {
-    const stored = table.get(logKeys.source + source)?.value;
-    const mark = stored ? layout.decode(markLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };
-    const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
-    const next = sequence + events.length;
-    const fresh = events.slice(Math.max(0, mark.next - sequence));
-    appendEvents.run(table, fresh, context, log);
-    if (next > mark.next) {
-      const value = layout.encode(markLayout, { ...gap, next });
-      table.put(logKeys.source + source, value, context.now + logLimits.sourceMs);
-    }
-    // The gap is stored, so that a recorder which repeats a write after an unknown outcome still learns of it.
-    return {
-      missed: gap.gapEnd === sequence ? gap.missed : 0,
-      isNewGap: sequence > mark.next,
-    };
-  },
-});
-
 /** Reads the head of a log, and the names of its groups. */
 export const getLog: ReadOperation<
   null,
@@ -268,8 +170,18 @@ export const getLog: ReadOperation<
   run: (table) => ({ head: readLogHead(table), groups: readGroupNames(table) }),
 });
 
+/** Reads how many items the recordings in a log lack. */
+export const getMissingItems: ReadOperation<null, number> = defineRead({
+  name: "log.missing-items",
+  since: 2,
+  needs: "read",
+  input: noInput,
+  output: counterLayout,
+  run: readMissingItems,
+});
+
 /** The blocks from a place on. */
-export interface EventPage {
+export interface BlockPage {
   /** The offset that was asked for. The first block may begin before it, and after it if events were removed. */
   readonly offset: number;
   /** The offsets of the oldest event that the log keeps, and of its next event. */
@@ -278,47 +190,60 @@ export interface EventPage {
   readonly blocks: Page;
 }
 
-/** Reads a page of blocks, which has up to `scale` times the usual size. */
-export const readEvents: ReadOperation<
-  { readonly start: Start; readonly scale: number },
-  EventPage
-> = defineRead({
+/** A page, with the number of items that the recordings in the whole log lack. */
+export interface EventPage extends BlockPage {
+  readonly missingItems: number;
+}
+
+/** Asks for a page of blocks, which has up to `scale` times the usual size. */
+export interface PageRequest {
+  readonly start: Start;
+  readonly scale: number;
+}
+
+const blockPageFields = {
+  offset: counterLayout,
+  first: counterLayout,
+  next: counterLayout,
+  blocks: pageLayout,
+};
+
+type BlockEntries = Iterable<readonly [Key, Entry]>;
+
+function readBlockPage(
+  table: ReadonlyTable,
+  { start, scale }: PageRequest,
+  convert = (blocks: BlockEntries) => blocks,
+): BlockPage {
+  const head = readLogHead(table);
+  const offset = offsetOf(table, head, start);
+  const blocks = pageOf(convert(table.scan(blocksFrom(offset))), scale * pageEntriesMax, scale);
+  return { offset, first: head.first, next: head.next, blocks };
+}
+
+function* asPlainBlocks(blocks: BlockEntries): BlockEntries {
+  for (const [key, { value, version, expiresAt }] of blocks)
+    yield [key, { value: asPlainBlock(value), version, expiresAt }];
+}
+
+/** Reads a page with all blocks in the plain layout. It works at every level, and for the clients of every release. */
+export const readEvents: ReadOperation<PageRequest, BlockPage> = defineRead({
   name: "log.read",
   needs: "read",
   input: layout.struct({ start: startLayout, scale: layout.uint(1, logLimits.pageScale) }),
-  output: layout.struct({
-    offset: counterLayout,
-    first: counterLayout,
-    next: counterLayout,
-    blocks: pageLayout,
-  }),
-  run: (table, { start, scale }) => {
-    const head = readLogHead(table);
-    const offset = offsetOf(table, head, start);
-    const blocks = pageOf(table.scan(blocksFrom(offset)), scale * pageEntriesMax, scale);
-    return { offset, first: head.first, next: head.next, blocks };
-  },
+  output: layout.struct(blockPageFields),
+  run: (table, request) => readBlockPage(table, request, asPlainBlocks),
 });
 
-/** An event log. It has no plain writes, because its entries only make sense together. */
-export const eventLogKind: Kind = {
-  name: "event-log",
-  // The cost of an append depends on the groups and the retention of the log, which its client cannot influence.
-  boundsOwnWork: true,
-  operations: [appendEvents, findIds, checkIds, recordEvents, getLog, readEvents, ...boundWrites],
-  isTimer: (key) => key === logKeys.timer,
-  expired: (table, _key, _entry, context, log) =>
-    applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
-  configured: (table, context, log) => applyRetention(table, readLogHead(table), context, log),
-  contents: (log, context) => {
-    const table = context.table(log);
-    const { first, next } = readLogHead(table);
-    let deadLetters = 0;
-    for (const name of readGroupNames(table))
-      deadLetters += readQueueHead(context.table(groupRef(log, name))).counts.failed;
-    return { entries: next - first, deadLetters };
-  },
-  dropping: (table, context, log) => {
-    for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
-  },
-};
+/** Reads a page of blocks as they are stored. */
+export const readBlocks: ReadOperation<PageRequest, EventPage> = defineRead({
+  name: "log.read-blocks",
+  since: 2,
+  needs: "read",
+  input: readEvents.input,
+  output: layout.struct({ ...blockPageFields, missingItems: counterLayout }),
+  run: (table, request) => ({
+    ...readBlockPage(table, request),
+    missingItems: readMissingItems(table),
+  }),
+});

@@ -1,0 +1,19 @@
+const KiB = 1_024;
+
+/** A round is full at this size, in bytes. A larger round would hold up the other requests of its node for longer. */
+export const roundBytesMax: number = 256 * KiB;
+
+/** How a run waits for another recorder that may have the items which this one lacks. Times are in milliseconds. */
+export const runWait = {
+  /** The wait ends after this long without progress. It outlasts the longest pause of a recorder after a failed write. */
+  stalledMsMax: 5_000,
+  /** It also ends when the waiting runs have this many bytes together. */
+  bytesMax: (16 * KiB * KiB) as number,
+  /** The most that the time between two answers of the log adds to a wait. */
+  stepMsMax: 1_000,
+  /** The pause before the log is asked again grows with the wait, within these bounds. */
+  pauseMs: { min: 10, max: 200 },
+} as const;
+
+/** How long missing items are a problem of their recorder's node, in milliseconds. */
+export const missingProblemMs = 300_000;
