@@ -15,7 +15,7 @@ export interface ReleasedCommit {
 }
 
 /** The version of the stored formats in the working tree. Raise it with the first change of a stored format after a release. */
-export const latestFormatVersion = 1;
+export const latestFormatVersion = 2;
 
 /** The released commits, oldest first. `pnpm run version` adds each new release. */
 export const releasedCommits: readonly ReleasedCommit[] = [

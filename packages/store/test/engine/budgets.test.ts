@@ -58,8 +58,10 @@ import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { repairRecord } from "../../src/server/names/operations.ts";
 import { blockLayout } from "../../src/work/event-log/operations/blocks.ts";
+import { logLimits } from "../../src/work/event-log/operations/limits.ts";
 import { blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
 import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import { recordRound } from "../../src/work/event-log/operations/record-operations.ts";
 import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
 import {
   jobLayout,
@@ -302,6 +304,13 @@ function inputsOf(operation: AnyOperation, kind: string): unknown[] {
     const [id = "", child = ""] = keys;
     const job = { id: child, value: small };
     return [checkInput(startChild, { id, token: 1, name: child, queue: of("queue"), job })];
+  }
+  // The series of a made-up round name runs that it does not have.
+  if (operation === recordRound) {
+    const runs = keys.slice(0, logLimits.roundRuns).map((_, at) => ({ name: `r${at}`, lacks: [] }));
+    const events = new Array(logLimits.roundEvents / runs.length).fill({ value: small });
+    const series = runs.map((_, run) => ({ run, sequence: 0, events }));
+    return [checkInput(recordRound, { stream: "a", slot: 0, number: 0, others: [], runs, series })];
   }
   const leases = [holder, ...keys.map(leaseOf)];
   const inputs: unknown[] = [];
