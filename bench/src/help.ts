@@ -21,7 +21,7 @@ Options:
   --case NAME       Run only the cases with this name or prefix. Can be repeated.
   --side NAME       Run only this side, such as "ours" or "nats". Can be repeated.
   --baseline DIR    Also measure the built checkout in this folder (speed, event-logs,
-                    cliffs, machines, size and weight).
+                    recording, cliffs, machines, size and weight).
   --megabytes N     The amount of data in the cases copy and catch-up of size.
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
@@ -31,7 +31,7 @@ Options:
                     only once. A case of the README's table must run more than once.
   --runs N          Run each case this many times.
   --rounds N        Let the sides take this many turns in a run (speed, event-logs,
-                    cliffs and machines).
+                    recording, cliffs and machines).
 
 If the server of another side is not installed, that side is skipped with a note on stderr.
 Figures differ between machines and between runs, so only compare figures from the same run.

@@ -9,6 +9,7 @@ import { benchCases as machineCases } from "./machines/bench.ts";
 import type { BenchOptions } from "./options.ts";
 import { benchCases as outboxCases } from "./outbox/bench.ts";
 import { benchOverload, benchCases as overloadCases } from "./overload/bench.ts";
+import { benchCases as recordingCases } from "./recording/bench.ts";
 import { type BenchCase, type OnOutcome, runCases } from "./run-cases.ts";
 import { benchCases as sizeCases } from "./size/bench.ts";
 import { benchCases as spaceCases } from "./spaces/bench.ts";
@@ -124,6 +125,27 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: speedSides,
     packages: ["@nats-io/jetstream"],
+    hasRoundsOption: true,
+  },
+  recording: {
+    summary: "Recording a stream and replaying it, compared with NATS JetStream (Linux only)",
+    ...eachOf(recordingCases),
+    quick: recordingCases.map(({ name }) => name),
+    titles: {
+      "record-small": "Recording small items",
+      "record-large": "Recording items of 1 KiB",
+      "record-small-distant": "Recording small items at a round trip of 20 ms",
+      "record-large-distant": "Recording items of 1 KiB at a round trip of 20 ms",
+      "record-small-replicated": "Recording small items on three data nodes",
+      "replay-small": "Replaying small items",
+      "replay-large": "Replaying items of 1 KiB",
+      "replay-small-distant": "Replaying small items at a round trip of 20 ms",
+      "replay-large-distant": "Replaying items of 1 KiB at a round trip of 20 ms",
+      "disk-small": "The disk space of small items",
+      "disk-large": "The disk space of items of 1 KiB",
+    },
+    sides: speedSides,
+    packages: [nats, "@nats-io/jetstream"],
     hasRoundsOption: true,
   },
   data: {

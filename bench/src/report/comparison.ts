@@ -21,6 +21,8 @@ const nats = ["nats", "NATS"] as const;
 const natsMsgpackr = ["nats", "NATS with msgpackr"] as const;
 const redis = ["redis", "Redis"] as const;
 const jetStream = ["jetstream", "NATS JetStream"] as const;
+const syncedJetStream = ["jetstream", "NATS JetStream, sync always"] as const;
+const unsyncedJetStream = ["jetstreamDefault", "NATS JetStream, no sync"] as const;
 const bullmq = ["bullmq", "BullMQ"] as const;
 const threeRedis = ["redisReplicated", "Redis with two replicas"] as const;
 const threeBullmq = ["bullmqReplicated", "BullMQ with two replicas"] as const;
@@ -28,6 +30,7 @@ const threeBullmq = ["bullmqReplicated", "BullMQ with two replicas"] as const;
 const data = { subject: "data", rate: "PerSecond" };
 const speed = { subject: "speed", rate: "PerSecond" };
 const logs = { subject: "event-logs", rate: "PerSecond" };
+const recording = { subject: "recording", rate: "ItemsPerSecond" };
 const calls = { subject: "functions", rate: "CallsPerSecond" };
 const topics = { subject: "topics", rate: "MessagesPerSecond", case: "rate-objects" };
 const streams = { subject: "streams", rate: "ItemsPerSecond" };
@@ -152,6 +155,27 @@ const rows: readonly Row[] = [
     ...logs,
     case: "events-one-key",
     peer: jetStream,
+  },
+  { task: "Recording small items", ...recording, case: "record-small", peer: syncedJetStream },
+  { task: "Recording small items", ...recording, case: "record-small", peer: unsyncedJetStream },
+  {
+    task: "Recording small items, 20 ms away",
+    ...recording,
+    case: "record-small-distant",
+    peer: syncedJetStream,
+  },
+  {
+    task: "Recording items of 1 KiB, 20 ms away",
+    ...recording,
+    case: "record-large-distant",
+    peer: syncedJetStream,
+  },
+  { task: "Replaying small items", ...recording, case: "replay-small", peer: unsyncedJetStream },
+  {
+    task: "Replaying items of 1 KiB, 20 ms away",
+    ...recording,
+    case: "replay-large-distant",
+    peer: unsyncedJetStream,
   },
 ];
 

@@ -29,6 +29,10 @@ export const labels: Readonly<Record<string, string>> = {
   commandSeconds: "Time from the start of the command to its end (s)",
   statusSeconds: "The same for `mosaik data status` (s)",
 
+  // recording
+  eventBytes: "Bytes per event, without mosaik's journal",
+  folderBytes: "Bytes per event in the server's whole folder",
+
   // data
   clientCpuUs: "Client CPU time per operation (µs)",
   dataNodesCpuUs: "CPU time of all data nodes per operation (µs)",

@@ -48,10 +48,11 @@ export async function writtenMegabytes(pid: number): Promise<number> {
   return Number(bytes) / 1e6;
 }
 
-/** The space that the files below a folder take on the disk, in megabytes. */
-export async function folderMegabytes(folder: string): Promise<number> {
+/** The space that the files below a folder take on the disk, in megabytes. Paths that match `except` do not count. */
+export async function folderMegabytes(folder: string, except?: RegExp): Promise<number> {
   let bytes = 0;
   for (const name of await readdir(folder, { recursive: true })) {
+    if (except?.test(name)) continue;
     // The server may remove a file at any moment.
     bytes += 512 * ((await stat(join(folder, name)).catch(() => undefined))?.blocks ?? 0);
   }

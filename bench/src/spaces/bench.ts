@@ -117,7 +117,9 @@ function queuesCase(name: string, quickJobs: number, perSecond?: number): BenchC
           tookMs,
           ...costs
         } = await measure(dataNodes.flat(), () => runJobs(jobs, perSecond));
-        const largestFolderMegabytes = Math.max(...(await Promise.all(dirs.map(folderMegabytes))));
+        const largestFolderMegabytes = Math.max(
+          ...(await Promise.all(dirs.map((folder) => folderMegabytes(folder)))),
+        );
         const jobsPerSecond = (clients.length * jobs * 1e3) / tookMs;
         return { ...costs, largestFolderMegabytes, jobsPerSecond };
       };
