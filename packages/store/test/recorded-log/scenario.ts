@@ -6,6 +6,7 @@ import { z } from "zod";
 import type { KeyspaceCommand } from "../../src/engine/commands.ts";
 import { createCollection, inventoryCollection } from "../../src/engine/common-operations.ts";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
+import { Values } from "../../src/engine/encoding/values.ts";
 import { deleteEntry, putEntry } from "../../src/engine/entry-operations.ts";
 import { revokeLease } from "../../src/engine/lock/ending-operations.ts";
 import { abandonLease, leasesCollection } from "../../src/engine/lock/lease-operations.ts";
@@ -77,6 +78,7 @@ export const scenes: Readonly<Record<string, (stage: Stage) => Promise<void>>> =
   schedules: useSchedules,
   moves: moveCollections,
   "abandoned-move": abandonMove,
+  "incomplete-recording": handleIncompleteRecording,
 };
 
 /** Starts the nodes of a scene. */
@@ -327,6 +329,29 @@ async function useEventLogs({ node, cluster }: Stage): Promise<void> {
     call(recorded, recordEvents, { source: encodeKey("a"), sequence: 7, events: [{ value }] }),
   );
   await node.data.client.run(call(groupRef(recorded, "audit"), createGroup, { kind: "first" }));
+}
+
+/** The count of missing items goes into the mail of a first run, the job of a retry, and a dead letter. */
+async function handleIncompleteRecording({ node, cluster }: Stage): Promise<void> {
+  const Recorded = defineEventLog("recorded", { schema });
+  const log = await node.open(Recorded);
+  const events = [{ value: new Values("recorded", schema, undefined).encode(1) }];
+  const { name, kind, codec } = Recorded;
+  for (const sequence of [0, 3])
+    await node.data.client.run(
+      call({ name, kind, codec }, recordEvents, { source: encodeKey("a"), sequence, events }),
+    );
+  const counts: number[] = [];
+  await using _worker = log.work(
+    "audit",
+    (_, { missingBefore }) => {
+      counts.push(missingBefore);
+      if (missingBefore > 0) throw new Error("incomplete");
+    },
+    { retry: { attempts: 2, backoffMs: 10 } },
+  );
+  await cluster.sleep(300);
+  assert.deepEqual(counts, [0, 2, 2]);
 }
 
 async function useSchedules({ node, cluster }: Stage): Promise<void> {

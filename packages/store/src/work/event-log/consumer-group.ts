@@ -22,6 +22,7 @@ import {
 import type { ConsumerGroupStatus, DeadLetter, EventStart, SeekResult } from "./event-api.ts";
 import { decodeName, type EventFormat, gapOf, readStart } from "./event-format.ts";
 import { groupRef } from "./group-names.ts";
+import { missingBeforeIn } from "./operations/event-settings.ts";
 import { jobIdOf } from "./operations/feed.ts";
 import {
   consumerGroupStatus,
@@ -207,7 +208,7 @@ export class ConsumerGroup<Value> {
       at: new Date(atMs),
       id: decodeName(id),
       key: decodeName(key),
-      missingBefore: 0,
+      missingBefore: missingBeforeIn(record.settings),
       value,
       gap: gapOf(offset, { key, gapEnd }),
       attempts: record.attempt,

@@ -23,6 +23,7 @@ import type { JobRun, JobWorker } from "../jobs/worker/worker-api.ts";
 import { type RunFormat, readWorkOptions } from "../jobs/worker/worker-init.ts";
 import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, gapOf, readStart } from "./event-format.ts";
+import { missingBeforeIn } from "./operations/event-settings.ts";
 import { acknowledgeEvent, createGroup, findBlockingEvent } from "./operations/group-operations.ts";
 import { logLimits } from "./operations/limits.ts";
 
@@ -36,6 +37,7 @@ interface GroupNames {
 /** The job of an event, as its run has read it. A gap has no value. */
 interface EventJob<Value> {
   readonly facts: EventFacts;
+  readonly missingBefore: number;
   readonly value: Value;
 }
 
@@ -132,7 +134,8 @@ function runFormat<Value>(
       const facts = settings?.event;
       invariant(facts !== undefined, "the jobs of a consumer group are events");
       const value = facts.gapEnd === undefined ? values.decode(bytes, Number(id)) : undefined;
-      return { facts, value: value as Value }; // only a gap has none, and no handler is called for it
+      const missingBefore = missingBeforeIn(settings);
+      return { facts, missingBefore, value: value as Value }; // only a gap has none, and no handler is called for it
     },
     eventValue: ({ value }) => value,
     // A consumer group stores neither results nor progress.
@@ -145,7 +148,7 @@ async function handle<Value>(
   client: KeyspaceClient,
   { log, group, queue }: GroupNames,
   handler: EventHandler<Value>,
-  { facts, value }: EventJob<Value>,
+  { facts, missingBefore, value }: EventJob<Value>,
   { id, attempt, maxAttempts, token, signal }: JobRun,
 ): Promise<void> {
   let isAcknowledged = false;
@@ -164,7 +167,7 @@ async function handle<Value>(
     at: new Date(facts.atMs),
     id: decodeName(facts.id),
     key: decodeName(facts.key),
-    missingBefore: 0,
+    missingBefore,
     // An offset is used again after a restore, or after the log was dropped, but then at a later time.
     idempotencyKey: idempotencyKeyOf([log, group, id, facts.atMs]),
     attempt,

@@ -49,6 +49,7 @@ import type { QueueHead } from "../../jobs/queue/operations/records/queue-head.t
 import { noValue, queueKeys, valueKey } from "../../jobs/queue/operations/records/queue-keys.ts";
 import { QueueWrite } from "../../jobs/queue/operations/transitions/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
+import { settingsOfEvent } from "./event-settings.ts";
 import {
   isAtCursorLimit,
   type KeyCursor,
@@ -459,7 +460,7 @@ export class GroupFeed {
       attempt: 1,
       failures: 0,
       postponements: 0,
-      settings: { event: facts, interrupted },
+      settings: { ...settingsOfEvent(facts, event.missingBefore), interrupted },
       leaseMs: 0,
       waitedMs: queue.context.now - facts.atMs,
       addedAtMs: facts.atMs,
@@ -652,7 +653,7 @@ export class GroupFeed {
     // The events of a key must start in the order of their offsets. Their tokens were issued in that order.
     const order = run?.token ?? queue.context.nextToken();
     const waiting = newRecord(
-      { key, trace, value, settings: { event: facts } },
+      { key, trace, value, settings: settingsOfEvent(facts, event.missingBefore) },
       { state: "waiting", atMs: now, order, addedIn: version, addedAtMs: facts.atMs, dueByMs: 0 },
     );
     const job: JobRecord =

@@ -120,7 +120,7 @@ function leaveBatch(job: JobRecord): JobRecord {
     ...job,
     // A late report must not complete it, because an earlier event of the batch may have run again by then.
     ...withoutRun,
-    settings: { event: event && { ...event, batch: undefined } },
+    settings: { ...job.settings, event: event && { ...event, batch: undefined } },
     // Waiting jobs that hold a key would all start together.
     holdsKey: job.holdsKey && job.state !== "waiting",
     // Nobody knows which event of a batch was running when its worker was lost.

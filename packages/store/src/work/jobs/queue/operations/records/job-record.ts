@@ -67,7 +67,10 @@ export interface JobSettings {
   readonly maxBackoffMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
   readonly interrupted?: "retry" | "fail" | undefined;
-  /** The time for which a schedule has added the job. No client can set it. */
+  /**
+   * The time for which a schedule has added the job. No client can set it. The job of an event has a count here instead;
+   * see event-log/operations/event-settings.ts.
+   */
   readonly scheduledMs?: number | undefined;
   /** The event that the job stands for, if its queue is a consumer group. No client can set it either. */
   readonly event?: EventFacts | undefined;
