@@ -24,7 +24,7 @@ import type {
   WorkEventsOptions,
 } from "./event-api.ts";
 import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
-import { EventReader, type FallbackListener } from "./event-reader.ts";
+import { EventReader, type ReadListener } from "./event-reader.ts";
 import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { bytesOfEvent } from "./operations/blocks.ts";
@@ -236,9 +236,9 @@ export class EventLog<Value, Input = Value> {
   /** @internal For `node.views.fold`. */
   "~read"(
     options: ReadEventsOptions,
-    onFallback: FallbackListener | undefined,
+    listener: ReadListener,
   ): AsyncIterableIterator<LoggedEvent<Value>> {
-    return new EventReader(this.#client, this.#log, this.#format, options, onFallback).events;
+    return new EventReader(this.#client, this.#log, this.#format, options, listener).events;
   }
 
   #appendOne(event: NewEvent, signal: AbortSignal | undefined): Promise<AppendResult> {

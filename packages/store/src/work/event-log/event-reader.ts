@@ -14,10 +14,15 @@ import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-f
 import { LogTail, type TailPage } from "./log-tail.ts";
 import { decodeBlock, recordedId } from "./operations/blocks.ts";
 import type { EventPage } from "./operations/log-operations.ts";
-import { readSizedPage } from "./sized-page.ts";
+import { readSizedPage, type SizedPage } from "./sized-page.ts";
 
-/** Is told, before an event is yielded, that the schema has put fallbacks into some of its fields. */
-export type FallbackListener = (offset: number, fields: readonly string[]) => void;
+/** What a view learns from its reader apart from the events. */
+export interface ReadListener {
+  /** Is told of each page before its events are yielded, also of a page that has none. */
+  readonly onPage?: (page: SizedPage) => void;
+  /** Is told, before an event is yielded, that the schema has put fallbacks into some of its fields. */
+  readonly onFallback?: ((offset: number, fields: readonly string[]) => void) | undefined;
+}
 
 /**
  * Reads a log one page at a time, whenever the caller's loop asks for more. At the end of the log, it waits until the
@@ -28,7 +33,7 @@ export class EventReader<Value> {
   readonly #client: KeyspaceClient;
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
-  readonly #onFallback: FallbackListener | undefined;
+  readonly #listener: ReadListener;
   readonly #ended = new AbortController();
   /** The rest of the current page. The caller takes from it directly, so the loop over the pages sees only what is left. */
   #unread: Generator<LoggedEvent<Value>, undefined> | undefined;
@@ -40,7 +45,7 @@ export class EventReader<Value> {
     log: CollectionRef,
     format: EventFormat<Value>,
     options: ReadEventsOptions = {},
-    onFallback?: FallbackListener,
+    listener: ReadListener = {},
   ) {
     checkOptions("read()", options, {
       start: true,
@@ -54,7 +59,7 @@ export class EventReader<Value> {
     this.#client = client;
     this.#log = log;
     this.#format = format;
-    this.#onFallback = onFallback;
+    this.#listener = listener;
     const open = (ended: AbortSignal): AsyncGenerator<LoggedEvent<Value>> => {
       const tail = follow ? LogTail.join(client, log, ended) : undefined;
       const aborting = onAbort(signal, (reason) => this.#ended.abort(reason));
@@ -92,14 +97,13 @@ export class EventReader<Value> {
       let start = await first;
       let followed: TailPage | undefined = await tail?.read(start, signal);
       for (let end = Number.POSITIVE_INFINITY; ; ) {
-        const {
-          output: page,
-          point,
-          nextScale,
-        } = followed ??
-        (await readSizedPage(this.#client, this.#log, { start, scale }, (read) =>
-          this.#client.read(read, { signal }),
-        ));
+        const sized =
+          followed ??
+          (await readSizedPage(this.#client, this.#log, { start, scale }, (read) =>
+            this.#client.read(read, { signal }),
+          ));
+        this.#listener.onPage?.(sized);
+        const { output: page, point, nextScale } = sized;
         scale = nextScale;
         if (!tail) end = Math.min(end, page.next);
         if (page.offset < page.first) {
@@ -124,6 +128,7 @@ export class EventReader<Value> {
 
   *#eventsOf({ blocks }: EventPage, end: number): Generator<LoggedEvent<Value>, undefined> {
     const { signal } = this.#ended;
+    const { onFallback } = this.#listener;
     const usage = this.#client.usage.of(this.#log);
     for (const [, { value: bytes, version }] of blocks.entries) {
       const { atMs, firstOffset, events } = decodeBlock(bytes);
@@ -132,9 +137,9 @@ export class EventReader<Value> {
         const offset = firstOffset + index;
         if (offset < this.#offset || offset >= end) continue;
         const value = this.#format.values.decode(encoded, offset);
-        if (this.#onFallback !== undefined) {
+        if (onFallback !== undefined) {
           const fields = this.#format.fallbacksIn(encoded, value);
-          if (fields.length > 0) this.#onFallback(offset, fields);
+          if (fields.length > 0) onFallback(offset, fields);
         }
         signal.throwIfAborted();
         usage.taken += 1;

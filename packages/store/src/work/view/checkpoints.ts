@@ -26,7 +26,8 @@ import { Values } from "../../engine/encoding/values.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { counterKey, type Key, type Range } from "../../engine/table.ts";
-import { type BlockPage, readEvents } from "../event-log/operations/log-operations.ts";
+import { type PageRequest, readEvents } from "../event-log/operations/log-operations.ts";
+import { readSizedPage, type SizedPage } from "../event-log/sized-page.ts";
 import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
 import { isRestored } from "./copies.ts";
 import type { LogViewDefinition } from "./define-view.ts";
@@ -37,7 +38,7 @@ export interface ViewProgress {
   readonly nextOffset: number;
   /** A version of the key space at which the log had the events before that offset. */
   readonly version: number;
-  /** How many of those events the view lacks. */
+  /** How many of those events the view lacks. The items that the log itself lacks are not among them. */
   readonly missed: number;
 }
 
@@ -139,7 +140,8 @@ export class ViewCheckpoints<Value> {
     const next = layout.encode(headLayout, { ...progress, id, ...size });
     const swap = { key: headKey, expected: stored ?? null, next, lifetime: "forever" } as const;
     // The read refuses the write if the log was dropped or restored since these events were folded.
-    const calls = [readAfter(this.#log, progress), call(this.collection, swapEntry, swap)];
+    const check = call(this.#log, readEvents, requestAfter(progress));
+    const calls = [check, call(this.collection, swapEntry, swap)];
     const isSwapped = (await this.#client.write(calls, this.#wait)).outputs[1] === true;
     // Writers with lower ids expect an earlier head, so their chunks can never be used again.
     if (isSwapped) await this.#delete({ start: chunkKey(0, 0), end: chunkKey(id, 0) });
@@ -162,7 +164,7 @@ export class ViewCheckpoints<Value> {
     if (stored === undefined) return {};
     const head = layout.decode(headLayout, stored);
     const page = await pageAfter(this.#client, this.#log, head, this.#wait);
-    return { stored, head, first: page?.first };
+    return { stored, head, first: page?.output.first };
   }
 
   async #readEntries({ id, chunks }: CheckpointHead): Promise<Entries<Value> | undefined> {
@@ -236,11 +238,8 @@ function isBetter(a: ViewProgress, b: ViewProgress, first: number): boolean {
   return lacks(a) === lacks(b) ? a.nextOffset > b.nextOffset : lacks(a) < lacks(b);
 }
 
-function readAfter(log: CollectionRef, { nextOffset, version }: ViewProgress): Call<BlockPage> {
-  return call(log, readEvents, {
-    start: { kind: "resume", offset: nextOffset, version },
-    scale: 1,
-  });
+function requestAfter({ nextOffset, version }: ViewProgress): PageRequest {
+  return { start: { kind: "resume", offset: nextOffset, version }, scale: 1 };
 }
 
 /** Reads the events that follow a progress. The result is `undefined` if the log was dropped or rolled back since. */
@@ -249,9 +248,11 @@ export async function pageAfter(
   log: CollectionRef,
   progress: ViewProgress,
   options: WaitOptions | undefined,
-): Promise<BlockPage | undefined> {
+): Promise<SizedPage | undefined> {
   try {
-    return await client.run(readAfter(log, progress), options);
+    return await readSizedPage(client, log, requestAfter(progress), (read) =>
+      client.read(read, options),
+    );
   } catch (error) {
     // Without an offset, the error says that the whole key space is lost.
     if (isMosaikError(error, "DATA_LOST") && error.data?.["offset"] !== undefined) return undefined;

@@ -5,6 +5,7 @@ import { getBounds } from "../../engine/bound-operations.ts";
 import { call } from "../../engine/operation.ts";
 import type { EventInfo, LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
+import type { SizedPage } from "../event-log/sized-page.ts";
 import { workerBackoff } from "../jobs/config.ts";
 import { thrownMessage } from "../jobs/failure.ts";
 import { type Checkpoint, pageAfter, ViewCheckpoints, type ViewProgress } from "./checkpoints.ts";
@@ -21,9 +22,18 @@ export interface LogViewConditions extends ViewConditions {
 
 const beginning: ViewProgress = { nextOffset: 0, version: 0, missed: 0 };
 
+/** How many items the recordings in a log lacked at a version of the key space. */
+interface MissingItems {
+  readonly count: number;
+  readonly version: number;
+}
+
+const noneMissing: MissingItems = { count: 0, version: 0 };
+
 /**
  * A view of an event log. Its entries are the result of the events before {@link nextOffset}, so they
- * are the same on every node at the same offset, unless the view is `partial`.
+ * are the same on every node at the same offset, unless it has `acceptPartial` and has lost events to
+ * the retention. If the log is a recording that lacks items, the view is {@link partial}, and goes on.
  *
  * It never skips an event that the log has. Instead it stops, with one of these codes in its `error`:
  *
@@ -38,6 +48,8 @@ export class LogView<Value> extends View<Value> {
   /** `undefined` for a view without a version. */
   readonly #checkpoints: ViewCheckpoints<Value> | undefined;
   #progress = beginning;
+  /** It belongs to the log and can rise without an event, so it is no part of the progress that checkpoints store. */
+  #missingItems = noneMissing;
   /** How often the view has begun again, because its log was dropped or rolled back. */
   #resets = 0;
   #hasWarned = false;
@@ -74,12 +86,15 @@ export class LogView<Value> extends View<Value> {
     return this.#progress.nextOffset;
   }
 
-  /** The number of events that the retention had removed when the view needed them, and that no checkpoint covered. */
+  /**
+   * The number of items of recorded streams that the log lacks, which is its `missingItems`. With `acceptPartial`, it also
+   * counts the events that the retention had removed when the view needed them, and that no checkpoint covered.
+   */
   override get missed(): number {
-    return this.#progress.missed;
+    return this.#missingItems.count + this.#progress.missed;
   }
 
-  /** True if events are {@link missed}. The view may then differ from the same view on other nodes. */
+  /** True if anything is {@link missed}. Items that the log lacks keep it true until that log is dropped or restored. */
   override get partial(): boolean {
     return this.missed > 0;
   }
@@ -106,7 +121,7 @@ export class LogView<Value> extends View<Value> {
 
   /**
    * Resolves once the view has folded every event that was appended before this call, by any node
-   * and also within transactions. It costs one read on the data nodes.
+   * and also within transactions. {@link missed} is then as recent. It costs one read on the data nodes.
    *
    * @throws `UNAVAILABLE` or `NO_QUORUM` if the data nodes do not answer, and the errors of {@link when}.
    * @example
@@ -119,8 +134,9 @@ export class LogView<Value> extends View<Value> {
     checkOptions("catchUp()", options, waitOptions);
     const resets = this.#resets;
     const page = await pageAfter(this.#client, this.#definition.from, this.#progress, options);
+    if (page !== undefined) this.#noteMissingItems(page);
     // Without a page, the view is about to begin again. It is then ready at an end that it reads after this call.
-    const end = page?.next ?? Number.POSITIVE_INFINITY;
+    const end = page?.output.next ?? Number.POSITIVE_INFINITY;
     await this.until(() => this.#resets > resets || this.nextOffset >= end, options);
   }
 
@@ -132,6 +148,8 @@ export class LogView<Value> extends View<Value> {
         await this.#fold();
       } catch (error) {
         if (isMosaikError(error, "EVENTS_MISSED")) continue;
+        // The versions of a new key space may be lower, so the old total would outrank its pages.
+        if (isMosaikError(error, "DATA_LOST")) this.#missingItems = noneMissing;
         if (isMosaikError(error, "DATA_LOST") && this.nextOffset > 0) {
           const view = this.#definition.name;
           log.warn("the events of a view were dropped or rolled back, so it begins again", {
@@ -190,13 +208,24 @@ export class LogView<Value> extends View<Value> {
     }
     const { nextOffset, version } = this.#progress;
     const start = nextOffset === 0 ? { offset: 0 } : { after: { offset: nextOffset - 1, version } };
-    this.setReady(this.isReady || nextOffset >= next);
+    const updateReady = (): void => this.setReady(this.isReady || this.nextOffset >= next);
+    // Even a view that has no event to fold is not ready before its first page, which says what the log lacks.
+    const onPage = (page: SizedPage): void => {
+      this.#noteMissingItems(page);
+      updateReady();
+    };
     const onFallback = this.#checkpoints && this.#noteFallback.bind(this);
-    const events = from.createHandle(this.#client)["~read"]({ start, signal }, onFallback);
-    for await (const event of events) {
+    const log = from.createHandle(this.#client);
+    for await (const event of log["~read"]({ start, signal }, { onPage, onFallback })) {
       this.#foldEvent(event);
-      this.setReady(this.isReady || this.nextOffset >= next);
+      updateReady();
     }
+  }
+
+  #noteMissingItems({ output, point: { version } }: SizedPage): void {
+    // A page of `catchUp` can overtake an older page of the reader. The higher count would not do, because a restore lowers it.
+    if (version >= this.#missingItems.version)
+      this.#missingItems = { count: output.missingItems, version };
   }
 
   #noteFallback(offset: number, fields: readonly string[]): void {
@@ -220,7 +249,7 @@ export class LogView<Value> extends View<Value> {
       this.stop(error);
       throw error;
     }
-    this.#progress = { nextOffset: offset + 1, version, missed: this.missed };
+    this.#progress = { nextOffset: offset + 1, version, missed: this.#progress.missed };
   }
 
   async #loadCheckpoint(): Promise<Checkpoint<Value> | undefined> {

@@ -63,9 +63,10 @@ interface Unseen {
  * A materialized view, created by {@link Views.fold}. Its entries are in this node's memory, so you
  * read them synchronously.
  *
- * An answer may lag behind the log, but it is never wrong. Instead, {@link get}, {@link has},
+ * An answer may lag behind the log, but it is never wrong about that log. Instead, {@link get}, {@link has},
  * {@link size} and {@link entries} throw `UNAVAILABLE` until `when.ready()` is met, the view's
  * {@link error} once it has stopped, and `CLOSED` once it is closed. {@link unchecked} answers even then.
+ * If the log itself lacks items of a recorded stream, the view answers, and is {@link partial}.
  */
 export abstract class View<Value> implements ViewEntries<Value> {
   readonly #name: string;
@@ -113,10 +114,10 @@ export abstract class View<Value> implements ViewEntries<Value> {
     };
   }
 
-  /** The number of events that the view is known to lack. It is 0 unless the view has `acceptPartial`. */
+  /** The number of events or items that the view is known to lack. */
   abstract readonly missed: number;
 
-  /** True unless the view is known to lack no event. It may then differ from the same view on other nodes. */
+  /** True unless the view is known to lack nothing. */
   abstract readonly partial: boolean;
 
   /**
