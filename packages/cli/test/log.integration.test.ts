@@ -1,6 +1,7 @@
 import {
   createNode,
   defineEventLog,
+  defineStream,
   type EventLog,
   type JobWorker,
   type Node,
@@ -156,6 +157,25 @@ test("with --follow, events are printed as they are appended", async () => {
     },
   );
   expect(out).toBe("1\n2\n3\n");
+});
+
+test("the items that a recording lacks are listed, and named where they are missing", async () => {
+  const log = await node.open(defineEventLog("recorded", { schema: z.number() }));
+  // The log does not accept a text, so the recording lacks those items.
+  const Items = defineStream("items", { schema: z.any() });
+  await using _recorder = node.streams.record(Items, log, { onGap: () => {} });
+  await using producer = node.streams.produce(Items);
+  await producer.sendMany([1, "a", "b", 2]);
+  await expect.poll(() => log.status()).toMatchObject({ nextOffset: 2 });
+
+  const { out, err } = await readLog("recorded");
+  expect(out).toBe("1\n2\n");
+  expect(err).toContain("the recording lacks 2 of the producer's items before the event 1");
+  const flags = ["--json", "--network", "orders", "--seed", node.addresses[0] ?? ""];
+  const events = await invoke(["event-logs", "read", "recorded", ...flags]);
+  expect(events.out.match(/"missingBefore":\d+/g)).toEqual(['"missingBefore":2']);
+  const { logs } = JSON.parse((await invoke(["event-logs", "ls", ...flags])).out);
+  expect(logs).toContainEqual(expect.objectContaining({ name: "recorded", missingItems: 2 }));
 });
 
 test("the settings of a log are shown and configured", async () => {

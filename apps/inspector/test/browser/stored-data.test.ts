@@ -3,7 +3,15 @@ import { join } from "node:path";
 import { defineMachine, GroupKey } from "@mosaik/groups";
 import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
-import { createNode, defineCell, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
+import {
+  createNode,
+  defineCell,
+  defineEventLog,
+  defineMap,
+  defineQueue,
+  defineStream,
+  type Node,
+} from "mosaik";
 import type { Page } from "playwright";
 import * as v from "valibot";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -266,6 +274,19 @@ it("an event log shows its events and the lag of a group, which is moved and del
   await confirm(page, "Drop the event log", "payments with its 40 events");
   await page.getByRole("heading", { name: "Event logs", exact: true }).waitFor();
   expect(await payments.status()).toMatchObject({ nextOffset: 0, groups: [] });
+});
+
+it("a recording shows how many items it lacks, and where", async () => {
+  const readings = await worker.open(defineEventLog("readings", { schema: v.number() }));
+  // The log does not accept a text, so the recording lacks those items.
+  const Items = defineStream("items", { schema: v.any() });
+  await using _recorder = worker.streams.record(Items, readings, { onGap: () => {} });
+  await using producer = worker.streams.produce(Items);
+  await producer.sendMany([10, "a", "b", 20]);
+  const page = await open("?s=logs&sel=readings");
+  await page.getByText("It lacks 2 items of the streams that it records.").waitFor();
+  await page.locator('[data-title="Items missing before"]', { hasText: "2" }).waitFor();
+  await expectWellMade(page, "recording");
 });
 
 describe("a lock", () => {

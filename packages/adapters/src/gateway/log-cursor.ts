@@ -86,9 +86,11 @@ export class LogCursor {
   async *findings(start: LogPosition, follow: boolean): AsyncGenerator<LogFinding> {
     for (let position = start; ; ) {
       try {
-        for await (const { offset, version, at, id, key, value } of this.#read(position, follow)) {
+        for await (const event of this.#read(position, follow)) {
+          const { offset, version, at, id, key, missingBefore, value } = event;
           position = { offset: offset + 1, version };
-          const json = formatExactJson({ offset, at, id, key, value });
+          const missing = missingBefore > 0 && { missingBefore };
+          const json = formatExactJson({ offset, at, id, key, ...missing, value });
           yield json === undefined
             ? { kind: "unreadable", json: JSON.stringify({ offset }), next: position }
             : { kind: "item", json, next: position };

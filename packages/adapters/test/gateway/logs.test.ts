@@ -1,4 +1,4 @@
-import { defineEventLog } from "mosaik";
+import { defineEventLog, defineStream } from "mosaik";
 import { createTestCluster, createTestNode } from "mosaik/testing";
 import { expect, test } from "vitest";
 import { z } from "zod";
@@ -39,6 +39,19 @@ test("events are appended with ids and keys, and read in pages", async () => {
   expect(valuesOf((await send(`GET ${path}?start=2`)).body)).toEqual([9]);
   expect((await send(`GET ${path}?start=4`)).status).toBe(404);
   expect((await send(`GET ${path}?start=soon`)).status).toBe(400);
+});
+
+test("an event of a recording says how many items are missing before it", async () => {
+  await using node = await createTestNode();
+  const { send } = connect(node, { eventLogs });
+  // The log does not accept a text, so the recording lacks those items.
+  const Items = defineStream("items", { schema: z.any() });
+  node.streams.record(Items, await node.open(Numbers), { onGap: () => {} });
+  await node.streams.produce(Items).sendMany([1, "a", "b", 2]);
+  await node.sleep(500);
+  const { events } = (await send(`GET ${path}`)).body;
+  expect(events).toMatchObject([{ value: 1 }, { value: 2, missingBefore: 2 }]);
+  expect(events[0]).not.toHaveProperty("missingBefore");
 });
 
 test("a list is appended whole or not at all, and once for its idempotency key", async () => {

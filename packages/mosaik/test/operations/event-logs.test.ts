@@ -200,6 +200,7 @@ test("the gauges count events, and a group is not counted as a queue too", async
     log_events: { orders: 100 },
     log_bytes: { orders: expect.toSatisfy((bytes) => bytes > 400) },
     log_next_offset: { orders: 100 },
+    log_missing_items: { orders: 0 },
     log_group_lag: ofGroup(1),
     log_group_oldest_seconds: ofGroup(expect.toSatisfy((age) => age >= 1 && age <= 7)),
     log_group_missed: ofGroup(0),

@@ -1,5 +1,5 @@
 import { useEffect, useRef } from "preact/hooks";
-import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
+import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
 import { Link } from "../../parts/peer.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { ValueText } from "../../parts/value-text.tsx";
@@ -31,6 +31,12 @@ const valueColumn: Column<LoggedEvent> = {
   cell: ({ value }) => <ValueLine value={value} />,
 };
 
+const missingColumn = countColumn<LoggedEvent>(
+  "missing",
+  "Items missing before",
+  ({ missingBefore }) => missingBefore,
+);
+
 /** The offset in a parameter of the address, if there is one. */
 function offsetIn(parameter: string): number | undefined {
   const text = route.value.screenState[parameter] ?? "";
@@ -49,6 +55,7 @@ export function LogEvents({ log }: { readonly log: string }) {
     ...names.map((name) =>
       textColumn<LoggedEvent>(name, name === "id" ? "Id" : "Key", (event) => event[name] ?? "–"),
     ),
+    ...(events.some(({ missingBefore }) => missingBefore > 0) ? [missingColumn] : []),
     valueColumn,
   ];
   return (

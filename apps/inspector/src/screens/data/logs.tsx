@@ -75,6 +75,7 @@ function LogList() {
 function LogScreen({ name }: { readonly name: string }) {
   const list = useRead("log.list", { log: name });
   const { logs: [log] = [], groups = [] } = list.value ?? {};
+  const missingItems = log?.missingItems ?? 0;
   return (
     <ScreenFrame
       title={sanitize(name, 60)}
@@ -91,6 +92,8 @@ function LogScreen({ name }: { readonly name: string }) {
           <p class="hint">
             An event log of {formatCountOf(eventsIn(log), "event")} and {formatBytes(log.bytes)}.
             The next offset is {formatCount(log.nextOffset)}. Retention: {formatRetention(log)}.
+            {missingItems > 0 &&
+              ` It lacks ${formatCountOf(missingItems, "item")} of the streams that it records.`}
           </p>
           <ConsumerGroups groups={groups} />
           <LogEvents log={name} />

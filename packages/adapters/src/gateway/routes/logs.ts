@@ -264,6 +264,12 @@ function eventSchema(value: JsonSchema): JsonSchema {
       at: { type: "string", format: "date-time", description: "When it was appended." },
       id: { type: "string" },
       key: { type: "string" },
+      missingBefore: {
+        type: "integer",
+        minimum: 1,
+        description:
+          "How many items of this event's producer the recording of a stream lacks right before it. It is absent if there are none.",
+      },
       value,
     },
     required: ["offset", "at", "value"],

@@ -43,8 +43,8 @@ export async function listLogs(environment: Environment, options: ListFlags): Pr
     columns: logColumns,
     rowOf: ({ name, size, bytes, log }) => {
       if (log === undefined) return undefined;
-      const { firstOffset, nextOffset, groups, retain } = log;
-      return { name, events: size, bytes, firstOffset, nextOffset, groups, retain };
+      const { firstOffset, nextOffset, missingItems = 0, groups, retain } = log;
+      return { name, events: size, bytes, firstOffset, nextOffset, missingItems, groups, retain };
     },
   });
 }
@@ -94,6 +94,10 @@ export async function printLogEvents(
       if (options.last !== undefined && !follow && event.offset >= status.nextOffset) break;
       // The log treats a time in the future as "latest".
       if (options.since !== undefined && event.at < options.since) continue;
+      if (event.missingBefore > 0) {
+        const text = `the recording lacks ${event.missingBefore} of the producer's items before the event ${event.offset}`;
+        notice(environment, options, text);
+      }
       printEvent(printer, event);
       await printer.drained();
     }
@@ -127,11 +131,12 @@ export function noOffset(log: string, offset: number, nextOffset: number): CliEr
 }
 
 function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
-  const { offset, at, id, key } = event;
+  const { offset, at, id, key, missingBefore } = event;
   const { value = "", shown } = valueText(event.value);
   const names = { ...(id !== undefined && { id }), ...(key !== undefined && { key }) };
+  const missing = missingBefore > 0 && { missingBefore };
   printer.item(
-    { offset, at, ...names, ...valueField("value", event.value) },
+    { offset, at, ...names, ...missing, ...valueField("value", event.value) },
     () => [
       { text: `${offset}  `, style: "cyan" },
       { text: `${at.toISOString()}  ${key === undefined ? "" : `${key}  `}` },
@@ -151,6 +156,7 @@ const logColumns: readonly Column<LogRow>[] = [
   count("EVENTS", ({ events }) => events),
   { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
   count("NEXT OFFSET", ({ nextOffset }) => nextOffset),
+  count("MISSING ITEMS", ({ missingItems = 0 }) => missingItems, true),
   count("GROUPS", ({ groups }) => groups),
   {
     title: "RETAINS",

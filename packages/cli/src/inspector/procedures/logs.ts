@@ -54,9 +54,10 @@ export const logProcedures = {
       if (from < end) {
         // The retention may remove the first of these events at any moment.
         const reading = { start: { offset: from }, follow: false, onGap: () => {}, signal };
-        for await (const { offset, at, id, key, value } of handle.read(reading)) {
+        for await (const { offset, at, id, key, missingBefore, value } of handle.read(reading)) {
           if (offset >= end) break;
-          events.push({ offset, at, id, key, value: showValue(value, rowLengthMax, "line") });
+          const shown = showValue(value, rowLengthMax, "line");
+          events.push({ offset, at, id, key, missingBefore, value: shown });
         }
       }
       return { events: events.reverse(), older: from > firstOffset ? from - 1 : undefined };

@@ -47,6 +47,7 @@ export const logMetrics = {
   events: ofLog("events", "events", "Events that the log keeps."),
   bytes: ofLog("bytes", "bytes", "Size of the events that the log keeps, and of their ids."),
   nextOffset: ofLog("next_offset", "events", "Events that were ever appended to the log."),
+  missingItems: ofLog("missing_items", "items", "Items of recorded streams that the log lacks."),
   lag: ofGroup("lag", "events", "Events that the consumer group still has to handle."),
   oldest: ofGroup(
     "oldest_seconds",

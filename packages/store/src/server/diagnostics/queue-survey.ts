@@ -125,6 +125,7 @@ export class QueueSurvey implements Disposable {
   #page(start: string, limit: number = reportLimits.surveyedQueues) {
     const { machine } = this.#node;
     const context = {
+      level: machine.level,
       now: this.#node.status().now,
       table: (ref: CollectionRef) => machine.view(ref),
     };
@@ -189,6 +190,7 @@ export class QueueSurvey implements Disposable {
         [gauge(logMetrics.events), size],
         [gauge(logMetrics.bytes), bytes],
         [gauge(logMetrics.nextOffset), log.nextOffset],
+        [gauge(logMetrics.missingItems), log.missingItems ?? 0],
       ];
     }
     if (group !== undefined) {

@@ -16,7 +16,7 @@ import {
   type ConsumerGroupReport,
   describeGroup,
 } from "../../work/event-log/operations/group-report.ts";
-import { readLogHead } from "../../work/event-log/operations/log-layout.ts";
+import { readLogHead, readMissingItems } from "../../work/event-log/operations/log-layout.ts";
 import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
 import {
   type RawQueueStatus,
@@ -43,6 +43,8 @@ export interface CollectionReport {
   readonly log?: {
     readonly firstOffset: number;
     readonly nextOffset: number;
+    /** How many items of recorded streams it lacks. It is absent at level 1, which counts none. */
+    readonly missingItems?: number;
     readonly groups: number;
     readonly retain: { readonly forMs?: number; readonly bytes?: number };
   };
@@ -64,7 +66,7 @@ export function reportOfRecord({ entries, ...stored }: CollectionInfo): Collecti
 /** Describes a collection of any kind. */
 export function reportOf(
   collection: CollectionInfo,
-  context: Pick<ReadContext, "now" | "table">,
+  context: Pick<ReadContext, "level" | "now" | "table">,
 ): CollectionReport {
   const report = reportOfRecord(collection);
   if (collection.kind === "queue") {
@@ -81,7 +83,8 @@ export function reportOf(
       ...(Number.isFinite(forMs) && { forMs }),
       ...(Number.isFinite(bytes) && { bytes }),
     };
-    const log = { firstOffset: first, nextOffset: next, groups, retain: limits };
+    const missing = context.level >= 2 && { missingItems: readMissingItems(table) };
+    const log = { firstOffset: first, nextOffset: next, ...missing, groups, retain: limits };
     return { ...report, size: next - first, log };
   }
   return report;
