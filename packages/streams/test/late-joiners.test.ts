@@ -129,7 +129,7 @@ describe("recent items", () => {
       const afterRestart = read(b.streams.consume(Ticks, { start }));
       await cluster.sleep(2_000);
       expect(afterRestart).toEqual(["gap undefined", 10, 11]);
-      expect(seen).toEqual([2, 3, 4, ...afterRestart]);
+      expect(seen).toEqual([2, 3, 4, 10, 11]); // unlike a position, it knows that the run has ended
     }));
 
   it("are replaced by newer items of their keys for a consumer with latestBy", () =>
@@ -519,7 +519,7 @@ describe("a short answer with recent items", () => {
       await next.send({ n: 3 });
       if (fate === "closes too") void next.close();
       await cluster.until(() => seen.every((items) => items.includes(3)));
-      for (const items of seen) expect(items).toEqual([0, 1, 2, "gap undefined", 3]);
+      for (const items of seen) expect(items).toEqual([0, 1, 2, 3]);
     }),
   );
 });

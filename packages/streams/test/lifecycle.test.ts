@@ -274,7 +274,7 @@ describe("a subscription that was lost", () => {
       ]);
     }));
 
-  it("reports a gap of unknown size if the producer restarted", () =>
+  it("reports a gap of unknown size if the producer has crashed and is back", () =>
     inCluster(async (cluster) => {
       const consumerNode = await cluster.node();
       const secretKey = new Uint8Array(32).fill(5);
@@ -283,10 +283,10 @@ describe("a subscription that was lost", () => {
       const deliveries = consumer.deliveries()[Symbol.asyncIterator]();
       await cluster.within(3_000, first.streams.produce(Text).send("first"));
       expect((await deliveries.next()).value).toMatchObject({ item: "first", sequence: 0 });
-      await first.close();
+      cluster.kill(first);
       await cluster.sleep(100);
       const second = await cluster.nodeWith({ secretKey });
-      await cluster.within(3_000, second.streams.produce(Text).send("second"));
+      await cluster.within(15_000, second.streams.produce(Text).send("second"));
       expect((await deliveries.next()).value).toMatchObject({ kind: "gap", count: undefined });
       expect((await deliveries.next()).value).toMatchObject({ item: "second", sequence: 0 });
       expect(consumer.totals.gaps).toBe(0);

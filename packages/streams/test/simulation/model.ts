@@ -63,11 +63,13 @@ interface Place {
 
 /**
  * A consumer gets each item that it selects once and in order, or within a state, or in an exact
- * gap. It gets no gap for an item that its producer still had.
+ * gap. It gets no gap for an item that its producer still had, and no gap of unknown size after the end of a run.
  */
 export class ConsumerModel {
   /** When the consumer was created, in the time of the simulation. */
   startedAt = 0;
+  /** False once a fault may have kept the end of a run from the consumer. */
+  getsEnds = true;
   readonly #runs: readonly Run[];
   readonly #plan: ConsumerPlan;
   readonly #places = new Map<string, Place>();
@@ -92,9 +94,8 @@ export class ConsumerModel {
     const next = delivery.kind === "item" ? delivery.item.n + 1 : delivery.sequence;
     this.#places.set(delivery.producer, { ...fresh, run, next });
     if (place.run !== undefined && run.id < place.run.id) return `went back to run ${run.id}`;
-    if (place.run !== undefined && place.hasRestarted === (run === place.run)) {
-      return `went from run ${place.run.id} to ${run.id}, which its gaps do not say`;
-    }
+    const change = this.#checkChangeOfRun(place, run);
+    if (change !== undefined) return change;
     if (delivery.kind === "item") return this.#checkItem(place, run, delivery);
     if (run === place.run && next < place.next) return `got an old state of run ${run.id}`;
     const got = delivery.items.map(({ n }) => n).join();
@@ -106,6 +107,32 @@ export class ConsumerModel {
   hasFinished(run: Run): boolean {
     const place = this.#places.get(run.peer);
     return place?.run === run && place.next === run.sent;
+  }
+
+  #checkChangeOfRun(place: Place, run: Run): string | undefined {
+    const { run: earlier, hasRestarted } = place;
+    if (earlier === undefined) return undefined;
+    if (run === earlier)
+      return hasRestarted ? `got a gap of unknown size within run ${run.id}` : undefined;
+    if (!hasRestarted) {
+      const isAccountedFor = earlier.isClosing && place.missed >= this.#restOf(place).length;
+      if (isAccountedFor) return undefined;
+      return `went from run ${earlier.id} to ${run.id}, which its gaps do not say`;
+    }
+    // A position does not say whether its run has ended.
+    const hasEnd = this.getsEnds && this.#plan.start !== "position" && place.next === earlier.sent;
+    if (!hasEnd || this.#runsBefore(place, run).length > 1) return undefined;
+    return `got a gap of unknown size after the end of run ${earlier.id}`;
+  }
+
+  /** The items that the consumer wants from a place to the end of its run. */
+  #restOf({ run, next }: Place): number[] {
+    return range(next, run?.sent ?? 0).filter((n) => this.#wants(n));
+  }
+
+  /** The runs of a producer that a consumer at this place has not left behind, before a later run. */
+  #runsBefore(place: Place, run: Run): Run[] {
+    return this.#runs.slice(place.run?.id ?? 0, run.id).filter(({ peer }) => peer === run.peer);
   }
 
   #checkItem(
@@ -130,7 +157,11 @@ export class ConsumerModel {
     if (lacking > 0 && recent === ample && !mayDrop && !(isNew && start === "latest")) {
       return `lacks ${lacking} items before ${name}, which its producer still had`;
     }
-    if (place.hasRestarted || (place.missed >= lacking && place.missed <= n - from))
+    // Exact gaps may also stand for items of the earlier runs that have ended cleanly.
+    const sentEarlier = this.#runsBefore(place, run).reduce((sum, { sent }) => sum + sent, 0);
+    const missedMin = lacking + (isNew ? this.#restOf(place).length : 0);
+    const missedMax = sentEarlier + n - place.next;
+    if (place.hasRestarted || (place.missed >= missedMin && place.missed <= missedMax))
       return undefined;
     return `got ${name} after #${from - 1} and gaps of ${place.missed} items`;
   }

@@ -31,6 +31,23 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
       ),
     seed: 18,
   },
+  {
+    name: "clean-deploy-is-a-gap",
+    bug: "a consumer forgets that it has received the end of a run",
+    patches: [{ from: "this.#tracker.finishRun();", to: "" }],
+    violation: /after the end of run/,
+    seed: 4,
+  },
+  {
+    name: "crash-is-no-gap",
+    bug: "a consumer takes every run for finished when the next begins",
+    patches: [
+      { from: "const { isRunFinished } = this.#tracker;", to: "const isRunFinished = true;" },
+    ],
+    violation: /which its gaps do not say/,
+    needs: ({ faults }) => faults.includes("kill-client"),
+    seed: 2,
+  },
 ];
 
 /** Bugs that the models of consumer groups must find. */

@@ -318,6 +318,7 @@ class Story implements WorkloadRun {
       reader.consumer = consumer;
       for await (const delivery of consumer.deliveries()) {
         if (!process.isAlive) return; // the promises of a dead process still settle
+        model.getsEnds = this.#group.isUndisturbed;
         const problem = model.take(delivery);
         if (problem !== undefined) sim.violation(`${name} ${problem}`);
         sim.count({ item: "consumed", gap: "gaps", "initial-state": "states" }[delivery.kind]);
