@@ -186,6 +186,12 @@ export const lagDefaults = {
 export const absentConsumerMs = 30_000;
 
 /**
+ * How long a producer keeps the items of a recorder whose subscription has ended, in milliseconds. It covers the start
+ * of a process on another machine. If it is too long, a recording that was stopped for good uses memory.
+ */
+export const absentRecorderMs = 10 * 60_000;
+
+/**
  * How long a consumer waits before it confirms items that no credit has confirmed, in milliseconds. If this is too
  * short, a quiet stream needs a message for each item. If it is too long, its producer holds items that have arrived.
  */

@@ -410,6 +410,7 @@ it("record() leaves no consumer open if the log refuses the recording", () =>
     const node = await cluster.node();
     const Readings = defineStream<number>("readings");
     const log = {
+      name: "history",
       append: async () => ({ offset: 0 }),
       "~record": () => {
         throw new Error("refused");

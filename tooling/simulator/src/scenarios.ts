@@ -19,6 +19,7 @@ import { restores } from "../../../packages/store/test/data-node/simulation/rest
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
+import { recorderRestarts } from "../../../packages/store/test/event-log/restarts/simulation/workload.ts";
 import { groupOutput } from "../../../packages/store/test/event-log/simulation/group-output.ts";
 import { splitViews } from "../../../packages/store/test/event-log/simulation/split-views.ts";
 import { events } from "../../../packages/store/test/event-log/simulation/workload.ts";
@@ -115,6 +116,8 @@ const solitary: readonly Workload[] = [
   lifetimes,
   // It aims its own faults, because a longer outage or a crash would excuse a gap.
   outages,
+  // It aims its own faults, because a crash of the feed would excuse a gap.
+  recorderRestarts,
   // It has up to twenty machines, and needs calm to tell that nothing may be lost.
   fleet,
   // It needs no data nodes, and some of its seeds last for 15 minutes.

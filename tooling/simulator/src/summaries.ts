@@ -38,6 +38,8 @@ const summaries: Readonly<Record<string, string>> = {
   quota: "The quota, collection limits and eviction",
   raft: "The members of Raft groups",
   reconnect: "Clients behind DNS or a load balancer, through resets, new addresses and failovers",
+  "recorder-restarts":
+    "Recorders of a feed without recent items that are away for up to ten minutes",
   restores: "Crashes and power failures during a restore",
   rollout: "The probes, the verdict and a rolling restart, with one sick data node",
   rules: "Asynchronous rules about peers that change their minds, throw and hang",

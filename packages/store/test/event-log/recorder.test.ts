@@ -58,7 +58,8 @@ test(
   () =>
     withLog({}, async (log, cluster) => {
       const options = { duplicateWindowMs: 1_000 };
-      const producer = (await viewer(cluster)).streams.produce(Numbers, { recent: { items: 4 } });
+      const limits = { recent: { items: 4 }, lag: { maxItems: 4 } };
+      const producer = (await viewer(cluster)).streams.produce(Numbers, limits);
       const recordOnce = async (values: number[]) => {
         for (const value of values) await producer.send(value);
         await cluster.sleep(5_000);

@@ -210,6 +210,11 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     return { [Symbol.asyncIterator]: iterate };
   }
 
+  /** @internal Lets a producer know that a recorder's log has dealt with all items of a run before a sequence. */
+  "~confirmAppended"(producer: PeerId, incarnation: string, sequence: number): void {
+    this.#raw.confirmAppended(producer, incarnation, sequence);
+  }
+
   /** @internal For recorders, whose consumers have no filter and no states. */
   "~runDeliveries"(): AsyncIterable<RunDelivery<Item>> {
     return { [Symbol.asyncIterator]: () => this.#inbox.reader.runDeliveries(this.#owner) };

@@ -10,8 +10,8 @@ import type { RawSource } from "./raw-source.ts";
 
 /** A source that notes what it is told. */
 class NotedSource implements RawSource {
-  readonly incarnation = "1";
-  readonly position = 0;
+  incarnation = "1";
+  position = 0;
   readonly version = 1;
   filters = false;
   readonly traces = false;
@@ -191,4 +191,17 @@ it("an inbox of the newest items asks for more once it is empty and read again",
   items.onPack(source, frames(1, 2), 2, 0);
   expect([items.take(), items.take(), source.cost]).toEqual([1, 2, 0]);
   expect([items.take(), source.cost]).toEqual([emptyInbox, 2 * 33]);
+});
+
+it("the inbox of a recorder keeps the missing end of a run apart from the gap of the next run", () => {
+  const inbox = inboxOf(() => 0, { separatesRuns: true });
+  const earlier = Object.assign(new NotedSource("feed"), { position: 10 });
+  const later = Object.assign(new NotedSource("feed"), { incarnation: "2", position: 2 });
+  inbox.onGap(earlier, 3);
+  inbox.onGap(earlier, 4);
+  inbox.onGap(later, undefined);
+  expect([inbox.takeRunDelivery(), inbox.takeRunDelivery()]).toMatchObject([
+    { kind: "gap", incarnation: "1", sequence: 10, count: 7 },
+    { kind: "gap", incarnation: "2", sequence: 2, count: undefined },
+  ]);
 });

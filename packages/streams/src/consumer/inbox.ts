@@ -28,6 +28,8 @@ export interface InboxSelection {
   readonly matches?: (item: unknown) => boolean;
   /** True if items are acknowledged only when the application asks for more, so that it gets the newest. */
   readonly isConflating?: boolean;
+  /** True if a gap must lie within one run of its producer, because a recorder counts the missing end of each run. */
+  readonly separatesRuns?: boolean;
   /** Where an earlier consumer has stopped. */
   readonly position?: StreamPosition;
   /** Called when the application passes over lost items without seeing their gap, unless it has chosen to lose them. */
@@ -53,7 +55,8 @@ export type Delivery<Item> =
       readonly kind: "gap";
       /**
        * The exact number of missed items, or `undefined` if it is unknown because the producer
-       * restarted, was cut off while it closed, or took the place of another of the `best` producers.
+       * restarted before the end of its run had arrived, was cut off while it closed, or took the place of
+       * another of the `best` producers.
        */
       readonly count: number | undefined;
       /** The node that sent the missed items. After a switch of producers, it is the new producer. */
@@ -138,6 +141,7 @@ export class Inbox<Item> implements RawListener {
   readonly #matches: InboxSelection["matches"];
   readonly #onUnseenLoss: InboxSelection["onUnseenLoss"];
   readonly #isConflating: boolean;
+  readonly #separatesRuns: boolean;
   readonly #spans: ConsumerSpans | undefined;
   /** Cost of the taken items that were not acknowledged. */
   readonly #unacknowledged = new Map<RawSource, number>();
@@ -156,6 +160,7 @@ export class Inbox<Item> implements RawListener {
     this.#matches = selection.matches;
     this.#onUnseenLoss = selection.onUnseenLoss;
     this.#isConflating = selection.isConflating ?? false;
+    this.#separatesRuns = selection.separatesRuns ?? false;
     this.#position = new Map(selection.position);
     this.reader = new InboxReader(this);
   }
@@ -212,7 +217,7 @@ export class Inbox<Item> implements RawListener {
   /** Adds a gap. Adjacent gaps from the same producer are merged. */
   #addGap(source: RawSource, count: number | undefined): InboxEntry {
     let gap = this.#entries[this.#entries.length - 1];
-    if (gap === undefined || gap.frames !== undefined || gap.source.peer !== source.peer) {
+    if (gap === undefined || gap.frames !== undefined || !this.#mayMerge(gap.source, source)) {
       gap = { source, frames: undefined, traces: false, items: 0, offset: 0, sequence: 0 };
       this.#entries.push(gap);
     }
@@ -220,6 +225,11 @@ export class Inbox<Item> implements RawListener {
     gap.sequence = source.position;
     gap.items = sum(gap.items, count);
     return gap;
+  }
+
+  #mayMerge(earlier: RawSource, later: RawSource): boolean {
+    if (earlier.peer !== later.peer) return false;
+    return !this.#separatesRuns || earlier.incarnation === later.incarnation;
   }
 
   onCaughtUp(source: RawSource): void {

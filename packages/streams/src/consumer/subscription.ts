@@ -188,6 +188,12 @@ export class Subscription implements IncomingStreamEvents {
     this.#stream?.close("not-wanted");
   }
 
+  /** Lets the producer know that a recorder's log has dealt with all items of a run before a sequence. */
+  confirmAppended(incarnation: string, sequence: number): void {
+    this.#tracker.markAppended(incarnation, sequence);
+    this.stream?.confirmLater();
+  }
+
   onLoad(consumers: number, isSubscribed: boolean): void {
     this.#consumer.onLoad(this.#peer, consumers, isSubscribed);
   }
@@ -212,6 +218,7 @@ export class Subscription implements IncomingStreamEvents {
   onSubscribed(stream: IncomingStream): void {
     this.wasPassedOver = false;
     this.#retry.succeed(this.#now());
+    if (this.#tracker.appended > 0) stream.confirmLater(); // the last confirmation may have been lost with its link
     this.#consumer.onSubscribed(this, stream);
   }
 

@@ -164,15 +164,21 @@ export class ProducerStats {
   }
 
   /** Counts the items that were queued or in flight for a consumer with `wait` when its node closed, and warns. */
-  countLeftBehind(stream: OutgoingStream, received: number): void {
-    const { info } = stream;
-    const inFlight = Math.max(0, figuresOf(stream).items - received);
-    const items = inFlight + stream.unsentItems;
+  countLeftBehind(consumer: PeerId, items: number): void {
     if (items === 0) return;
     this.countLost(items);
     const message =
       'data loss: the node of a consumer closed before it had received all items, and the policy "wait" does not keep them for its return: use work() with requiredGroups, or an event log';
-    this.#context.log.child(this.#stream).warn(message, { consumer: info.peer, items });
+    this.#context.log.child(this.#stream).warn(message, { consumer, items });
+  }
+
+  /** Counts the items that a recorder with `wait` has left behind, and that no other recorder has come for. */
+  countUnrecorded(recorder: PeerId, items: number): void {
+    if (items <= 0) return;
+    this.countLost(items);
+    const message =
+      "data loss: the node of a recorder closed before it had received all items, and no other recorder has come for them: run a second recorder, or append to the log instead of sending";
+    this.#context.log.child(this.#stream).warn(message, { recorder, items });
   }
 
   /** Warns once that the producer is waiting for a consumer. */

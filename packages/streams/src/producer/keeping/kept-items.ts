@@ -5,8 +5,17 @@
 //                  └── its subscription ends on purpose, or the node has too many absent consumers ─────────► ended
 //
 // A consumer that is back gets a new claim, which begins where it continues.
+//
+// A recorder's claim serves its log, and differs in these ways:
+//
+// - It becomes absent however its subscription ends, unless the recorder has lost its rights, and lasts ten minutes.
+// - A recorder confirms what the log has appended, which moves the claims of all recorders of that log.
+// - A recorder that subscribes inherits the claims of its log.
+//
+// Any consumer can say that it is a recorder. So in a restricted stream, it moves and inherits only the claims of its peer.
 import type { PeerId, Timer } from "@mosaik/primitives";
-import { absentConsumerMs, type StreamsEnvironment } from "../../config.ts";
+import type { CloseReason } from "@mosaik/transport";
+import { absentConsumerMs, absentRecorderMs, type StreamsEnvironment } from "../../config.ts";
 import type { BacklogBytes } from "../backlog-budget.ts";
 import type { EncodedPack, Lag } from "../outgoing-queue.ts";
 import type { BudgetedItems } from "./kept-budget.ts";
@@ -20,6 +29,8 @@ export interface Claimant {
   readonly peer: PeerId;
   /** Tells the consumers of that peer apart. It is missing if the peer's release does not send it. */
   readonly consumerId: string | undefined;
+  /** The name of its event log, if the consumer is a recorder. */
+  readonly log: string | undefined;
 }
 
 type ClaimPhase =
@@ -32,9 +43,22 @@ type ClaimPhase =
 export interface Claim extends Claimant {
   /** The first item that the consumer has not confirmed, and that the budget has not taken away. */
   from: number;
+  /** The first item that no recorder of its log has confirmed. Unlike `from`, it frees nothing. */
+  unrecordedFrom: number;
   /** The first item that has not been sent to the consumer. Its subscription sets this function. */
   unsentFrom: () => number;
+  /** Called if the claim ends although nobody has come back for its items. Its subscription may set this function. */
+  onGivenUp?: () => void;
   phase: ClaimPhase;
+}
+
+/** Settings of {@link KeptItems}. */
+interface KeptItemsInit {
+  readonly lag: Lag;
+  /** True if not every peer may consume the stream. One that may do so now need not have had that right earlier. */
+  readonly isRestricted: boolean;
+  /** Called when an absent consumer was given up. */
+  readonly onExpiry: () => void;
 }
 
 /**
@@ -43,10 +67,11 @@ export interface Claim extends Claimant {
  * Invariants:
  * 1. A pack is kept only while a claim covers one of its items, and within a window, the lag limits and the node's budget.
  * 2. A claim never reaches back before the item with which its consumer was accepted, so no consumer gets an item
- *    only because it was kept for another.
+ *    only because it was kept for another. The exception is a recorder, which gets the items of the claims that it inherits.
  */
 export class KeptItems implements BudgetedItems {
   readonly #environment: StreamsEnvironment;
+  readonly #isRestricted: boolean;
   readonly #onExpiry: () => void;
   readonly #packs: KeptPacks;
   /** The claims that have not ended. */
@@ -56,9 +81,9 @@ export class KeptItems implements BudgetedItems {
   #countedBytes = 0;
   #search: Timer | undefined;
 
-  /** @param onExpiry - Called when an absent consumer was given up. */
-  constructor(environment: StreamsEnvironment, lag: Lag, onExpiry: () => void) {
+  constructor(environment: StreamsEnvironment, { lag, isRestricted, onExpiry }: KeptItemsInit) {
     this.#environment = environment;
+    this.#isRestricted = isRestricted;
     this.#onExpiry = onExpiry;
     this.#packs = new KeptPacks(lag);
     this.#budgeted = environment.keptBudget.add(this);
@@ -86,31 +111,46 @@ export class KeptItems implements BudgetedItems {
   }
 
   /** Begins to keep the items from a sequence on for a consumer that has just subscribed. */
-  open({ peer, consumerId }: Claimant, from: number, windowBytes: number): Claim {
+  open(claimant: Claimant, from: number, windowBytes: number): Claim {
     const phase = { state: "connected" } as const;
-    const claim: Claim = { peer, consumerId, from, unsentFrom: () => from, phase };
+    const claim: Claim = { ...claimant, from, unrecordedFrom: from, unsentFrom: () => from, phase };
+    const inherited = this.#inheritedBy(claimant);
     this.#packs.allowFor(windowBytes);
     this.#claims.add(claim);
+    // A recorder that continues behind the items that it has received may not have appended them yet.
+    for (const earlier of inherited) claim.from = Math.min(claim.from, earlier.from);
+    for (const earlier of inherited) {
+      if (earlier.phase.state === "absent" || isSameConsumer(earlier, claim)) this.end(earlier);
+    }
     return claim;
   }
 
-  /** Records that a consumer has received all items before a sequence. */
+  /** Records that a consumer has received all items before a sequence, or that a recorder's log has dealt with them. */
   confirm(claim: Claim, sequence: number): void {
     if (sequence <= claim.from) return;
     claim.from = sequence;
+    for (const each of this.#claimsOfLog(claim)) {
+      each.unrecordedFrom = Math.max(each.unrecordedFrom, sequence);
+      if (this.#mayShare(claim, each)) each.from = Math.max(each.from, sequence);
+    }
     this.#dropUnclaimedSoon();
   }
 
-  /** Goes on keeping the items of a consumer whose link was lost, if the node has room for another absent consumer. */
-  lose(claim: Claim): void {
+  /**
+   * Is told that the subscription of a claim has ended. The items stay if somebody may come back for them, and if the
+   * node has room for another absent consumer.
+   */
+  release(claim: Claim, reason: CloseReason): void {
     if (claim.phase.state !== "connected") return;
+    const isRecorder = claim.log !== undefined;
+    const isAwaited = isRecorder ? reason.name !== "not-allowed" : isLinkLost(reason);
     const { context, keptBudget } = this.#environment;
-    const place = keptBudget.admitAbsent(claim.peer);
-    if (place === undefined) return this.end(claim);
+    const place = isAwaited ? keptBudget.admitAbsent(claim.peer) : undefined;
+    if (place === undefined) return this.#giveUp(claim);
     const unsentFrom = claim.unsentFrom();
     claim.unsentFrom = () => unsentFrom; // which lets go of the subscription
-    const expiry = context.clock.after(absentConsumerMs, () => {
-      this.end(claim);
+    const expiry = context.clock.after(isRecorder ? absentRecorderMs : absentConsumerMs, () => {
+      this.#giveUp(claim);
       this.#onExpiry();
     });
     claim.phase = { state: "absent", expiry, place };
@@ -126,6 +166,15 @@ export class KeptItems implements BudgetedItems {
     return claims.findLast(({ from }) => from <= wanted) ?? claims[0];
   }
 
+  /** Returns the claim with the oldest items, among those that a recorder will inherit. */
+  findForRecorder(recorder: Claimant): Claim | undefined {
+    let oldest: Claim | undefined;
+    for (const claim of this.#inheritedBy(recorder)) {
+      if (oldest === undefined || this.oldestOf(claim) < this.oldestOf(oldest)) oldest = claim;
+    }
+    return oldest;
+  }
+
   /** The sequence of the oldest item that is still kept for a claim. It is infinite if there is none. */
   oldestOf(claim: Claim): number {
     return Math.max(claim.from, this.#packs.oldestFor(claim.unsentFrom()));
@@ -138,8 +187,8 @@ export class KeptItems implements BudgetedItems {
 
   /** Gives up an absent consumer that has come back without the right to its items. */
   revoke(claimant: Claimant): void {
-    for (const claim of this.#claimsOf(claimant)) {
-      if (claim.phase.state === "absent") this.end(claim);
+    for (const claim of [...this.#claimsOf(claimant), ...this.#inheritedBy(claimant)]) {
+      if (claim.peer === claimant.peer && claim.phase.state === "absent") this.#giveUp(claim);
     }
   }
 
@@ -156,7 +205,7 @@ export class KeptItems implements BudgetedItems {
   }
 
   close(): void {
-    for (const claim of this.#claims) this.end(claim);
+    for (const claim of this.#claims) this.#giveUp(claim);
     this.#budgeted[Symbol.dispose]();
   }
 
@@ -175,8 +224,25 @@ export class KeptItems implements BudgetedItems {
     this.#dropUnclaimed();
   }
 
-  #claimsOf({ peer, consumerId }: Claimant): Claim[] {
-    return [...this.#claims].filter((each) => each.peer === peer && each.consumerId === consumerId);
+  #giveUp(claim: Claim): void {
+    this.end(claim);
+    claim.onGivenUp?.();
+  }
+
+  #claimsOf(claimant: Claimant): Claim[] {
+    return [...this.#claims].filter((each) => isSameConsumer(each, claimant));
+  }
+
+  #claimsOfLog({ log }: Claimant): Claim[] {
+    return log === undefined ? [] : [...this.#claims].filter((each) => each.log === log);
+  }
+
+  #inheritedBy(recorder: Claimant): Claim[] {
+    return this.#claimsOfLog(recorder).filter((each) => this.#mayShare(recorder, each));
+  }
+
+  #mayShare(recorder: Claimant, other: Claimant): boolean {
+    return !this.#isRestricted || recorder.peer === other.peer;
   }
 
   #dropUnclaimedSoon(): void {
@@ -199,4 +265,13 @@ export class KeptItems implements BudgetedItems {
     this.#countedBytes += added; // first, because the budget may shrink these items
     this.#environment.keptBudget.count(added);
   }
+}
+
+function isSameConsumer(one: Claimant, other: Claimant): boolean {
+  return one.peer === other.peer && one.consumerId === other.consumerId;
+}
+
+/** True if neither end wanted a subscription to end. A consumer that has waited in vain for `accepted` says `timeout`. */
+function isLinkLost({ by, name }: CloseReason): boolean {
+  return by === "transport" || name === "timeout";
 }
