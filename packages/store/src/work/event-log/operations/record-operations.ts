@@ -45,7 +45,7 @@ import {
 export type ItemEvent = Pick<StoredEvent, "key" | "value">;
 
 /** A run of which a round has items. */
-export interface RoundRun {
+interface RoundRun {
   readonly name: string;
   /** What the recorder lacks among the items that it has not written yet. The first range begins at 0. */
   readonly lacks: readonly ItemRange[];
