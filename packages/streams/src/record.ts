@@ -12,6 +12,16 @@ export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
    * log did not accept them. A gap can be reported more than once. Default: a warning is logged.
    */
   readonly onGap?: ((gap: StreamGap) => unknown) | undefined;
+  /**
+   * What happens to the fields of an item that the schema of the stream or the log strips, such as those of a newer
+   * producer. `"keep"` stores them, and `"drop"` leaves them out. Default: they are left out, and the node has a problem.
+   */
+  readonly unknownFields?: "keep" | "drop" | undefined;
+  /**
+   * Permits recording a stream with `allow.consume`, or of a zone, into a log that every peer can read. Without it, such
+   * a recorder appends nothing, and the node has a problem. Default: false.
+   */
+  readonly public?: boolean | undefined;
   /** Begins the graceful `close()` of the recorder when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -26,12 +36,16 @@ export interface Recorder extends AsyncDisposable {
 }
 
 /** What an event log needs to record a stream. */
-export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "signal"> {
+export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "unknownFields" | "signal"> {
   readonly consumer: Consumer<Item>;
   /** True if the recorder has no option `peers`. */
   readonly recordsAll: boolean;
+  /** True if the items must not get into a log that every peer can read. */
+  readonly isRestricted: boolean;
   /** Reads the consumer until it is closed. */
   deliveries(): AsyncIterable<RunDelivery<Item>>;
+  /** Decodes a received item again, in the present version of the stream but without its schema. */
+  decodeWithoutSchema(encoded: Uint8Array, version: number): unknown;
   /** Says that the log has appended or skipped all items of a run before a number. */
   confirm(producer: PeerId, incarnation: string, sequence: number): void;
   /** Returns the position of this node's own producer of the stream, if it has one. */

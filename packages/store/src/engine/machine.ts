@@ -76,7 +76,7 @@ import { encodeData } from "./wire.ts";
 import { Write, type WriteOrigin, type WriteTarget } from "./write.ts";
 
 /** The client of a read. */
-export interface Reader {
+export interface Reader extends Pick<ReadContext, "givesEveryPeer"> {
   readonly peer: string;
   /**
    * Throws `NOT_ALLOWED` unless the client meets the requirements. It is absent if the client has
@@ -279,7 +279,8 @@ export class KeyspaceMachine
    * whose clock is behind, show it again. The same goes if too many expired entries are in the way, of which each tick
    * removes some.
    */
-  read(bytes: Uint8Array, readAt: number, { peer, check }: Reader): Uint8Array | undefined {
+  read(bytes: Uint8Array, readAt: number, reader: Reader): Uint8Array | undefined {
+    const { peer, check, givesEveryPeer } = reader;
     const { version, now } = this.#head;
     let collection: CollectionRef | undefined;
     const tables: TableView[] = [];
@@ -331,6 +332,7 @@ export class KeyspaceMachine
         now: point.readAt,
         epoch: this.#head.epoch,
         peer,
+        givesEveryPeer,
         collections: (query: InventoryQuery) => this.store.list(query, budget),
         has: (ref: CollectionRef) => this.store.has(ref) && !moves.isHidden(ref.name),
         boundsOf: (ref: CollectionRef) => this.store.boundsOf(ref),

@@ -91,6 +91,11 @@ export interface ReadContext {
   readonly epoch: number;
   /** The peer id of the client. It is empty for the requests of the data nodes themselves. */
   readonly peer: string;
+  /**
+   * Whether the data node that answers gives a grant to every peer, as `Gate.givesEveryPeer` says. Data nodes may differ
+   * in that, so it is absent if the read is a part of a write.
+   */
+  readonly givesEveryPeer?: ((grant: Grant) => boolean) | undefined;
   /** A page of the application's collections, sorted by name. */
   collections(query: InventoryQuery): readonly CollectionInfo[];
   /** Whether a collection is in the inventory, and this request could use it. */

@@ -102,6 +102,11 @@ export interface Gate {
     right: Right<Peer>,
     link?: object | "new",
   ): boolean;
+  /**
+   * @internal True if every admitted peer has a grant of the key space, whatever its tickets say. If the grant ends in
+   * `*`, any grant with that prefix will do.
+   */
+  givesEveryPeer(grant: Grant): boolean;
   /** The limits in a peer's valid tickets, or `undefined` if they have none. Cheap enough for every request. */
   limitsOf(who: Applicant): TicketLimits | undefined;
   /**
@@ -236,6 +241,10 @@ export class NodeGate implements Gate {
       await pending;
     }
     return true;
+  }
+
+  givesEveryPeer(grant: Grant): boolean {
+    return !this.checksGrants || this.#configured.get("*")?.overlaps(grant) === true;
   }
 
   limitsOf(who: Applicant): TicketLimits | undefined {

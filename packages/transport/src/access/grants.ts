@@ -156,4 +156,11 @@ export class GrantSet {
   has(grant: Grant): boolean {
     return this.#exact.has(grant) || this.#prefixes.some((prefix) => grant.startsWith(prefix));
   }
+
+  /** Like {@link has}, but if the grant ends in `*`, any one of the grants that it stands for will do. */
+  overlaps(grant: Grant): boolean {
+    if (this.has(grant)) return true;
+    const isCovered = (own: string): boolean => own.startsWith(grant.slice(0, -1));
+    return grant.endsWith("*") && [...this.#exact, ...this.#prefixes].some(isCovered);
+  }
 }

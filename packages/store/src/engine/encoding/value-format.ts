@@ -58,6 +58,20 @@ function wrapCodecBytes(encoded: Uint8Array): Uint8Array {
   return writeBytes((writer) => writer.u8(tags.codec).raw(encoded));
 }
 
+/** How many bytes a codec has written for a stored value, or `undefined` if the value was stored without a codec. */
+export function codecBytesLength(stored: Uint8Array): number | undefined {
+  return stored[0] === tags.codec ? stored.length - 1 : undefined;
+}
+
+/** True if a stored value consists of exactly these bytes of a codec. */
+export function wrapsCodecBytes(stored: Uint8Array, encoded: Uint8Array): boolean {
+  const { length } = encoded;
+  if (codecBytesLength(stored) !== length) return false;
+  // A view for `equalBytes` would cost more than comparing a small value.
+  for (let at = 0; at < length; at++) if (stored[at + 1] !== encoded[at]) return false;
+  return true;
+}
+
 /** A copy of the bytes that a codec has written, or of the whole stored value if it is malformed. */
 export function unwrapCodecBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes[0] === tags.codec ? bytes.subarray(1) : bytes);

@@ -41,7 +41,11 @@ export class ClientRights {
     this.#gate = gate;
     this.#registry = registry;
     this.#who = { peer };
-    this.reader = { peer, check: gate.checksGrants ? (needs) => this.check(needs) : undefined };
+    this.reader = {
+      peer,
+      check: gate.checksGrants ? (needs) => this.check(needs) : undefined,
+      givesEveryPeer: (grant) => gate.givesEveryPeer(grant),
+    };
   }
 
   /** A promise while the gate is reading new tickets of the peer. A refusal is not final until then. */

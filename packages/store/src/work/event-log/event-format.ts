@@ -16,10 +16,11 @@ import {
   messagingSpan,
   type OptionNames,
   onlyChecks,
+  prepareValue,
 } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { readConvertedFields, readingOf } from "../../engine/encoding/unknown-fields.ts";
-import { decodeValue } from "../../engine/encoding/value-format.ts";
+import { decodeValue, encodeValue } from "../../engine/encoding/value-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { encodeName } from "../jobs/queue/job-format.ts";
@@ -49,9 +50,10 @@ export class EventFormat<Value> {
   readonly appendSpan: SpanDescription;
   /** An event that is appended in a transaction is only sent with the commit. */
   readonly transactionSpan: SpanDescription;
+  /** The option `convertedFields`. */
+  readonly converted: readonly string[];
+  readonly schema: Schema<Value>;
   readonly #log: string;
-  readonly #converted: readonly string[];
-  readonly #schema: Schema<Value>;
   readonly #codec: Codec;
 
   constructor(
@@ -65,8 +67,8 @@ export class EventFormat<Value> {
     this.appendSpan = { ...messagingSpan("send", names), cycle: `log ${log}` };
     this.transactionSpan = { ...messagingSpan("create", names), cycle: `log ${log}` };
     this.#log = log;
-    this.#schema = schema;
-    this.#converted = readConvertedFields(log, convertedFields);
+    this.schema = schema;
+    this.converted = readConvertedFields(log, convertedFields);
     this.#codec = codec ?? superjsonCodec;
   }
 
@@ -75,25 +77,18 @@ export class EventFormat<Value> {
    * schema has used a fallback.
    */
   fallbacksIn(bytes: Uint8Array, output: Value): string[] {
-    if (onlyChecks(this.#schema)) return [];
+    if (onlyChecks(this.schema)) return [];
     const stored = decodeValue(this.#codec, bytes);
     if (!stored.ok || isSameValue(stored.value, output)) return [];
-    const fields = findUnknownFields(readingOf(this.#codec, stored.value, output, this.#converted));
+    const fields = findUnknownFields(readingOf(this.#codec, stored.value, output, this.converted));
     return fields.filter((field) => field.isReplaced).map((field) => field.path);
   }
 
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newEvent(input: unknown, options: EventOptions | undefined): NewEvent {
     const { id, key } = options ?? {};
-    const { idLength, keyLength, valueBytes } = queueLimits;
-    const value = this.values.encode(input);
-    if (value.length > valueBytes) {
-      const message =
-        `an event of "${this.#log}" has ${value.length} bytes, but at most ${valueBytes} are allowed; ` +
-        "store it elsewhere and pass a reference";
-      const data = { collection: this.#log, bytes: value.length };
-      throw new MosaikError("TOO_LARGE", message, { data });
-    }
+    const { idLength, keyLength } = queueLimits;
+    const value = this.#checkSize(this.values.encode(input));
     return {
       id: id === undefined ? undefined : encodeName("the id of an event", id, idLength),
       key: key === undefined ? undefined : encodeName("the key of an event", key, keyLength),
@@ -101,6 +96,26 @@ export class EventFormat<Value> {
       value,
       opensWindow: id === undefined ? undefined : true,
     };
+  }
+
+  /** The output of the schema, which {@link newEvent} would encode. @throws `INVALID_VALUE`. */
+  outputOf(input: unknown): Value {
+    return prepareValue(this.schema, this.#codec, input);
+  }
+
+  /** Encodes a value as it is. @throws `INVALID_VALUE` or `TOO_LARGE`. */
+  encodeWithoutSchema(value: unknown): Uint8Array {
+    return this.#checkSize(encodeValue(this.#codec, value));
+  }
+
+  #checkSize(value: Uint8Array): Uint8Array {
+    const { valueBytes } = queueLimits;
+    if (value.length <= valueBytes) return value;
+    const message =
+      `an event of "${this.#log}" has ${value.length} bytes, but at most ${valueBytes} are allowed; ` +
+      "store it elsewhere and pass a reference";
+    const data = { collection: this.#log, bytes: value.length };
+    throw new MosaikError("TOO_LARGE", message, { data });
   }
 }
 

@@ -12,6 +12,7 @@ import {
   readBlocks,
   readEvents,
 } from "./log-operations.ts";
+import { isLogPublic } from "./public-access.ts";
 import { recordEvents, recordRound } from "./record-operations.ts";
 import { applyRetention } from "./retention.ts";
 
@@ -26,6 +27,7 @@ export const eventLogKind: Kind = {
     checkIds,
     recordEvents,
     recordRound,
+    isLogPublic,
     getLog,
     getMissingItems,
     readEvents,

@@ -6,11 +6,13 @@ import { queueLimits } from "../../jobs/queue/operations/limits.ts";
 import type { EventFormat } from "../event-format.ts";
 import type { ItemEvent } from "../operations/record-operations.ts";
 import type { RecorderNames } from "./round-writer.ts";
+import type { StrippedFields } from "./stripped-fields.ts";
 
 /** Turns the items of a stream into the events of a log. */
 export class ItemEvents<Item> {
   readonly #stream: StreamDefinition<Item, never>;
   readonly #format: EventFormat<unknown>;
+  readonly #stripped: StrippedFields<Item>;
   readonly #names: RecorderNames;
   readonly #log: Logger;
   #hasRefused = false;
@@ -18,19 +20,24 @@ export class ItemEvents<Item> {
   constructor(
     stream: StreamDefinition<Item, never>,
     format: EventFormat<unknown>,
+    stripped: StrippedFields<Item>,
     names: RecorderNames,
     log: Logger,
   ) {
     this.#stream = stream;
     this.#format = format;
+    this.#stripped = stripped;
     this.#names = names;
     this.#log = log;
   }
 
   /** Returns `undefined` for an item that the log does not accept. */
-  eventOf({ item }: RunDelivery<Item> & { readonly kind: "item" }): ItemEvent | undefined {
+  eventOf(delivery: RunDelivery<Item> & { readonly kind: "item" }): ItemEvent | undefined {
     try {
-      return this.#format.newEvent(item, { key: this.#keyOf(item) });
+      const { item } = delivery;
+      const event = this.#format.newEvent(item, { key: this.#keyOf(item) });
+      const value = this.#stripped.valueToStore(delivery, event.value);
+      return value === event.value ? event : { ...event, value };
     } catch (error) {
       const message = "an item cannot be recorded; such items are reported as gaps";
       if (!this.#hasRefused) this.#log.error(message, { ...this.#names, error });

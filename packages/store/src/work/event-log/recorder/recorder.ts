@@ -14,12 +14,14 @@ import type { KeyspaceClient } from "../../../client/client.ts";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import { closeTimeoutMsDefault } from "../../jobs/config.ts";
 import type { EventFormat } from "../event-format.ts";
+import { AccessCheck } from "./access-check.ts";
 import { Backlog } from "./backlog.ts";
 import { runWait } from "./config.ts";
 import { GapReports } from "./gap-reports.ts";
 import { ItemEvents } from "./item-events.ts";
 import { OtherRecorders } from "./other-recorders.ts";
 import { type RecorderNames, RoundWriter } from "./round-writer.ts";
+import { StrippedFields } from "./stripped-fields.ts";
 
 type Writing =
   | { readonly state: "idle" }
@@ -33,10 +35,13 @@ export class StreamRecorder<Item> implements Recorder {
   readonly #recording: Recording<Item>;
   readonly #names: RecorderNames;
   readonly #others: OtherRecorders;
+  readonly #stripped: StrippedFields<Item>;
   readonly #events: ItemEvents<Item>;
   readonly #backlog = new Backlog();
   readonly #writer: RoundWriter;
   readonly #gaps: GapReports;
+  /** Only the recorder of a restricted stream has one. */
+  readonly #access: AccessCheck | undefined;
   /** Counts the rounds that have ended, for whoever waits for the backlog to shrink. */
   readonly #rounds = new WatchSource(0);
   readonly #givenUp = new AbortController();
@@ -61,9 +66,11 @@ export class StreamRecorder<Item> implements Recorder {
     this.#recording = recording;
     this.#names = names;
     this.#others = others;
-    this.#events = new ItemEvents(definition, format, names, context.log);
+    this.#stripped = new StrippedFields(context, log.name, format, recording);
+    this.#events = new ItemEvents(definition, format, this.#stripped, names, context.log);
     this.#writer = new RoundWriter({ client, log, streamId: definition.id, names, others, signal });
     this.#gaps = new GapReports(context, names, recording.onGap);
+    this.#access = recording.isRestricted ? new AccessCheck(client, log, names, signal) : undefined;
     const name = `record ${definition.id} ${log.name}`;
     this.#work = context.lifecycle.addWork((withinMs) => this.#close(withinMs), name);
     this.#reading = this.#read();
@@ -100,12 +107,16 @@ export class StreamRecorder<Item> implements Recorder {
       await this.#reading;
       await this.#until(() => this.#backlog.isEmpty);
     };
-    if (!(await waitAtMost(clock, withinMs, drain())))
+    // Only a restart of the data nodes could end a refusal, so that is not worth waiting for.
+    const ends = [drain(), ...(this.#access ? [this.#access.untilRefused()] : [])];
+    if (!(await waitAtMost(clock, withinMs, Promise.race(ends))) || !this.#backlog.isEmpty)
       log.warn("a recorder closes although it has not appended all items", this.#names);
     this.#givenUp.abort();
+    void consumer.close();
     this.#rounds.set(this.#rounds.value + 1);
     if (this.#writing.state === "waiting") this.#writing.timer.cancel();
     this.#others[Symbol.dispose]();
+    this.#stripped[Symbol.dispose]();
     this.#work[Symbol.dispose]();
     this.#aborting[Symbol.dispose]();
   }
@@ -146,6 +157,7 @@ export class StreamRecorder<Item> implements Recorder {
     // The items of this turn of the event loop share the first round.
     await new Promise<void>((resolve) => void clock.soon(resolve));
     do {
+      if (this.#access?.isPermitted === false) await this.#access.untilPermitted();
       const round = backlog.nextRound();
       const outcomes = await this.#writer.write(round);
       if (outcomes === undefined) return;

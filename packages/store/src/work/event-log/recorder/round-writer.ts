@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { backoffMs, inBatches, sleep } from "@mosaik/primitives/internal";
-import { defineProblem } from "@mosaik/transport";
+import { defineProblem, type ProblemReporter } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
@@ -27,6 +27,12 @@ const RecorderStalled = defineProblem<RecorderNames>("recorder.stalled", {
   remedy: "read the error in the log of the node",
   logLevel: "warn", // The recorder keeps trying.
 });
+
+/** Reports that a request of a recorder has failed. */
+export function reportStall(problems: ProblemReporter, names: RecorderNames, error: unknown): void {
+  const message = `a recorder cannot append to "${names.log}", and keeps trying`;
+  problems.set(RecorderStalled, names, message, { error });
+}
 
 /** What a {@link RoundWriter} needs. */
 export interface RoundWriterInit {
@@ -60,10 +66,7 @@ export class RoundWriter {
       try {
         return await this.#attempt(items, failures > 0);
       } catch (error) {
-        if (!signal.aborted) {
-          const message = `a recorder cannot append to "${names.log}", and keeps trying`;
-          problems.set(RecorderStalled, names, message, { error });
-        }
+        if (!signal.aborted) reportStall(problems, names, error);
         await sleep(clock, backoffMs(workerBackoff, ++failures, random), signal).catch(() => {});
       }
     }
