@@ -9,7 +9,8 @@ import type { ProducerPosition } from "./start.ts";
 export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {
   /**
    * Is told of items that the log will never have, because their producer no longer had them or the
-   * log did not accept them. A gap can be reported more than once. Default: a warning is logged.
+   * log did not accept them. A gap can be reported more than once. Default: the node has a problem
+   * for five minutes, or logs a warning if the log does not count those items.
    */
   readonly onGap?: ((gap: StreamGap) => unknown) | undefined;
   /**
