@@ -19,6 +19,7 @@ import { restores } from "../../../packages/store/test/data-node/simulation/rest
 import { rollout } from "../../../packages/store/test/data-node/simulation/rollout.ts";
 import { smallBudgets } from "../../../packages/store/test/engine/simulation/budgets.ts";
 import { quota } from "../../../packages/store/test/engine/simulation/workload.ts";
+import { recording } from "../../../packages/store/test/event-log/recording/simulation/workload.ts";
 import { recorderRestarts } from "../../../packages/store/test/event-log/restarts/simulation/workload.ts";
 import { groupOutput } from "../../../packages/store/test/event-log/simulation/group-output.ts";
 import { splitViews } from "../../../packages/store/test/event-log/simulation/split-views.ts";
@@ -104,6 +105,8 @@ const solitary: readonly Workload[] = [
   webStores,
   groupOutput,
   splitViews,
+  // It aims its own faults, because its model must know when a recorder was healthy.
+  recording,
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
   sequencer,
