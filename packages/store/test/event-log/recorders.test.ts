@@ -185,3 +185,25 @@ test("items of several producers are written in the order in which they arrived,
       range(0, 10).map((value) => `${feeds[value % 2]?.position.incarnation}:${value >> 1}`),
     );
   }));
+
+test("a run that waits holds up no item that just fills a round", () =>
+  withLog({}, async (_log, cluster, reader) => {
+    const Pages = defineStream("pages", { schema: z.string() });
+    const Log = defineEventLog("pages", { schema: z.string().min(1) });
+    const [paused, node] = [await viewer(cluster), await viewer(cluster)];
+    for (const one of [paused, node]) one.streams.record(Pages, await one.open(Log));
+    const waiting = (await viewer(cluster)).streams.produce(Pages);
+    const other = (await viewer(cluster)).streams.produce(Pages);
+    await cluster.sleep(1_000);
+    await waiting.send("first");
+    await cluster.sleep(500);
+    cluster.pause(paused);
+    await waiting.send("");
+    await cluster.sleep(100);
+    // It fits into 256 KiB only without the name of its run.
+    await other.send("x".repeat(2 ** 18 - 100));
+    await cluster.sleep(1_000);
+    const status = await (await reader.open(Log)).status();
+    cluster.resume(paused);
+    expect(status).toMatchObject({ nextOffset: 2, missingItems: 0 });
+  }));

@@ -137,8 +137,10 @@ export class Backlog {
   /** Many waiting runs take turns. So do they and events that are too large to share a write with them. */
   #runsToAskAbout(bytesOf: (run: Run) => number): Run[] {
     if (this.#waitingBytes === 0) return [];
-    const first = this.#queue.find(({ run }) => !run.wait)?.events[0];
-    this.#hasAsked = !(this.#hasAsked && first && bytesOfEvent(first) > roundBytesMax);
+    const { run, events: [first] = [] } = this.#queue.find((one) => !one.run.wait) ?? {};
+    // The run counts too, as it does when the round is filled.
+    const isLarge = run && first && bytesOf(run) + bytesOfEvent(first) > roundBytesMax;
+    this.#hasAsked = !(this.#hasAsked && isLarge);
     if (!this.#hasAsked) return [];
     const waiting = [...this.#runs.values()]
       .filter(({ wait }) => wait !== undefined)
