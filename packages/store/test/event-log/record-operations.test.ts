@@ -145,3 +145,27 @@ test("a run that was begun at level 1 is continued at level 2", { tags: "slow" }
     );
   }),
 );
+
+test("at level 1, many consumer groups do not stall interleaved feeds", { tags: "slow" }, () =>
+  inCluster(async (cluster) => {
+    const server = await cluster.dataNode({ founders: 1, registry: new Registry(builtInKinds, 1) });
+    const node = await viewer(cluster);
+    const Numbers = defineStream("numbers", { schema: z.number() });
+    const log = await node.open(numbers());
+    for (const group of range(0, 100)) log.work(`g${group}`, () => {}, { concurrency: 32 });
+    node.streams.record(Numbers, log);
+    const feeds = [await viewer(cluster), await viewer(cluster)].map(({ streams }) =>
+      streams.produce(Numbers),
+    );
+    await cluster.sleep(2_000);
+    // All items but the first share a round, in which no two neighbours belong to one run.
+    cluster.pause(server);
+    for (const value of range(0, 257)) {
+      await feeds[value % 2]?.send(value);
+      await cluster.sleep(4);
+    }
+    cluster.resume(server);
+    await cluster.sleep(3_000);
+    expect((await contentsOf(log)).map(([, value]) => value)).toEqual(range(0, 257));
+  }),
+);

@@ -89,11 +89,9 @@ export class RoundWriter {
 
   /** Data nodes at level 1 take the items with their ids, skip without asking, and count nothing. */
   async #writeAtFirstLevel(items: RoundItems, isRepeated: boolean): Promise<RunOutcome[]> {
-    const { client, log, signal } = this.#init;
     const runs = items.runs.map(() => ({ next: 0, skipped: 0 }));
     for (const parts of inBatches(partsOf(items), oneWrite)) {
-      const calls = parts.map((part) => call(log, recordEvents, part));
-      const { outputs } = await client.write(calls, { signal, isInternal: true });
+      const outputs = await this.#writeParts(parts);
       for (const [index, { run, sequence, events }] of parts.entries()) {
         const { missed, isNewGap } = outputs[index] as Recorded; // of that call
         const { next, skipped } = runs[run] ?? { next: 0, skipped: 0 };
@@ -107,6 +105,20 @@ export class RoundWriter {
       isRefused: false,
       skipped: { items: skipped, missing: 0 },
     }));
+  }
+
+  /** Each part is offered to all consumer groups, so many parts can be more work than the data nodes do in one write. */
+  async #writeParts(parts: readonly Part[]): Promise<readonly unknown[]> {
+    const { client, log, signal } = this.#init;
+    const calls = parts.map((part) => call(log, recordEvents, part));
+    try {
+      return (await client.write(calls, { signal, isInternal: true })).outputs;
+    } catch (error) {
+      if (!isMosaikError(error, "TOO_LARGE") || parts.length === 1) throw error;
+      const half = parts.length >> 1;
+      const first = await this.#writeParts(parts.slice(0, half));
+      return [...first, ...(await this.#writeParts(parts.slice(half)))];
+    }
   }
 }
 
