@@ -8,8 +8,8 @@ const entries = {
   memory: "src/engine/disk/memory/index.ts",
   machine: "src/machine.ts",
   jobs: "src/work/jobs/index.ts",
-  "event-log": "src/work/event-log/index.ts",
-  views: "src/work/view/index.ts",
+  "event-log": "src/replay/event-log/index.ts",
+  views: "src/replay/view/index.ts",
   "threads-node": "src/work/jobs/thread/node/index.ts",
   "threads-browser": "src/work/jobs/thread/browser.ts",
 };

@@ -46,6 +46,12 @@ export { existingSpaces, mergeRecords, type SpaceRecord } from "./engine/spaces/
 export type { Entry, Key, Range } from "./engine/table.ts";
 export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";
+export { parseGroupName } from "./replay/event-log/group-names.ts";
+export type { ConsumerGroupReport } from "./replay/event-log/operations/group-report.ts";
+export { predictingLog } from "./replay/event-log/predicting-log.ts";
+export { type ReportedView, ViewsSection } from "./replay/view/diagnostics.ts";
+export type { AnyViewDefinition } from "./replay/view/entries.ts";
+export { adaptedViews } from "./replay/view/views.ts";
 export type { DataNodeWiring } from "./server/data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";
 export { checkServedSpaces, keyspaceGroupKey, wiredDataNode } from "./server/data-node/service.ts";
@@ -108,9 +114,6 @@ export {
 export type { CollectionReport } from "./server/tools/operations.ts";
 export { readSettings, type Setting } from "./server/tools/settings.ts";
 export { type ValueText, valueText } from "./server/tools/text.ts";
-export { parseGroupName } from "./work/event-log/group-names.ts";
-export type { ConsumerGroupReport } from "./work/event-log/operations/group-report.ts";
-export { predictingLog } from "./work/event-log/predicting-log.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
 export { queueMetrics } from "./work/jobs/metrics.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
@@ -130,6 +133,3 @@ export {
   targetOfEntry,
 } from "./work/outbox/entries.ts";
 export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";
-export { type ReportedView, ViewsSection } from "./work/view/diagnostics.ts";
-export type { AnyViewDefinition } from "./work/view/entries.ts";
-export { adaptedViews } from "./work/view/views.ts";

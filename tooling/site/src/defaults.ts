@@ -5,7 +5,7 @@ import { raftLimits } from "../../../packages/groups/src/raft/limits.ts";
 import { watchBufferBytesMax } from "../../../packages/store/src/collections/collection/config.ts";
 import * as store from "../../../packages/store/src/config.ts";
 import { type BoundName, boundOf } from "../../../packages/store/src/engine/bounds.ts";
-import { logLimits } from "../../../packages/store/src/work/event-log/operations/limits.ts";
+import { logLimits } from "../../../packages/store/src/replay/event-log/operations/limits.ts";
 import * as jobs from "../../../packages/store/src/work/jobs/config.ts";
 import { queueLimits } from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
 import * as streams from "../../../packages/streams/src/config.ts";

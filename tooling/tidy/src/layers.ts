@@ -33,10 +33,11 @@ export const layers: Layers = {
     ["engine/", "config.ts", "version.ts"],
     ["client/"],
     ["collections/"],
-    ["work/"],
+    ["work/", "replay/"],
     ["server/"],
   ],
-  "packages/store/src/work/": [["jobs/"], ["event-log/"], ["view/", "outbox/"]],
+  "packages/store/src/work/": [["jobs/"], ["outbox/"]],
+  "packages/store/src/replay/": [["event-log/", "recorder/"], ["view/"]],
   "packages/store/src/work/jobs/": [
     [
       "queue/",

@@ -3,7 +3,7 @@ import type { DiagnosticsClient } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { logLimits } from "../../../store/src/work/event-log/operations/limits.ts";
+import { logLimits } from "../../../store/src/replay/event-log/operations/limits.ts";
 import { lowerLimits } from "../../../store/test/lower-limits.ts";
 import { defineEventLog, type EventLog, PermanentError, RetryLaterError } from "../../src/index.ts";
 import { assessNetwork } from "../../src/operations/health/verdict.ts";

@@ -1,7 +1,7 @@
 // The process of the test is the data node here, and the other processes are its clients.
 import type { LogViewDefinition } from "mosaik";
 import { test } from "vitest";
-import { ViewCheckpoints } from "../../../store/src/work/view/checkpoints.ts";
+import { ViewCheckpoints } from "../../../store/src/replay/view/checkpoints.ts";
 import { collect } from "../../../store/test/jobs/setup.ts";
 import { at, patience, startCluster } from "./cluster.ts";
 import {

@@ -5,7 +5,7 @@ import { inventoryKind } from "../engine/common-operations.ts";
 import { holderKind, leaseKind } from "../engine/lock/ending-operations.ts";
 import { lockKind } from "../engine/lock/operations.ts";
 import type { Kind } from "../engine/operation.ts";
-import { eventLogKind } from "../work/event-log/operations/log-kind.ts";
+import { eventLogKind } from "../replay/event-log/operations/log-kind.ts";
 import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
 import { storeReceipt } from "../work/outbox/receipt-operations.ts";
 import { queueKind } from "../work/queue-kind.ts";

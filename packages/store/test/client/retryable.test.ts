@@ -3,7 +3,7 @@ import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { SpaceClient } from "../../src/client/space-client.ts";
 import { defineList, defineMap } from "../../src/index.ts";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { withClients } from "../clients.ts";
 import type { Client } from "../cluster.ts";

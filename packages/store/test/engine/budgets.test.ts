@@ -55,13 +55,13 @@ import {
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
+import { blockLayout } from "../../src/replay/event-log/operations/blocks.ts";
+import { logLimits } from "../../src/replay/event-log/operations/limits.ts";
+import { blocksFrom } from "../../src/replay/event-log/operations/log-layout.ts";
+import { appendEvents } from "../../src/replay/event-log/operations/log-operations.ts";
+import { recordRound } from "../../src/replay/event-log/operations/record-operations.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { repairRecord } from "../../src/server/names/operations.ts";
-import { blockLayout } from "../../src/work/event-log/operations/blocks.ts";
-import { logLimits } from "../../src/work/event-log/operations/limits.ts";
-import { blocksFrom } from "../../src/work/event-log/operations/log-layout.ts";
-import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
-import { recordRound } from "../../src/work/event-log/operations/record-operations.ts";
 import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
 import {
   jobLayout,

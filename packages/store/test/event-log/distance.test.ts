@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, type EventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog, type EventLog } from "../../src/replay/event-log/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
 import { range } from "./setup.ts";

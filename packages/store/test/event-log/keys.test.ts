@@ -7,8 +7,8 @@ import {
   type EventGap,
   type EventLog,
   type EventRun,
-} from "../../src/work/event-log/index.ts";
-import { logLimits } from "../../src/work/event-log/operations/limits.ts";
+} from "../../src/replay/event-log/index.ts";
+import { logLimits } from "../../src/replay/event-log/operations/limits.ts";
 import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collect, hang } from "../jobs/setup.ts";

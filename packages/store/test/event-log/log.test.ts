@@ -6,8 +6,8 @@ import {
   type EventGap,
   type EventLog,
   type EventStart,
-} from "../../src/work/event-log/index.ts";
-import { predictingLog } from "../../src/work/event-log/predicting-log.ts";
+} from "../../src/replay/event-log/index.ts";
+import { predictingLog } from "../../src/replay/event-log/predicting-log.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";

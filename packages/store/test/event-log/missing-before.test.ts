@@ -1,6 +1,6 @@
 import { PermanentError } from "@mosaik/primitives";
 import { expect, test } from "vitest";
-import type { EventRun } from "../../src/work/event-log/index.ts";
+import type { EventRun } from "../../src/replay/event-log/index.ts";
 import { all } from "../clients.ts";
 import { lost, startLossyRecording } from "./lossy-recording.ts";
 import { range, untilDone, withLog } from "./setup.ts";

@@ -6,15 +6,15 @@ import { z } from "zod";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { call } from "../../src/engine/operation.ts";
 import { Registry } from "../../src/engine/registry.ts";
-import { builtInKinds } from "../../src/server/kinds.ts";
-import { EventFormat } from "../../src/work/event-log/event-format.ts";
-import type { EventLog } from "../../src/work/event-log/index.ts";
-import { blockLayout, decodeBlock } from "../../src/work/event-log/operations/blocks.ts";
-import { readEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import { EventFormat } from "../../src/replay/event-log/event-format.ts";
+import type { EventLog } from "../../src/replay/event-log/index.ts";
+import { blockLayout, decodeBlock } from "../../src/replay/event-log/operations/blocks.ts";
+import { readEvents } from "../../src/replay/event-log/operations/log-operations.ts";
 import {
   recordEvents,
   recordRound,
-} from "../../src/work/event-log/operations/record-operations.ts";
+} from "../../src/replay/event-log/operations/record-operations.ts";
+import { builtInKinds } from "../../src/server/kinds.ts";
 import { type Client, inCluster } from "../cluster.ts";
 import { viewer } from "../view/setup.ts";
 import { numbers, range, withLog } from "./setup.ts";

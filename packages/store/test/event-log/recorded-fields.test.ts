@@ -2,7 +2,7 @@ import { cborCodec, type Schema } from "@mosaik/primitives";
 import { defineStream, type RecordOptions, type StreamOptions } from "@mosaik/streams";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, type EventLogOptions } from "../../src/work/event-log/index.ts";
+import { defineEventLog, type EventLogOptions } from "../../src/replay/event-log/index.ts";
 import { inCluster } from "../cluster.ts";
 import { viewer } from "../view/setup.ts";
 

@@ -6,7 +6,7 @@ import { z } from "zod";
 import type { NodeInit } from "../../../discovery/test/simulated-network.ts";
 import { KeptBudget } from "../../../streams/src/producer/keeping/kept-budget.ts";
 import { warningsAndErrors } from "../../../streams/test/logs.ts";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { Cluster, inCluster } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
 import { viewer } from "../view/setup.ts";

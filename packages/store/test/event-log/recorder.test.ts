@@ -1,7 +1,11 @@
 import { defineStream, type StreamGap } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, type EventLog, type LoggedEvent } from "../../src/work/event-log/index.ts";
+import {
+  defineEventLog,
+  type EventLog,
+  type LoggedEvent,
+} from "../../src/replay/event-log/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { viewer } from "../view/setup.ts";
 import { type NumberOptions, numbers, range, withLog } from "./setup.ts";

@@ -2,7 +2,7 @@
 import { defineStream, type RecordOptions, type StreamGap } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, type EventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog, type EventLog } from "../../src/replay/event-log/index.ts";
 import type { Cluster } from "../cluster.ts";
 import { viewer } from "../view/setup.ts";
 import { numbers, range, withLog } from "./setup.ts";

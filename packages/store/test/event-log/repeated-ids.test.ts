@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { call } from "../../src/engine/operation.ts";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { appendEvents } from "../../src/work/event-log/operations/log-operations.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { appendEvents } from "../../src/replay/event-log/operations/log-operations.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import {
   addManyJobs,

@@ -3,7 +3,7 @@ import {
   defineEventLog,
   type EventLog,
   type EventLogOptions,
-} from "../../src/work/event-log/index.ts";
+} from "../../src/replay/event-log/index.ts";
 import { type Client, type Cluster, inCluster, type Server } from "../cluster.ts";
 
 /** The options of a log of numbers. */

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { inCluster } from "../cluster.ts";
 import { numbers, range, withLog } from "./setup.ts";
 

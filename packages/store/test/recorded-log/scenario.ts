@@ -24,6 +24,13 @@ import {
   defineSet,
   type Leadership,
 } from "../../src/index.ts";
+import { groupRef } from "../../src/replay/event-log/group-names.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { createGroup } from "../../src/replay/event-log/operations/group-operations.ts";
+import {
+  recordEvents,
+  recordRound,
+} from "../../src/replay/event-log/operations/record-operations.ts";
 import type { KeyspaceMember } from "../../src/server/data-node/member.ts";
 import { moveData } from "../../src/server/mover/mover.ts";
 import {
@@ -34,13 +41,6 @@ import {
   reportProgress,
 } from "../../src/server/mover/operations.ts";
 import { forgetMove, repairRecord } from "../../src/server/names/operations.ts";
-import { groupRef } from "../../src/work/event-log/group-names.ts";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { createGroup } from "../../src/work/event-log/operations/group-operations.ts";
-import {
-  recordEvents,
-  recordRound,
-} from "../../src/work/event-log/operations/record-operations.ts";
 import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/work/jobs/index.ts";
 import { sweepSchedules } from "../../src/work/jobs/schedule/firing-operations.ts";
 import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";

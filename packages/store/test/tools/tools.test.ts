@@ -31,8 +31,8 @@ import {
   valueText,
   writeEntries,
 } from "../../src/internal.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { keyspaceClient } from "../../src/services.ts";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
 import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 

@@ -1,7 +1,7 @@
 import { defineStream } from "@mosaik/streams";
 import { expect, expectTypeOf, test } from "vitest";
-import type { EventInfo } from "../../src/work/event-log/index.ts";
-import { defineView, type ItemInfo, removeEntry } from "../../src/work/view/index.ts";
+import type { EventInfo } from "../../src/replay/event-log/index.ts";
+import { defineView, type ItemInfo, removeEntry } from "../../src/replay/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, numbers, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";

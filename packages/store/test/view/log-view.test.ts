@@ -1,8 +1,8 @@
 import { type Codec, jsonCodec } from "@mosaik/primitives";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { defineView, removeEntry, type View } from "../../src/work/view/index.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { defineView, removeEntry, type View } from "../../src/replay/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
 import { collectWarnings } from "../warnings.ts";

@@ -1,7 +1,7 @@
 import { defineStream } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineView } from "../../src/work/view/index.ts";
+import { defineView } from "../../src/replay/view/index.ts";
 import { lost, startLossyRecording } from "../event-log/lossy-recording.ts";
 import { type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";

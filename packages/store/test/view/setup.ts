@@ -2,7 +2,7 @@ import { discovery } from "@mosaik/discovery";
 import { streams } from "@mosaik/streams";
 import type { NodeInit } from "../../../discovery/test/simulated-network.ts";
 import { keyspaceClient } from "../../src/index.ts";
-import { views } from "../../src/work/view/index.ts";
+import { views } from "../../src/replay/view/index.ts";
 import type { Cluster } from "../cluster.ts";
 
 /** Starts a client that has streams and views. */

@@ -1,7 +1,7 @@
 import { defineStream } from "@mosaik/streams";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineView } from "../../src/work/view/index.ts";
+import { defineView } from "../../src/replay/view/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 import { viewer } from "./setup.ts";
 

@@ -1,8 +1,8 @@
 import { type Codec, ok, superjsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog } from "../../src/work/event-log/index.ts";
-import { defineView } from "../../src/work/view/index.ts";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { defineView } from "../../src/replay/view/index.ts";
 import { append, numbers, withLog } from "../event-log/setup.ts";
 import { viewer } from "./setup.ts";
 

@@ -15,8 +15,8 @@ import { need, needToList } from "../../engine/rights.ts";
 import {
   type ConsumerGroupReport,
   describeGroup,
-} from "../../work/event-log/operations/group-report.ts";
-import { readLogHead, readMissingItems } from "../../work/event-log/operations/log-layout.ts";
+} from "../../replay/event-log/operations/group-report.ts";
+import { readLogHead, readMissingItems } from "../../replay/event-log/operations/log-layout.ts";
 import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
 import {
   type RawQueueStatus,

@@ -7,14 +7,14 @@ import { areValidBounds, type Bounds, boundsLayout } from "../../engine/bounds.t
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
-import { logFormats } from "../event-log/define-event-log.ts";
-import type { EventOptions } from "../event-log/event-api.ts";
-import { eventOptions } from "../event-log/event-format.ts";
+import { logFormats } from "../../replay/event-log/define-event-log.ts";
+import type { EventOptions } from "../../replay/event-log/event-api.ts";
+import { eventOptions } from "../../replay/event-log/event-format.ts";
 import {
   appendEvents,
   type NewEvent,
   newEventLayout,
-} from "../event-log/operations/log-operations.ts";
+} from "../../replay/event-log/operations/log-operations.ts";
 import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions, JobOrId } from "../jobs/queue/job.ts";
 import {

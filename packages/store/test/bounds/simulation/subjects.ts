@@ -2,7 +2,7 @@
 import type { Node } from "mosaik";
 import { z } from "zod";
 import { defineMap, definePriorityQueue } from "../../../src/index.ts";
-import { defineEventLog } from "../../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../../src/replay/event-log/index.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { collect } from "../../jobs/setup.ts";
 

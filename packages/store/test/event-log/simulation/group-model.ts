@@ -1,6 +1,6 @@
 // What a consumer group promises, stated over the journal of a seed.
 import { isCalm, overlaps, type Period } from "@mosaik/simulator";
-import type { EventGap } from "../../../src/work/event-log/index.ts";
+import type { EventGap } from "../../../src/replay/event-log/index.ts";
 import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
 import { range } from "../setup.ts";
 import {

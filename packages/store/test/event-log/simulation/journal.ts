@@ -9,7 +9,7 @@ import {
   type EventPosition,
   type EventStart,
   type SeekResult,
-} from "../../../src/work/event-log/index.ts";
+} from "../../../src/replay/event-log/index.ts";
 import type { Behaviour, GroupName, Plan, Release } from "./plan.ts";
 
 const schema = z.object({ serial: z.number(), padding: z.string() });

@@ -1,7 +1,7 @@
 // What an event log promises to its producers and readers. That all of them see the same event at each offset, and each
 // event at one offset, is checked by the journal as they see it.
 import { overlaps } from "@mosaik/simulator";
-import type { EventLogStatus } from "../../../src/work/event-log/index.ts";
+import type { EventLogStatus } from "../../../src/replay/event-log/index.ts";
 import type { EventFacts, Reading, Stage } from "./journal.ts";
 import type { Bookmark } from "./reader.ts";
 

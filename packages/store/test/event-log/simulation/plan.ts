@@ -1,5 +1,5 @@
 import { type Conditions, type Dice, faultNames } from "@mosaik/simulator";
-import type { LogRetention } from "../../../src/work/event-log/index.ts";
+import type { LogRetention } from "../../../src/replay/event-log/index.ts";
 
 /** What the handler of an event does. */
 const behaviours = [

@@ -1,7 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import type { AppendResult, EventLog } from "../../../src/work/event-log/index.ts";
+import type { AppendResult, EventLog } from "../../../src/replay/event-log/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import {
   Commits,

@@ -1,7 +1,7 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import type { EventLog, EventPosition, EventStart } from "../../../src/work/event-log/index.ts";
+import type { EventLog, EventPosition, EventStart } from "../../../src/replay/event-log/index.ts";
 import { collect } from "../../jobs/setup.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import type { EventFacts, Reading, Stage, Value } from "./journal.ts";

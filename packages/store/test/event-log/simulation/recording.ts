@@ -2,7 +2,7 @@ import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
 import { defineStream } from "@mosaik/streams";
 import { z } from "zod";
-import { defineEventLog } from "../../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../../src/replay/event-log/index.ts";
 import { collect } from "../../jobs/setup.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import type { Stage } from "./journal.ts";

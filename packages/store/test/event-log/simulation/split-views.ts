@@ -12,8 +12,13 @@ import type {
 } from "@mosaik/simulator";
 import { defineStream } from "@mosaik/streams";
 import { z } from "zod";
-import { defineEventLog } from "../../../src/work/event-log/index.ts";
-import { defineView, type LogView, removeEntry, type View } from "../../../src/work/view/index.ts";
+import { defineEventLog } from "../../../src/replay/event-log/index.ts";
+import {
+  defineView,
+  type LogView,
+  removeEntry,
+  type View,
+} from "../../../src/replay/view/index.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { inProcess } from "./journal.ts";
 import { splitViewBugs } from "./planted-bugs.ts";

@@ -1,7 +1,7 @@
 import { type ErrorCode, isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process } from "@mosaik/simulator";
-import { defineView, type LogView, removeEntry } from "../../../src/work/view/index.ts";
+import { defineView, type LogView, removeEntry } from "../../../src/replay/view/index.ts";
 import { expectedCodes } from "../../jobs/simulation/expectations.ts";
 import { defineLog, isOldFormat, type Stage } from "./journal.ts";
 import { hasRetention, type Release } from "./plan.ts";

@@ -1,7 +1,7 @@
 import { PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program } from "@mosaik/simulator";
-import type { EventRun } from "../../../src/work/event-log/index.ts";
+import type { EventRun } from "../../../src/replay/event-log/index.ts";
 import type { JobWorker } from "../../../src/work/jobs/index.ts";
 import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";

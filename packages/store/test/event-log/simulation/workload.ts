@@ -8,8 +8,8 @@ import {
   type Workload,
   type WorkloadRun,
 } from "@mosaik/simulator";
-import type { EventLog } from "../../../src/work/event-log/index.ts";
-import { logLimits } from "../../../src/work/event-log/operations/limits.ts";
+import type { EventLog } from "../../../src/replay/event-log/index.ts";
+import { logLimits } from "../../../src/replay/event-log/operations/limits.ts";
 import { collect } from "../../jobs/setup.ts";
 import { affects, insist } from "../../jobs/simulation/expectations.ts";
 import { checkGroup, checkRestoredGroup, isRepeatedInBatch } from "./group-model.ts";

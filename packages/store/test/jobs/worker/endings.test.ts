@@ -2,7 +2,7 @@ import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
-import { defineEventLog } from "../../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../../src/replay/event-log/index.ts";
 import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/work/jobs/index.ts";
 import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../../cluster.ts";

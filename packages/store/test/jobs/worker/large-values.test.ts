@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineEventLog } from "../../../src/work/event-log/index.ts";
+import { defineEventLog } from "../../../src/replay/event-log/index.ts";
 import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { hang } from "../setup.ts";

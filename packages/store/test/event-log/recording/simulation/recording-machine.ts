@@ -4,7 +4,7 @@ import {
   defineEventLog,
   type EventLog,
   type EventLogDefinition,
-} from "../../../../src/work/event-log/index.ts";
+} from "../../../../src/replay/event-log/index.ts";
 import { insist } from "../../../jobs/simulation/expectations.ts";
 import { firstFeedTag } from "./feed.ts";
 import { type History, type Item, itemSchema, type RecorderLife } from "./history.ts";

@@ -1,0 +1,177 @@
+// The way of an item from a stream into a log:
+//
+//   consumer ──► ItemEvents ──► Backlog ──► RoundWriter ──► `log.record-round` on the data nodes
+//                                  ▲                                     │
+//                                  └──── how far each run has got ───────┘
+//
+// The data nodes decide what is a duplicate and what may be skipped (operations/run-mark.ts), so any number of recorders
+// can write the same stream, and none of them has to remember anything.
+import { condition, type Timer, WatchSource } from "@mosaik/primitives";
+import { closeOnAbort, sleep, waitAtMost } from "@mosaik/primitives/internal";
+import type { Recorder } from "@mosaik/streams";
+import type { Recording, RunDelivery } from "@mosaik/streams/internal";
+import type { KeyspaceClient } from "../../client/client.ts";
+import type { CollectionRef } from "../../engine/operation.ts";
+import { closeTimeoutMsDefault } from "../../work/jobs/config.ts";
+import type { EventFormat } from "../event-log/event-format.ts";
+import { AccessCheck } from "./access-check.ts";
+import { Backlog } from "./backlog.ts";
+import { runWait } from "./config.ts";
+import { GapReports } from "./gap-reports.ts";
+import { ItemEvents } from "./item-events.ts";
+import { OtherRecorders } from "./other-recorders.ts";
+import { type RecorderNames, RoundWriter } from "./round-writer.ts";
+import { StrippedFields } from "./stripped-fields.ts";
+
+type Writing =
+  | { readonly state: "idle" }
+  | { readonly state: "writing" }
+  /** Only waiting runs are left, and the timer asks the log about them again. */
+  | { readonly state: "waiting"; readonly timer: Timer };
+
+/** Appends the items of a consumer to a log. It reads the next items while one round is being written. */
+export class StreamRecorder<Item> implements Recorder {
+  readonly #client: KeyspaceClient;
+  readonly #recording: Recording<Item>;
+  readonly #names: RecorderNames;
+  readonly #others: OtherRecorders;
+  readonly #stripped: StrippedFields<Item>;
+  readonly #events: ItemEvents<Item>;
+  readonly #backlog = new Backlog();
+  readonly #writer: RoundWriter;
+  readonly #gaps: GapReports;
+  /** Only the recorder of a restricted stream has one. */
+  readonly #access: AccessCheck | undefined;
+  /** Counts the rounds that have ended, for whoever waits for the backlog to shrink. */
+  readonly #rounds = new WatchSource(0);
+  readonly #givenUp = new AbortController();
+  readonly #work: Disposable;
+  readonly #aborting: Disposable;
+  readonly #reading: Promise<void>;
+  #writing: Writing = { state: "idle" };
+  #closing: Promise<void> | undefined;
+
+  constructor(
+    client: KeyspaceClient,
+    log: CollectionRef,
+    format: EventFormat<unknown>,
+    recording: Recording<Item>,
+  ) {
+    const { context, discovery } = client;
+    const { definition } = recording.consumer;
+    const names = { stream: definition.name, log: log.name };
+    const others = new OtherRecorders(discovery, definition.id, log.name, recording.recordsAll);
+    const { signal } = this.#givenUp;
+    this.#client = client;
+    this.#recording = recording;
+    this.#names = names;
+    this.#others = others;
+    this.#stripped = new StrippedFields(context, log.name, format, recording);
+    this.#events = new ItemEvents(definition, format, this.#stripped, names, context.log);
+    this.#writer = new RoundWriter({ client, log, streamId: definition.id, names, others, signal });
+    this.#gaps = new GapReports(context, names, recording.onGap);
+    this.#access = recording.isRestricted ? new AccessCheck(client, log, names, signal) : undefined;
+    const name = `record ${definition.id} ${log.name}`;
+    this.#work = context.lifecycle.addWork((withinMs) => this.#close(withinMs), name);
+    this.#reading = this.#read();
+    this.#aborting = closeOnAbort(recording.signal, this, context.log);
+  }
+
+  close(): Promise<void> {
+    return this.#close(closeTimeoutMsDefault);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  #close(withinMs: number): Promise<void> {
+    this.#closing ??= this.#finish(withinMs);
+    return this.#closing;
+  }
+
+  async #finish(withinMs: number): Promise<void> {
+    const { clock, log, peer } = this.#client.context;
+    const { consumer, ownPosition } = this.#recording;
+    const { signal } = this.#givenUp;
+    const own = ownPosition();
+    const isBehind = (): boolean => {
+      if (own === undefined || consumer.refusals.has(peer)) return false;
+      const read = consumer.position.get(peer);
+      return (read?.incarnation === own.incarnation ? read.sequence : 0) < own.sequence;
+    };
+    const drain = async (): Promise<void> => {
+      // Items of this node that are still on their way would be lost with it.
+      while (isBehind() && !signal.aborted) await sleep(clock, 5);
+      await consumer.close();
+      await this.#reading;
+      await this.#until(() => this.#backlog.isEmpty);
+    };
+    // Only a restart of the data nodes could end a refusal, so that is not worth waiting for.
+    const ends = [drain(), ...(this.#access ? [this.#access.untilRefused()] : [])];
+    if (!(await waitAtMost(clock, withinMs, Promise.race(ends))) || !this.#backlog.isEmpty)
+      log.warn("a recorder closes although it has not appended all items", this.#names);
+    this.#givenUp.abort();
+    void consumer.close();
+    this.#rounds.set(this.#rounds.value + 1);
+    if (this.#writing.state === "waiting") this.#writing.timer.cancel();
+    this.#others[Symbol.dispose]();
+    this.#stripped[Symbol.dispose]();
+    this.#work[Symbol.dispose]();
+    this.#aborting[Symbol.dispose]();
+  }
+
+  /** Waits until a round has made something true of the backlog, or the recorder has given up. */
+  #until(isMet: () => boolean): PromiseLike<unknown> {
+    return condition(this.#rounds, () => isMet() || this.#givenUp.signal.aborted);
+  }
+
+  async #read(): Promise<void> {
+    const backlog = this.#backlog;
+    for await (const delivery of this.#recording.deliveries()) {
+      this.#take(delivery);
+      if (this.#writing.state !== "writing" && backlog.hasWork) void this.#write();
+      if (backlog.hasRoom) continue;
+      await this.#until(() => backlog.hasRoom);
+      if (this.#givenUp.signal.aborted) return;
+    }
+  }
+
+  #take(delivery: RunDelivery<Item>): void {
+    const { producer, sequence } = delivery;
+    if (delivery.kind === "gap") {
+      // The log has the last word on a gap of known size, because another recorder may have those items.
+      if (delivery.count === undefined) this.#gaps.report(producer, undefined);
+      return this.#backlog.add(delivery, sequence);
+    }
+    const event = this.#events.eventOf(delivery);
+    this.#backlog.add(delivery, event ? sequence : sequence + 1, event);
+  }
+
+  /** Writes rounds until the backlog is empty, or has only runs that wait. */
+  async #write(): Promise<void> {
+    const { clock } = this.#client.context;
+    const backlog = this.#backlog;
+    if (this.#writing.state === "waiting") this.#writing.timer.cancel();
+    this.#writing = { state: "writing" };
+    // The items of this turn of the event loop share the first round.
+    await new Promise<void>((resolve) => void clock.soon(resolve));
+    do {
+      if (this.#access?.isPermitted === false) await this.#access.untilPermitted();
+      const round = backlog.nextRound();
+      const outcomes = await this.#writer.write(round);
+      if (outcomes === undefined) return;
+      backlog.settle(round, outcomes, clock.monotonic());
+      for (const [index, { producer, incarnation }] of round.producers.entries()) {
+        const { next = 0, skipped } = outcomes[index] ?? {};
+        this.#recording.confirm(producer, incarnation, next);
+        if (skipped?.items) this.#gaps.report(producer, skipped.items, skipped.missing);
+      }
+      this.#rounds.set(this.#rounds.value + 1);
+    } while (backlog.hasWork);
+    const pauseMs = Math.min(Math.max(backlog.stalledMs, runWait.pauseMs.min), runWait.pauseMs.max);
+    this.#writing = backlog.isEmpty
+      ? { state: "idle" }
+      : { state: "waiting", timer: clock.after(pauseMs, () => void this.#write()) };
+  }
+}
