@@ -61,6 +61,33 @@ test("two recorders fill each other's gaps, and skip at once what both lack", ()
     expect((await log.status()).missingItems).toBe(4);
   }));
 
+test("a recorder waits for another that has not yet written a run which has just begun", () =>
+  withLog({}, async (log, cluster, _node, server) => {
+    await startRecorder(cluster, (value) => value === 5);
+    const slower = await startRecorder(cluster);
+    const feed = await startFeed(cluster);
+    const stall = cluster.memory.stall(slower.node.peer, server.peer);
+    await feed.sendMany(range(0, 10));
+    await cluster.sleep(500);
+    stall[Symbol.dispose]();
+    await cluster.sleep(1_000);
+    expect(await contentsOf(log)).toEqual(range(0, 10));
+  }));
+
+test("a recorder that closes leaves no appended items behind, which a dropped log would get back", () =>
+  withLog({}, async (log, cluster, node) => {
+    const feed = (await viewer(cluster)).streams.produce(Numbers);
+    const first = await startRecorder(cluster);
+    await feed.sendMany([0, 1]);
+    await cluster.sleep(100);
+    await first.node.close();
+    await node.data.drop(log.name);
+    await startRecorder(cluster);
+    await feed.send(2);
+    await cluster.sleep(500);
+    expect(await contentsOf(await node.open(numbers()))).toEqual([2]);
+  }));
+
 test("two recorders on one node fill each other's gaps too", () =>
   withLog({}, async (log, cluster) => {
     const { node } = await startRecorder(cluster, (value) => value === 1 || value === 4);

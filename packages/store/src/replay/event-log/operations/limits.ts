@@ -18,6 +18,8 @@ export const logLimits = {
   /** The most other recorders that a round names, and the most that the mark of a run remembers. */
   otherRecorders: 32,
   runWriters: 16,
+  /** How long after a run's first item the recorders that have not written it yet are waited for, in milliseconds. */
+  youngRunMs: 1_000,
   /** The most gaps of one recorder that the mark of a run stores. Its later gaps follow once those are passed. */
   lackedRanges: 128,
   /** How often the retention by age runs at most, in milliseconds. */

@@ -146,9 +146,11 @@ class RunWrite {
   skipped = nothingSkipped;
   readonly #name: string;
   readonly #key: Key;
+  readonly #now: number;
 
-  constructor(table: Table, name: string, stream: string | undefined) {
+  constructor(table: Table, name: string, stream: string | undefined, now: number) {
     this.#name = name;
+    this.#now = now;
     [this.#key, this.mark] = takeMark(table, encodeKey(name), stream);
   }
 
@@ -157,7 +159,7 @@ class RunWrite {
     const { mark } = this;
     if (sequence > mark.next) {
       const items = sequence - mark.next;
-      const missing = mark.hasBegun ? items : 0;
+      const missing = mark.begunAtMs === undefined ? 0 : items;
       this.skipped = sum(this.skipped, { items, missing });
       mark.missing += missing;
       mark.next = sequence;
@@ -166,12 +168,12 @@ class RunWrite {
       const missingBefore = mark.missing;
       fresh.push({ run: this.#name, sequence: mark.next++, missingBefore, key, value });
       mark.missing = 0;
-      mark.hasBegun = true;
+      mark.begunAtMs ??= this.#now;
     }
   }
 
-  store(table: Table, now: number): void {
-    storeMark(table, this.#key, this.mark, now);
+  store(table: Table): void {
+    storeMark(table, this.#key, this.mark, this.#now);
     addMissingItems(table, this.skipped.missing);
   }
 }
@@ -206,9 +208,9 @@ export const recordRound: WriteOperation<Round, readonly RunOutcome[]> = defineW
     layout.struct({ next: counterLayout, isRefused: layout.flag, skipped: skippedLayout }),
   ),
   run: (table, { stream, slot, number, others, runs, series }, context, log) => {
-    const { peer } = context;
+    const { peer, now } = context;
     const states = runs.map(({ name, lacks, givesUpAt = -1 }) => {
-      const write = new RunWrite(table, name, stream);
+      const write = new RunWrite(table, name, stream, now);
       const { writers } = write.mark;
       const own = writers.find((writer) => writer.peer === peer && writer.slot === slot);
       write.mark.writers = writers.filter((writer) => writer !== own);
@@ -220,7 +222,7 @@ export const recordRound: WriteOperation<Round, readonly RunOutcome[]> = defineW
       const state = states[run];
       if (state === undefined || state.isRefused) continue;
       const { mark } = state.write;
-      const maySkip = () => others !== undefined && othersLack(mark, others, sequence);
+      const maySkip = () => others !== undefined && othersLack(mark, others, sequence, now);
       if (sequence > mark.next && !maySkip()) {
         state.isRefused = mark.next > state.givesUpAt;
         if (state.isRefused) continue;
@@ -234,7 +236,7 @@ export const recordRound: WriteOperation<Round, readonly RunOutcome[]> = defineW
       const skipped = sum(skippedBefore, write.skipped);
       const own = { peer, slot, lacks: isRefused ? lacks : [], round: number, skipped };
       mark.writers = [own, ...mark.writers].slice(0, logLimits.runWriters);
-      write.store(table, context.now);
+      write.store(table);
       return { next: mark.next, isRefused, skipped };
     });
     appendRecorded(table, fresh, context, log);
@@ -281,10 +283,10 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
     const name = String(decodeKey(source));
     if (!isRunName(name) || sequence > sequenceMax)
       throw new MosaikError("INVALID_VALUE", "the items do not name a place in a producer's run");
-    const write = new RunWrite(table, name, undefined);
+    const write = new RunWrite(table, name, undefined, context.now);
     const fresh: RecordedEvent[] = [];
     write.take(sequence, events, fresh);
-    write.store(table, context.now);
+    write.store(table);
     appendRecorded(table, fresh, context, log);
     return { missed: write.skipped.items, isNewGap: write.skipped.items > 0 };
   },

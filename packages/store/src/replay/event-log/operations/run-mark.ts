@@ -46,8 +46,8 @@ export interface RunWriter {
 export interface RunMark {
   /** The number of the first item that is neither appended nor skipped. */
   next: number;
-  /** Whether an item of the run has been appended. */
-  hasBegun: boolean;
+  /** When the first item of the run was appended. It is missing before that, and 0 if the mark was adopted from level 1. */
+  begunAtMs?: number | undefined;
   /** The missing items that no event has counted yet. */
   missing: number;
   /** The latest writer comes first. */
@@ -75,7 +75,7 @@ export const skippedLayout: Layout<Skipped> = layout.struct({
 
 const runMarkLayout: Layout<RunMark> = layout.struct({
   next: counterLayout,
-  hasBegun: layout.flag,
+  begunAtMs: layout.optional(layout.float),
   missing: counterLayout,
   writers: layout.list(
     layout.struct({
@@ -116,10 +116,10 @@ export function takeMark(table: Table, run: Key, stream?: string): [key: Key, ma
     table.delete(unnamedKey);
     return [key, layout.decode(runMarkLayout, unnamed.value)];
   }
-  if (first === undefined) return [key, { next: 0, hasBegun: false, missing: 0, writers: [] }];
+  if (first === undefined) return [key, { next: 0, missing: 0, writers: [] }];
   table.delete(firstKey);
   const { next, missed } = layout.decode(firstMarkLayout, first.value);
-  return [key, { next, hasBegun: next > missed, missing: 0, writers: [] }];
+  return [key, { next, begunAtMs: next > missed ? 0 : undefined, missing: 0, writers: [] }];
 }
 
 function findKey(table: ReadonlyTable, firstKey: Key): Key {
@@ -139,14 +139,20 @@ export function lacksUpTo({ lacks }: RunWriter, { next }: RunMark, end: number):
 
 /**
  * Whether no other recorder can have the items from the mark's next up to a number. Those count that have written this run.
- * Before its first item, nobody may have had the chance to, so those that record every producer count as well.
+ * Until shortly after its first item, they may not have had the chance to, so those that record every producer count as well.
  *
  * @param mark - Its writers must not include the recorder that asks.
  */
-export function othersLack(mark: RunMark, others: readonly OtherRecorder[], end: number): boolean {
+export function othersLack(
+  mark: RunMark,
+  others: readonly OtherRecorder[],
+  end: number,
+  now: number,
+): boolean {
+  const isYoung = now < (mark.begunAtMs ?? now) + logLimits.youngRunMs;
   return others.every(({ peer, recordsAll }) => {
     const writers = mark.writers.filter((writer) => writer.peer === peer);
-    if (writers.length === 0) return mark.hasBegun || !recordsAll;
+    if (writers.length === 0) return !isYoung || !recordsAll;
     return writers.every((writer) => lacksUpTo(writer, mark, end));
   });
 }

@@ -16,7 +16,7 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "unasked-skip",
     bug: "a recorder skips the items that it lacks, without asking the others",
-    patches: [{ from: "othersLack(mark, others, sequence);", to: "true;" }],
+    patches: [{ from: "othersLack(mark, others, sequence, now);", to: "true;" }],
     violation: /has skipped item \d+ of .* had at/,
     needs: hasLatecomersWithGaps,
     seed: 10,
