@@ -39,6 +39,7 @@ export interface RecorderLife {
   readonly name: string;
   readonly hasPeers: boolean;
   readonly startedAt: number;
+  readonly processStartedAt: number;
   /** What it has read, in that order. */
   readonly arrivals: Arrival[];
   /** The pauses of its process. */
@@ -64,6 +65,8 @@ export class History {
   readonly recorders: RecorderLife[] = [];
   /** From the beginning of each fault of the data nodes until all recorders can reach them again. */
   readonly outages: Period[] = [];
+  /** The outages that cut the links between the processes which ran when they began. */
+  readonly silences: Period[] = [];
   /** The log and its total of missing items, once everything has come to rest. */
   log: { readonly events: readonly RecordedItem[]; readonly missingItems: number } | undefined;
 }

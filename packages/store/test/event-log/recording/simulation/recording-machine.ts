@@ -33,6 +33,7 @@ export class RecordingMachine {
   /** Set once the present process has opened the log. */
   #log: EventLog<Item> | undefined;
   #shouldRecord: boolean;
+  #processStartedAt = 0;
 
   constructor(sim: Simulation, history: History, plan: Plan, index: number) {
     this.#sim = sim;
@@ -104,6 +105,7 @@ export class RecordingMachine {
   }
 
   #run(process: Process): Program {
+    this.#processStartedAt = this.#sim.now;
     const open = async (): Promise<void> => {
       const log = await insist(this.#sim, () => process.node.open(Recorded));
       if (!process.isAlive || process.isClosing) return;
@@ -132,6 +134,7 @@ export class RecordingMachine {
         name: `recorder ${recorders.length} (${stream} on ${this.#machine.name})`,
         hasPeers,
         startedAt: sim.now,
+        processStartedAt: this.#processStartedAt,
         arrivals: [],
         pauses: process.pauses,
         unlisted: new Map(),

@@ -89,7 +89,13 @@ function excuseOf(history: History, reading: Reading, skip: Skip): string | unde
     unlisted.get(recorder)?.some((at) => at >= from && at <= to) ?? false;
   if (suspects.some(isUnlisted)) return "its recorder was not in the catalog";
   // An outage that began before the wait is no excuse, because nobody can have been asked during it.
+  // A silence is the exception. It spares a process that starts during it, which can then ask while the others cannot write.
+  const wasSpared = ({ processStartedAt: at }: RecorderLife): boolean =>
+    history.silences.some(
+      (silence) => silence.from <= at && at <= silence.to && from <= silence.to,
+    );
   const wasHeldUp =
+    suspects.some(wasSpared) ||
     history.outages.some((outage) => outage.from >= from && outage.from <= to) ||
     overlaps(recorder.pauses, from, to);
   return wasHeldUp && to - from - gapLeadMs >= waitMsMin ? "the wait was over" : undefined;

@@ -71,6 +71,7 @@ class RecordingRun implements WorkloadRun {
       if (outage === undefined) return sim.sleep(ms);
       const period = { from: sim.now, to: Number.POSITIVE_INFINITY };
       this.#history.outages.push(period);
+      if (outage === "long-silence") this.#history.silences.push(period);
       await sim.inflict(outage, { ms });
       await sim.untilSettled();
       await Promise.all(this.#recorders.map((recorder) => recorder.reachDataNodes()));
