@@ -116,6 +116,7 @@ export {
   getTtl,
   incrementEntry,
   isCollectionKey,
+  itemLimits,
   jobStates,
   type Key,
   type KeyspaceClient,

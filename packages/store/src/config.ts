@@ -587,3 +587,9 @@ export const moveLimits = {
  * They are meant for six data nodes that share two cores, as in `pnpm bench spaces`, so that the estimate is rather too long.
  */
 export const copyRates = { records: 25_000, bytes: 8_000_000, leastMs: 500 } as const;
+
+/** The pause before a worker, a reader, a recorder or a view repeats a request that has failed. */
+export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
+
+/** How long a closing worker or recorder waits for its work, in milliseconds. Kubernetes kills a process after 30 seconds. */
+export const closeTimeoutMsDefault = 25_000;

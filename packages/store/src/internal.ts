@@ -46,6 +46,7 @@ export { existingSpaces, mergeRecords, type SpaceRecord } from "./engine/spaces/
 export type { Entry, Key, Range } from "./engine/table.ts";
 export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";
+export { itemLimits } from "./items/limits.ts";
 export { parseGroupName } from "./replay/event-log/group-names.ts";
 export type { ConsumerGroupReport } from "./replay/event-log/operations/group-report.ts";
 export { predictingLog } from "./replay/event-log/predicting-log.ts";

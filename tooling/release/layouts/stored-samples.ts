@@ -108,10 +108,7 @@ export async function storedSamples(sources: Sources): Promise<[string, Shape][]
     "defined collection version 1": hex(layout.encode(definedCollectionLayout, collection)),
     "events in flight version 1": sampleEventsInFlight(sources),
     "job fingerprint version 1": String(
-      get<(value: Uint8Array) => number>(
-        "store/src/work/jobs/queue/operations/records/fingerprints.ts",
-        "hashBytes",
-      )(chain),
+      get<(value: Uint8Array) => number>("store/src/items/fingerprints.ts", "hashBytes")(chain),
     ),
     "idempotency key version 1": idempotencyKeyOf(["queue", 1]),
     [`backup version ${backup}`]: await sampleBackup(),

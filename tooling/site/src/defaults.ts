@@ -5,6 +5,7 @@ import { raftLimits } from "../../../packages/groups/src/raft/limits.ts";
 import { watchBufferBytesMax } from "../../../packages/store/src/collections/collection/config.ts";
 import * as store from "../../../packages/store/src/config.ts";
 import { type BoundName, boundOf } from "../../../packages/store/src/engine/bounds.ts";
+import { itemLimits } from "../../../packages/store/src/items/limits.ts";
 import { logLimits } from "../../../packages/store/src/replay/event-log/operations/limits.ts";
 import * as jobs from "../../../packages/store/src/work/jobs/config.ts";
 import { queueLimits } from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
@@ -37,13 +38,13 @@ const rowsByArea: Readonly<Record<string, readonly Row[]>> = {
     ["Time until a declined job is a dead letter", time(queueLimits.declinedMs)],
     [
       "Wait of a closing worker for its running handlers",
-      time(jobs.closeTimeoutMsDefault),
+      time(store.closeTimeoutMsDefault),
       "timeoutMs",
     ],
     ["Highest concurrency of a worker", count(queueLimits.concurrency)],
-    ["Characters in an id", count(queueLimits.idLength)],
-    ["Characters in a key", count(queueLimits.keyLength)],
-    ["Value of a job", size(queueLimits.valueBytes)],
+    ["Characters in an id", count(itemLimits.idLength)],
+    ["Characters in a key", count(itemLimits.keyLength)],
+    ["Value of a job", size(itemLimits.valueBytes)],
     ["Result of a job or a step", size(queueLimits.outputBytes)],
     ["Steps, waits and children of a job", count(queueLimits.steps)],
     ["All results and errors of a job", size(queueLimits.stepLogBytes)],

@@ -32,7 +32,7 @@ export const layers: Layers = {
   "packages/store/src/": [
     ["engine/", "config.ts", "version.ts"],
     ["client/"],
-    ["collections/"],
+    ["collections/", "items/"],
     ["work/", "replay/"],
     ["server/"],
   ],

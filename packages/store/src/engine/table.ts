@@ -256,3 +256,6 @@ export function textKey(name: string): Key {
   const bytes = encodeUtf8(name);
   return readKey(bytes, 0, bytes.length);
 }
+
+/** The value of the entries that consist of their key alone. */
+export const noValue: Uint8Array = new Uint8Array(0);

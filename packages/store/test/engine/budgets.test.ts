@@ -1,6 +1,5 @@
 /** @module-tag slow */
 
-// These tests measure work at the engine, below the tables that charge for it, so they notice work that is not charged.
 import { type Random, seededRandom } from "@mosaik/primitives";
 import {
   ByteReader,
@@ -55,6 +54,8 @@ import {
 import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/requests.ts";
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
+// These tests measure work at the engine, below the tables that charge for it, so they notice work that is not charged.
+import { itemLimits } from "../../src/items/limits.ts";
 import { blockLayout } from "../../src/replay/event-log/operations/blocks.ts";
 import { logLimits } from "../../src/replay/event-log/operations/limits.ts";
 import { blocksFrom } from "../../src/replay/event-log/operations/log-layout.ts";
@@ -175,7 +176,7 @@ class Subject {
           ];
         });
       case "event-log": {
-        const events = [{ value: new Uint8Array(queueLimits.valueBytes) }];
+        const events = [{ value: new Uint8Array(itemLimits.valueBytes) }];
         return take(table, blocksFrom(0), ids.length).map(([key], firstOffset) => [
           key,
           layout.encode(blockLayout, { atMs: this.stamp.now, firstOffset, events }),

@@ -1,8 +1,8 @@
 import {
   type EventLogDefinition,
+  itemLimits,
   parseJson,
   predictingLog,
-  queueLimits,
 } from "mosaik/internal/adapters";
 import * as v from "valibot";
 import { batchEventsMax, pageEntries, pageLengthMax } from "../config.ts";
@@ -27,7 +27,7 @@ import {
 } from "../route.ts";
 import type { RouteContext } from "../route-context.ts";
 
-const { idLength, keyLength } = queueLimits;
+const { idLength, keyLength } = itemLimits;
 
 const NewEvent = v.strictObject({
   value: v.unknown(),

@@ -3,6 +3,7 @@ import {
   Deadline,
   durationMsMax,
   isMosaikError,
+  itemLimits,
   type Job,
   jobStates,
   type QueueDefinition,
@@ -25,7 +26,8 @@ import {
 } from "../route.ts";
 import type { RouteContext } from "../route-context.ts";
 
-const { idLength, keyLength, priority: priorityMax } = queueLimits;
+const { idLength, keyLength } = itemLimits;
+const priorityMax = queueLimits.priority;
 
 const JobId = v.pipe(v.string(), v.minLength(1), v.maxLength(idLength));
 const NewJob = v.strictObject({

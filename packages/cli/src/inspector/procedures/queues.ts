@@ -2,13 +2,13 @@ import { isMosaikError } from "@mosaik/primitives";
 import {
   defaultSpace,
   describeCollection,
+  itemLimits,
   jobStates,
   type NamedQueue,
   openByName,
   openQueueByName,
   parseErrorChain,
   parseGroupName,
-  queueLimits,
   sampleTimeline,
 } from "@mosaik/store/internal";
 import type { JobStep, QueueMinute } from "mosaik";
@@ -83,7 +83,7 @@ export const queueProcedures = {
 
   /** The jobs whose ids begin with a text, and the queues that have jobs with that text as their key. */
   "queues.find": defineQuery(
-    v.object({ text: v.pipe(v.string(), v.nonEmpty(), v.maxLength(queueLimits.idLength)) }),
+    v.object({ text: v.pipe(v.string(), v.nonEmpty(), v.maxLength(itemLimits.idLength)) }),
     async ({ text }, context) => {
       const { signal } = context;
       const { records, isCut, silentSpaces } = await scanInventory(

@@ -11,7 +11,7 @@ import { boundsIn } from "../../client/bounds.ts";
 import { type CollectionDefinition, checkCollectionName } from "../../client/definition.ts";
 import { call } from "../../engine/operation.ts";
 import { checkNoSeparator, type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
-import { withSpanContext } from "../../work/jobs/spans.ts";
+import { withSpanContext } from "../../items/span-context.ts";
 import type { EventLogSettings, EventOptions } from "./event-api.ts";
 import { EventFormat, eventOptions } from "./event-format.ts";
 import { EventLog } from "./event-log.ts";

@@ -23,9 +23,10 @@ import { readConvertedFields, readingOf } from "../../engine/encoding/unknown-fi
 import { decodeValue, encodeValue } from "../../engine/encoding/value-format.ts";
 import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
-import { encodeName } from "../../work/jobs/queue/job-format.ts";
-import { queueLimits } from "../../work/jobs/queue/operations/limits.ts";
-import type { EventFacts, Start } from "../../work/jobs/queue/operations/records/feed-record.ts";
+import { itemLimits } from "../../items/limits.ts";
+import type { Start } from "../../items/log-start.ts";
+import { encodeName } from "../../items/names.ts";
+import type { EventFacts } from "../../work/jobs/queue/operations/records/feed-record.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
 import { bytesOfEvent } from "./operations/blocks.ts";
 import { logLimits } from "./operations/limits.ts";
@@ -87,7 +88,7 @@ export class EventFormat<Value> {
   /** @throws `TypeError` or `RangeError` for a bad option; `INVALID_VALUE` or `TOO_LARGE` for a bad value. */
   newEvent(input: unknown, options: EventOptions | undefined): NewEvent {
     const { id, key } = options ?? {};
-    const { idLength, keyLength } = queueLimits;
+    const { idLength, keyLength } = itemLimits;
     const value = this.#checkSize(this.values.encode(input));
     return {
       id: id === undefined ? undefined : encodeName("the id of an event", id, idLength),
@@ -109,7 +110,7 @@ export class EventFormat<Value> {
   }
 
   #checkSize(value: Uint8Array): Uint8Array {
-    const { valueBytes } = queueLimits;
+    const { valueBytes } = itemLimits;
     if (value.length <= valueBytes) return value;
     const message =
       `an event of "${this.#log}" has ${value.length} bytes, but at most ${valueBytes} are allowed; ` +

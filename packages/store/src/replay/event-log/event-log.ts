@@ -11,7 +11,7 @@ import type { Recording } from "@mosaik/streams/internal";
 import { configure } from "../../client/bounds.ts";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { withSpanContext } from "../../work/jobs/spans.ts";
+import { withSpanContext } from "../../items/span-context.ts";
 import type { JobWorker } from "../../work/jobs/worker/worker-api.ts";
 import { StreamRecorder } from "../recorder/recorder.ts";
 import { ConsumerGroup, groupOf } from "./consumer-group.ts";

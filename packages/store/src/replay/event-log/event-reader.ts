@@ -8,7 +8,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import type { Start } from "../../work/jobs/queue/operations/records/feed-record.ts";
+import type { Start } from "../../items/log-start.ts";
 import type { LoggedEvent, ReadEventsOptions } from "./event-api.ts";
 import { decodeName, type EventFormat, eventsMissed, readStart } from "./event-format.ts";
 import { LogTail, type TailPage } from "./log-tail.ts";

@@ -11,8 +11,8 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
+import { workerBackoff } from "../../config.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { workerBackoff } from "../../work/jobs/config.ts";
 import { idempotencyKeyOf } from "../../work/jobs/idempotency-key.ts";
 import { encodeJobId } from "../../work/jobs/queue/job-format.ts";
 import type { EventFacts } from "../../work/jobs/queue/operations/records/feed-record.ts";

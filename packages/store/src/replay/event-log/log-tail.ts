@@ -1,9 +1,9 @@
 import { condition, type MosaikError, WatchSource } from "@mosaik/primitives";
 import { abortable, onAbort } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
+import { readPatiently } from "../../client/patient-read.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
-import type { Start } from "../../work/jobs/queue/operations/records/feed-record.ts";
-import { readPatiently } from "../../work/jobs/queue/patient-read.ts";
+import type { Start } from "../../items/log-start.ts";
 import { logKeys } from "./operations/log-layout.ts";
 import { readSizedPage, type SizedPage } from "./sized-page.ts";
 

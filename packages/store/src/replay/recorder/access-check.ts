@@ -5,8 +5,8 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { spaceOffer } from "../../client/offers.ts";
 import { readFrom } from "../../client/read-from.ts";
+import { workerBackoff } from "../../config.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { workerBackoff } from "../../work/jobs/config.ts";
 import { isLogPublic } from "../event-log/operations/public-access.ts";
 import { type RecorderNames, reportStall } from "./round-writer.ts";
 

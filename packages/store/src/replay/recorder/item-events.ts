@@ -2,7 +2,7 @@ import { digest, type Logger } from "@mosaik/primitives";
 import { detached } from "@mosaik/primitives/internal";
 import type { StreamDefinition } from "@mosaik/streams";
 import type { RunDelivery } from "@mosaik/streams/internal";
-import { queueLimits } from "../../work/jobs/queue/operations/limits.ts";
+import { itemLimits } from "../../items/limits.ts";
 import type { EventFormat } from "../event-log/event-format.ts";
 import type { ItemEvent } from "../event-log/operations/record-operations.ts";
 import type { RecorderNames } from "./round-writer.ts";
@@ -50,6 +50,6 @@ export class ItemEvents<Item> {
     const { partitionBy } = this.#stream;
     if (partitionBy === undefined) return undefined;
     const key = String(detached(() => partitionBy(item)));
-    return key.length > 0 && key.length <= queueLimits.keyLength ? key : digest("mosaik/key", key);
+    return key.length > 0 && key.length <= itemLimits.keyLength ? key : digest("mosaik/key", key);
   }
 }

@@ -2,9 +2,9 @@ import { isMosaikError } from "@mosaik/primitives";
 import { backoffMs, inBatches, sleep } from "@mosaik/primitives/internal";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
 import type { KeyspaceClient } from "../../client/client.ts";
+import { workerBackoff } from "../../config.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { workerBackoff } from "../../work/jobs/config.ts";
 import { oneAppend } from "../event-log/event-format.ts";
 import { bytesOfEvent, recordedId } from "../event-log/operations/blocks.ts";
 import {

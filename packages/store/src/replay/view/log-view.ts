@@ -1,10 +1,10 @@
 import { type Condition, isMosaikError, MosaikError } from "@mosaik/primitives";
 import { checkInteger, checkOptions, sleep, waitOptions } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
+import { thrownMessage } from "../../client/thrown-message.ts";
+import { workerBackoff } from "../../config.ts";
 import { getBounds } from "../../engine/bound-operations.ts";
 import { call } from "../../engine/operation.ts";
-import { workerBackoff } from "../../work/jobs/config.ts";
-import { thrownMessage } from "../../work/jobs/failure.ts";
 import type { EventInfo, LoggedEvent } from "../event-log/event-api.ts";
 import { getLog } from "../event-log/operations/log-operations.ts";
 import type { SizedPage } from "../event-log/sized-page.ts";

@@ -91,10 +91,6 @@ export const stallMs = 300_000;
 export const stallCheckMs = 5_000;
 /** How often a worker that has had no job for `stallMs` asks whether its queue has a backlog, in milliseconds. */
 export const idleCheckMs = 30_000;
-/** The pause before a worker repeats a request that has failed. */
-export const workerBackoff = { firstMs: 100, longestMs: 2_000 } as const;
-/** How long a closing worker waits for its handlers, in milliseconds. Kubernetes kills a process after 30 seconds. */
-export const closeTimeoutMsDefault = 25_000;
 /** How long a closing worker waits at least, and at most, for its last outcomes to be stored, in milliseconds. */
 export const closeReportsMs = { least: 1_000, most: 10_000 } as const;
 /** The part of {@link closeReleaseMs} in which a closing worker may wait for jobs that are on their way to it. */

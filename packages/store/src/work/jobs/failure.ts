@@ -57,11 +57,6 @@ export function describeFailure(
     .toWellFormed();
 }
 
-/** The message of anything that was thrown. */
-export function thrownMessage(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
-
 /** The first line of a description, which has the name and the message of its error. */
 export function firstLine(description: string): string {
   const end = description.indexOf("\n");

@@ -11,6 +11,7 @@ import type { CollectionDefinition } from "../../client/definition.ts";
 import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
 import { type Call, type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
+import { withSpanContext } from "../../items/span-context.ts";
 import { threadHeapBytesMin } from "./config.ts";
 import { BaseQueue } from "./queue/base-queue.ts";
 import { type FailureNotice, failureNoticeSchema } from "./queue/failure-notice.ts";
@@ -25,7 +26,7 @@ import {
 } from "./queue/job-format.ts";
 import { missingJob } from "./queue/missing-job.ts";
 import { routeFailures } from "./queue/operations/records/failure-routes.ts";
-import { jobIdAttribute, withSpanContext } from "./spans.ts";
+import { jobIdAttribute } from "./spans.ts";
 import type { ThreadWorkOptions } from "./thread/thread-api.ts";
 import { ThreadPool } from "./thread/thread-pool.ts";
 import { Worker } from "./worker/worker.ts";

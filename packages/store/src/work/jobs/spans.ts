@@ -1,4 +1,4 @@
-import type { Span, SpanDescription } from "@mosaik/primitives";
+import type { SpanDescription } from "@mosaik/primitives";
 import { messagingSpan } from "@mosaik/primitives/internal";
 
 /** The spans of a queue. */
@@ -34,12 +34,3 @@ export function stepSpan(queue: string, step: string): SpanDescription {
 
 /** The attribute with the id of a job. */
 export const jobIdAttribute = "messaging.message.id";
-
-/** Adds the context of the producing span to a job or an event. Without a span, it takes no extra space. */
-export function withSpanContext<Item extends { readonly trace?: Uint8Array | undefined }>(
-  item: Item,
-  span: Span | undefined,
-): Item {
-  const trace = span?.context;
-  return trace === undefined ? item : { ...item, trace };
-}

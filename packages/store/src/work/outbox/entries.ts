@@ -2,11 +2,15 @@ import { fail, ok, type Result, type Span } from "@mosaik/primitives";
 import { checkOptions, type Layout, layout } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { checkCollectionName } from "../../client/definition.ts";
+import { thrownMessage } from "../../client/thrown-message.ts";
 import { collectionNameMax } from "../../config.ts";
 import { areValidBounds, type Bounds, boundsLayout } from "../../engine/bounds.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { checkSpace, defaultSpace } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
+import { encodedText } from "../../items/fields.ts";
+import { itemLimits } from "../../items/limits.ts";
+import { withSpanContext } from "../../items/span-context.ts";
 import { logFormats } from "../../replay/event-log/define-event-log.ts";
 import type { EventOptions } from "../../replay/event-log/event-api.ts";
 import { eventOptions } from "../../replay/event-log/event-format.ts";
@@ -15,7 +19,6 @@ import {
   type NewEvent,
   newEventLayout,
 } from "../../replay/event-log/operations/log-operations.ts";
-import { thrownMessage } from "../jobs/failure.ts";
 import type { JobOptions, JobOrId } from "../jobs/queue/job.ts";
 import {
   decodeJobId,
@@ -24,18 +27,13 @@ import {
   jobOptions,
   queueFormats,
 } from "../jobs/queue/job-format.ts";
-import { queueLimits } from "../jobs/queue/operations/limits.ts";
-import {
-  encodedText,
-  type SentSignal,
-  signalFields,
-} from "../jobs/queue/operations/records/fields.ts";
+import { type SentSignal, signalFields } from "../jobs/queue/operations/records/fields.ts";
 import {
   addManyJobs,
   type NewJob,
   newJobLayout,
 } from "../jobs/queue/operations/transitions/adding.ts";
-import { jobIdAttribute, withSpanContext } from "../jobs/spans.ts";
+import { jobIdAttribute } from "../jobs/spans.ts";
 import { encodeSignal, type SignalDefinition } from "../jobs/workflow/define-signal.ts";
 import { signalJob } from "../jobs/workflow/operations/step-operations.ts";
 
@@ -83,7 +81,7 @@ const entryLayout: Layout<readonly [version: number, OutboxEntry]> = layout.tupl
     "event-log": { ...target, event: newEventLayout },
     signal: {
       ...target,
-      sent: layout.struct({ id: encodedText(queueLimits.idLength), ...signalFields }),
+      sent: layout.struct({ id: encodedText(itemLimits.idLength), ...signalFields }),
     },
   }),
 );

@@ -2,6 +2,7 @@ import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { call } from "../../../src/engine/operation.ts";
 import { queueLimits } from "../../../src/internal.ts";
+import { itemLimits } from "../../../src/items/limits.ts";
 import type { JobFilter, Queue } from "../../../src/work/jobs/index.ts";
 import { sourceOf } from "../../../src/work/jobs/queue/job-filter.ts";
 import { readJobIds } from "../../../src/work/jobs/queue/operations/reads/listing.ts";
@@ -33,7 +34,7 @@ it("the dead letters of one key are retried alone, also those with one status", 
 
 it("a key selects no job of a key that begins like it, and leaves nothing behind", () =>
   withQueue({}, async (queue, cluster) => {
-    const keys = ["ann", "ann0", "ann\0", "ann\u00000", "€".repeat(queueLimits.keyLength)];
+    const keys = ["ann", "ann0", "ann\0", "ann\u00000", "€".repeat(itemLimits.keyLength)];
     await queue.addMany(keys.map((key, value) => ({ id: key, key, value })));
     for (const key of keys) expect(await queue.removeMany({ key })).toMatchObject([{ id: key }]);
     expect(await entriesOf(await cluster.client(), "jobs")).toBe(1); // the head

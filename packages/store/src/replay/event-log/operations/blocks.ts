@@ -10,7 +10,7 @@ import { MosaikError } from "@mosaik/primitives";
 import { ByteReader, type Layout, layout, traceBytesMax } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import type { Key } from "../../../engine/table.ts";
-import { counterLayout } from "../../../work/jobs/queue/operations/records/fields.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import { logLimits } from "./limits.ts";
 
 /** An event as it is stored. Its id and its key are encoded like those of a job. */

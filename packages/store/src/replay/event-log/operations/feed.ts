@@ -28,18 +28,19 @@ import type { CollectionRef, ReadContext, WriteContext } from "../../../engine/o
 import {
   counterKey,
   type Key,
+  noValue,
   type Range,
   type ReadonlyTable,
   readCounter,
   type Table,
   take,
 } from "../../../engine/table.ts";
+import type { Start } from "../../../items/log-start.ts";
 import { queueLimits } from "../../../work/jobs/queue/operations/limits.ts";
 import type {
   EventFacts,
   FeedRecord,
   InFlightEvent,
-  Start,
 } from "../../../work/jobs/queue/operations/records/feed-record.ts";
 import { ranks } from "../../../work/jobs/queue/operations/records/job-index.ts";
 import {
@@ -52,11 +53,7 @@ import {
 } from "../../../work/jobs/queue/operations/records/mailbox.ts";
 import { newRecord } from "../../../work/jobs/queue/operations/records/new-record.ts";
 import type { QueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import {
-  noValue,
-  queueKeys,
-  valueKey,
-} from "../../../work/jobs/queue/operations/records/queue-keys.ts";
+import { queueKeys, valueKey } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
 import { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
 import { parseGroupName } from "../group-names.ts";
 import { settingsOfEvent } from "./event-settings.ts";

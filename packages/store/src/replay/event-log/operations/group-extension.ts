@@ -1,13 +1,14 @@
 import { MosaikError } from "@mosaik/primitives";
 import type { CollectionRef } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import type { Start } from "../../../items/log-start.ts";
 import type {
   FreeSlots,
   QueueExtension,
   RunSelection,
   Supply,
 } from "../../../work/jobs/queue/operations/extension.ts";
-import type { FeedRecord, Start } from "../../../work/jobs/queue/operations/records/feed-record.ts";
+import type { FeedRecord } from "../../../work/jobs/queue/operations/records/feed-record.ts";
 import {
   hasEnded,
   type JobRecord,

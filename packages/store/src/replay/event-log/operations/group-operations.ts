@@ -13,15 +13,13 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import { counterKey, type Key, prefixRange, type ReadonlyTable } from "../../../engine/table.ts";
+import { counterLayout } from "../../../items/fields.ts";
+import { type Start, startLayout } from "../../../items/log-start.ts";
 import {
   type BlockingRead,
   defineBlockingRead,
 } from "../../../work/jobs/queue/operations/reads/stalls.ts";
-import {
-  type Start,
-  startLayout,
-} from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { counterLayout, runFields } from "../../../work/jobs/queue/operations/records/fields.ts";
+import { runFields } from "../../../work/jobs/queue/operations/records/fields.ts";
 import { idInIndex, runningPrefix } from "../../../work/jobs/queue/operations/records/job-index.ts";
 import type { JobRecord } from "../../../work/jobs/queue/operations/records/job-record.ts";
 import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";

@@ -24,15 +24,16 @@ import {
   counterKey,
   counterKeyBytes,
   type Key,
+  noValue,
   prefixRange,
   type ReadonlyTable,
   readCounter,
   type Table,
   take,
 } from "../../../engine/table.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import type { CursorCounts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { counterLayout } from "../../../work/jobs/queue/operations/records/fields.ts";
-import { noValue, queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
+import { queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
 import { logLimits } from "./limits.ts";
 import type { LogEvents } from "./log-events.ts";
 

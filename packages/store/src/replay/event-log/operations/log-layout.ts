@@ -29,8 +29,8 @@ import {
   type Table,
   take,
 } from "../../../engine/table.ts";
-import type { Start } from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { counterLayout } from "../../../work/jobs/queue/operations/records/fields.ts";
+import { counterLayout } from "../../../items/fields.ts";
+import type { Start } from "../../../items/log-start.ts";
 import { logLimits } from "./limits.ts";
 
 /** The keys and key prefixes of a log. */

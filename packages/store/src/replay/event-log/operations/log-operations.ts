@@ -12,23 +12,16 @@ import {
 } from "../../../engine/operation.ts";
 import { need } from "../../../engine/rights.ts";
 import type { Entry, Key, ReadonlyTable, Table } from "../../../engine/table.ts";
-import { queueLimits } from "../../../work/jobs/queue/operations/limits.ts";
-import {
-  type Start,
-  startLayout,
-} from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import {
-  counterLayout,
-  encodedText,
-  jobValueLayout,
-} from "../../../work/jobs/queue/operations/records/fields.ts";
+import { counterLayout, encodedText, itemValueLayout } from "../../../items/fields.ts";
 import {
   differsFrom,
   fingerprintLayout,
   fingerprintOf,
   needsToCompare,
   otherValueWarning,
-} from "../../../work/jobs/queue/operations/records/fingerprints.ts";
+} from "../../../items/fingerprints.ts";
+import { itemLimits } from "../../../items/limits.ts";
+import { type Start, startLayout } from "../../../items/log-start.ts";
 import { appendBlocks } from "./appending.ts";
 import { asPlainBlock, type Block, blockLayout, bytesOfEvent, type StoredEvent } from "./blocks.ts";
 import { logLimits } from "./limits.ts";
@@ -61,10 +54,10 @@ export interface AppendResult {
 
 /** The layout of a {@link NewEvent}. An event must fit into a job, which it becomes if its first run does not complete. */
 export const newEventLayout: Layout<NewEvent> = layout.struct({
-  id: layout.optional(encodedText(queueLimits.idLength)),
-  key: layout.optional(encodedText(queueLimits.keyLength)),
+  id: layout.optional(encodedText(itemLimits.idLength)),
+  key: layout.optional(encodedText(itemLimits.keyLength)),
   trace: layout.optional(layout.bytes(traceBytesMax)),
-  value: jobValueLayout,
+  value: itemValueLayout,
   opensWindow: layout.optional(layout.flag),
 });
 
@@ -134,7 +127,7 @@ function takeId(
   return undefined;
 }
 
-const idLayout = encodedText(queueLimits.idLength);
+const idLayout = encodedText(itemLimits.idLength);
 
 /** Returns for each id whether it is taken. */
 export const findIds: ReadOperation<readonly Key[], readonly boolean[]> = defineRead({

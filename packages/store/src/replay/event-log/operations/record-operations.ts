@@ -11,12 +11,8 @@ import {
   type WriteOperation,
 } from "../../../engine/operation.ts";
 import type { Key, Table } from "../../../engine/table.ts";
-import { queueLimits } from "../../../work/jobs/queue/operations/limits.ts";
-import {
-  counterLayout,
-  encodedText,
-  jobValueLayout,
-} from "../../../work/jobs/queue/operations/records/fields.ts";
+import { counterLayout, encodedText, itemValueLayout } from "../../../items/fields.ts";
+import { itemLimits } from "../../../items/limits.ts";
 import { appendBlocks } from "./appending.ts";
 import {
   encodeRecordedBlock,
@@ -129,8 +125,8 @@ const roundLayout = layout.checked<Round>(
         sequence: layout.uint(0, sequenceMax),
         events: layout.list(
           layout.struct({
-            key: layout.optional(encodedText(queueLimits.keyLength)),
-            value: jobValueLayout,
+            key: layout.optional(encodedText(itemLimits.keyLength)),
+            value: itemValueLayout,
           }),
         ),
       }),
@@ -269,7 +265,7 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
   countAdded: ({ events }) => events.length,
   needs: "add",
   input: layout.struct({
-    source: encodedText(queueLimits.idLength),
+    source: encodedText(itemLimits.idLength),
     sequence: counterLayout,
     events: appendEvents.input,
   }),

@@ -1,8 +1,14 @@
 import { budgets, costs } from "../../../config.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
-import { type Entry, type Key, type Table, take, valueLength } from "../../../engine/table.ts";
+import {
+  type Entry,
+  type Key,
+  noValue,
+  type Table,
+  take,
+  valueLength,
+} from "../../../engine/table.ts";
 import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { noValue } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
 import { groupRef } from "../group-names.ts";
 import { rewindMarkersBefore, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";

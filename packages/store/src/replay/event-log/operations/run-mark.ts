@@ -13,7 +13,7 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
 import { prefixRange, take } from "../../../engine/table.ts";
-import { counterLayout } from "../../../work/jobs/queue/operations/records/fields.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import { logLimits } from "./limits.ts";
 import { logKeys } from "./log-layout.ts";
 

@@ -14,6 +14,7 @@ import type { KeyspaceClient, WaitOptions } from "../../../client/client.ts";
 import { waitOutOutage } from "../../../client/patience.ts";
 import { type CollectionRef, call, type Operation } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
+import { withSpanContext } from "../../../items/span-context.ts";
 import { historyMinutesDefault, pageJobsDefault } from "../config.ts";
 import {
   type CronOptions,
@@ -23,7 +24,7 @@ import {
   type ScheduleInfo,
   type ScheduleTimes,
 } from "../schedule/schedule-records.ts";
-import { jobIdAttribute, withSpanContext } from "../spans.ts";
+import { jobIdAttribute } from "../spans.ts";
 import { addOne, sizeOf } from "./add-one.ts";
 import { oneWrite } from "./batches.ts";
 import { followJob } from "./follow.ts";

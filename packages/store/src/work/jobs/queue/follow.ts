@@ -1,6 +1,7 @@
 import { isMosaikError, type MosaikError } from "@mosaik/primitives";
 import { abortable } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
+import { readPatiently } from "../../../client/patient-read.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import type { Change } from "../../../engine/wire.ts";
@@ -10,7 +11,6 @@ import { missingJob } from "./missing-job.ts";
 import { getJobStatus, type StoredStatus } from "./operations/reads/reading.ts";
 import { decodeWatchedJob, hasEnded } from "./operations/records/job-record.ts";
 import { isOutputKey, queueKeys } from "./operations/records/queue-keys.ts";
-import { readPatiently } from "./patient-read.ts";
 
 /** Yields the status of one job until it has ended. Its cost does not depend on the traffic of the queue. */
 export async function* followJob<Result>(

@@ -2,8 +2,8 @@ import { checkType, decodeHex, encodeHex } from "@mosaik/primitives/internal";
 import { encodedKeyBytesMax } from "../../../config.ts";
 import { encodeKeyPrefix } from "../../../engine/encoding/key-format.ts";
 import { readKey } from "../../../engine/table.ts";
-import { encodeName } from "./job-format.ts";
-import { queueLimits } from "./operations/limits.ts";
+import { itemLimits } from "../../../items/limits.ts";
+import { encodeName } from "../../../items/names.ts";
 import type { JobSource, ListingPlace } from "./operations/reads/listing.ts";
 import { parseGroupId } from "./operations/records/failure-groups.ts";
 import { type JobState, jobStates } from "./operations/records/job-record.ts";
@@ -43,7 +43,7 @@ export function sourceOf(owner: string, filter: JobFilter): JobSource {
     ),
   );
   // A key that is undefined is refused, because it would otherwise select the jobs of all keys.
-  const encodeKey = (key: string) => encodeName("the key of a filter", key, queueLimits.keyLength);
+  const encodeKey = (key: string) => encodeName("the key of a filter", key, itemLimits.keyLength);
   if ("state" in filter) {
     const { state } = filter;
     checkState(state);
@@ -64,10 +64,10 @@ export function sourceOf(owner: string, filter: JobFilter): JobSource {
   if ("key" in filter) return { kind: "key", key: encodeKey(filter.key) };
   const { idPrefix } = filter;
   checkType("idPrefix", "a string", idPrefix, typeof idPrefix === "string");
-  if (idPrefix.length <= queueLimits.idLength)
+  if (idPrefix.length <= itemLimits.idLength)
     return { kind: "id", prefix: encodeKeyPrefix(idPrefix) };
   throw new RangeError(
-    `idPrefix must have at most ${queueLimits.idLength} characters, got ${idPrefix.length}`,
+    `idPrefix must have at most ${itemLimits.idLength} characters, got ${idPrefix.length}`,
   );
 }
 

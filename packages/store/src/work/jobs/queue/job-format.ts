@@ -6,11 +6,14 @@ import {
   clampedDate,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import { decodeKey, encodeKey } from "../../../engine/encoding/key-format.ts";
+import { thrownMessage } from "../../../client/thrown-message.ts";
+import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import { encodeNothing, encodeUnstored, isNothing } from "../../../engine/encoding/value-format.ts";
 import { Values } from "../../../engine/encoding/values.ts";
 import type { Key } from "../../../engine/table.ts";
-import { describeFailure, firstLine, thrownMessage } from "../failure.ts";
+import { itemLimits } from "../../../items/limits.ts";
+import { encodeName } from "../../../items/names.ts";
+import { describeFailure, firstLine } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import type { AddedJob, Job, JobOptions, JobOrId, JobStatus } from "./job.ts";
 import { type IdSources, newJobId } from "./job-ids.ts";
@@ -111,7 +114,7 @@ export class JobFormat<Value, Result> {
       id: encodedId,
       value: this.encodeValue(value, id),
       key:
-        key === undefined ? undefined : encodeName("the key of a job", key, queueLimits.keyLength),
+        key === undefined ? undefined : encodeName("the key of a job", key, itemLimits.keyLength),
       priority,
       // A delay that was computed from a point in time may be negative or fractional.
       delayMs: delayMs === undefined ? undefined : Math.max(0, Math.ceil(delayMs)),
@@ -123,7 +126,7 @@ export class JobFormat<Value, Result> {
       unique:
         unique === undefined
           ? undefined
-          : encodeName("the unique name of a job", unique, queueLimits.idLength),
+          : encodeName("the unique name of a job", unique, itemLimits.idLength),
       // Nobody can repeat an id that was generated for this call.
       opensWindow: id === undefined ? undefined : true,
       capacity: this.capacity,
@@ -132,7 +135,7 @@ export class JobFormat<Value, Result> {
 
   encodeValue(value: unknown, id: string | undefined): Uint8Array {
     const bytes = this.#values.encodeOptional(value, id) ?? encodeNothing();
-    return this.#limited("value", bytes, queueLimits.valueBytes);
+    return this.#limited("value", bytes, itemLimits.valueBytes);
   }
 
   /**
@@ -293,14 +296,7 @@ export function encodeIdToChange(owner: string, id: string): Key {
 
 /** @throws `TypeError` or `RangeError` if a value cannot be the id of a job. */
 export function encodeJobId(id: string): Key {
-  return encodeName("the id of a job", id, queueLimits.idLength);
-}
-
-/** @throws `TypeError` or `RangeError` if a value cannot be a name, such as the key of a job. */
-export function encodeName(what: string, name: string, lengthMax: number): Key {
-  checkType(what, "a string", name, typeof name === "string");
-  if (name.length > 0 && name.length <= lengthMax) return encodeKey(name);
-  throw new RangeError(`${what} must have 1 to ${lengthMax} characters, got ${name.length}`);
+  return encodeName("the id of a job", id, itemLimits.idLength);
 }
 
 /** Decodes the id of a job. */

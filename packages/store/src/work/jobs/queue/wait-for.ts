@@ -1,5 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../../client/client.ts";
+import { readPatiently } from "../../../client/patient-read.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { firstLine } from "../failure.ts";
 import { type End, JobEnds } from "./job-ends.ts";
@@ -8,7 +9,6 @@ import { missingJob } from "./missing-job.ts";
 import { getJob } from "./operations/reads/reading.ts";
 import { hasEnded } from "./operations/records/job-record.ts";
 import { isLatestAt } from "./operations/records/successors.ts";
-import { readPatiently } from "./patient-read.ts";
 
 /** The job to wait for. `version` is any version at which the job existed. */
 export interface AwaitedJob {

@@ -22,8 +22,8 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../engine/table.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import { counterLayout } from "../queue/operations/records/fields.ts";
 import {
   decodeSchedule,
   findSchedule,

@@ -26,16 +26,12 @@ import {
   counterKey,
   type Entry,
   type Key,
+  noValue,
   type ReadonlyTable,
   type Table,
 } from "../../../engine/table.ts";
-import {
-  counterLayout,
-  deadlineMsLayout,
-  jobValueLayout,
-  priorityLayout,
-} from "../queue/operations/records/fields.ts";
-import { noValue } from "../queue/operations/records/queue-keys.ts";
+import { counterLayout, itemValueLayout } from "../../../items/fields.ts";
+import { deadlineMsLayout, priorityLayout } from "../queue/operations/records/fields.ts";
 
 /** The collection of all schedules, those of `node.schedule` and those of queues. */
 export const schedulesCollection: CollectionRef = {
@@ -144,7 +140,7 @@ export const storedScheduleLayout: Layout<StoredSchedule> = layout.struct({
 });
 export const scheduledJobLayout: Layout<ScheduledJob> = layout.struct({
   queue: layout.checked(definedCollectionLayout, ({ kind }) => kind === "queue"),
-  value: jobValueLayout,
+  value: itemValueLayout,
   priority: priorityLayout,
   overlap: layout.oneOf(["skip", "allow"]),
   capacity: layout.optional(counterLayout),

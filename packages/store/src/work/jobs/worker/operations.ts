@@ -1,8 +1,9 @@
 import { layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../engine/operation.ts";
+import { counterLayout } from "../../../items/fields.ts";
 import { expectationMs } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
-import { batchOf, counterLayout, runFields } from "../queue/operations/records/fields.ts";
+import { batchOf, runFields } from "../queue/operations/records/fields.ts";
 import {
   appendLines,
   type LogReport,

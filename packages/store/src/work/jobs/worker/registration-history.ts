@@ -1,4 +1,4 @@
-import type { Start } from "../queue/operations/records/feed-record.ts";
+import type { Start } from "../../../items/log-start.ts";
 import type { StatedRules } from "../queue/operations/records/queue-head.ts";
 
 /** What a worker remembers from one registration to the next. */

@@ -1,10 +1,10 @@
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { invariant, sleep } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
+import { workerBackoff } from "../../../config.ts";
 import { readPage } from "../../../engine/common-operations.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import { type Entry, keyAfter, prefixRange } from "../../../engine/table.ts";
-import { workerBackoff } from "../config.ts";
 import { removeWorkerMetrics } from "../metrics.ts";
 import { getRunValue } from "../queue/operations/reads/reading.ts";
 import {

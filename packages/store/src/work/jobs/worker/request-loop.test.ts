@@ -1,6 +1,6 @@
 import { World } from "@mosaik/testing";
 import { expect, it } from "vitest";
-import { workerBackoff } from "../config.ts";
+import { workerBackoff } from "../../../config.ts";
 import { RequestLoop } from "./request-loop.ts";
 
 it("no request is made during another request, during a backoff, or after closing", async () => {

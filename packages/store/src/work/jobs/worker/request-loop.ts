@@ -1,6 +1,6 @@
 import type { Clock, Random, Timer } from "@mosaik/primitives";
 import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
-import { workerBackoff } from "../config.ts";
+import { workerBackoff } from "../../../config.ts";
 
 /** What a {@link RequestLoop} asks and tells its worker. */
 interface RequestHost {

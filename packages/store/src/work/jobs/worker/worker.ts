@@ -11,13 +11,9 @@ import {
 import type { ProblemReporter } from "@mosaik/transport";
 import type { WaitOptions } from "../../../client/client.ts";
 import { currentCaller } from "../../../client/run-scope.ts";
+import { closeTimeoutMsDefault } from "../../../config.ts";
 import { call } from "../../../engine/operation.ts";
-import {
-  closeInFlightMs,
-  closeReleaseMs,
-  closeReportsMs,
-  closeTimeoutMsDefault,
-} from "../config.ts";
+import { closeInFlightMs, closeReleaseMs, closeReportsMs } from "../config.ts";
 import { queueMetrics } from "../metrics.ts";
 import { WorkerFull } from "../problems.ts";
 import { queueLimits } from "../queue/operations/limits.ts";

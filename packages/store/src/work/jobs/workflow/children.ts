@@ -2,9 +2,10 @@ import { type ErrorCode, isMosaikError, MosaikError, type Span } from "@mosaik/p
 import { backoffMs, checkOptions, inSpan, invariant, sleep } from "@mosaik/primitives/internal";
 import { followDefinitions } from "../../../client/bounds.ts";
 import type { KeyspaceClient } from "../../../client/client.ts";
+import { workerBackoff } from "../../../config.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { workerBackoff } from "../config.ts";
+import { withSpanContext } from "../../../items/span-context.ts";
 import { describeFailure, firstLine } from "../failure.ts";
 import {
   commonJobOptions,
@@ -13,7 +14,7 @@ import {
   queueFormats,
 } from "../queue/job-format.ts";
 import { unstoredResultError } from "../queue/unstored-result.ts";
-import { jobIdAttribute, withSpanContext } from "../spans.ts";
+import { jobIdAttribute } from "../spans.ts";
 import { checkStepName, StepValues } from "./define-signal.ts";
 import { type ChildFailure, decodeChild } from "./operations/family-layout.ts";
 import { type ChildStart, startChild } from "./operations/family-operations.ts";

@@ -6,7 +6,8 @@ import {
   checkType,
 } from "@mosaik/primitives/internal";
 import { Values } from "../../../engine/encoding/values.ts";
-import { encodeName } from "../queue/job-format.ts";
+import { itemLimits } from "../../../items/limits.ts";
+import { encodeName } from "../../../items/names.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { SentSignal } from "../queue/operations/records/fields.ts";
 
@@ -98,7 +99,7 @@ export function encodeSignal<Value, Input>(
   const signalId =
     options?.id === undefined
       ? null
-      : encodeName("the id of a signal", options.id, queueLimits.idLength);
+      : encodeName("the id of a signal", options.id, itemLimits.idLength);
   const isValidated = schema !== undefined;
   return { signal: name, value: values.encode(value, id), isValidated, signalId };
 }

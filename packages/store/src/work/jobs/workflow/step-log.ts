@@ -8,10 +8,10 @@ import {
 } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../../client/client.ts";
 import type { RunScope } from "../../../client/run-scope.ts";
+import { workerBackoff } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
-import { workerBackoff } from "../config.ts";
 import { queueLimits } from "../queue/operations/limits.ts";
 import type { Ending } from "./operations/compensation.ts";
 import type { StepKind } from "./operations/step-layout.ts";

@@ -1,6 +1,6 @@
 import type { CollectionRef } from "../../../../engine/operation.ts";
 import type { Key } from "../../../../engine/table.ts";
-import type { Start } from "./records/feed-record.ts";
+import type { Start } from "../../../../items/log-start.ts";
 import type { JobRecord, JobState } from "./records/job-record.ts";
 import type { JobAssignment } from "./records/mailbox.ts";
 

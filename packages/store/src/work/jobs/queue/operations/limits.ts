@@ -2,14 +2,8 @@ const KiB = 1_024;
 
 /** The limits of job queues. Data nodes enforce them, and clients check them first to give better errors. */
 export const queueLimits = {
-  /** The longest id of a job, in characters. */
-  idLength: 256,
-  /** The longest key of a job, in characters. */
-  keyLength: 256,
   /** The longest name of a schedule, in characters. With a time appended, it is the id of a job. */
   scheduleNameLength: 200,
-  /** The largest encoded value of a job, in bytes. It leaves room for the rest of the write that adds the job. */
-  valueBytes: (500 * KiB) as number,
   /** A value of up to this many bytes lies in the record of its job. A larger one would make each change of the job costly. */
   inlineValueBytes: 384,
   /** A value of up to this many bytes is copied into its delivery. For a larger one, that costs more than a read. */

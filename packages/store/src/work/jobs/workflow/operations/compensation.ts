@@ -6,7 +6,8 @@
  */
 import { invariant, type Layout, layout } from "@mosaik/primitives/internal";
 import type { ReadonlyTable, Table } from "../../../../engine/table.ts";
-import { counterLayout, errorTextLayout } from "../../queue/operations/records/fields.ts";
+import { counterLayout } from "../../../../items/fields.ts";
+import { errorTextLayout } from "../../queue/operations/records/fields.ts";
 import type { JobRecord } from "../../queue/operations/records/job-record.ts";
 import { sectionPrefix } from "./step-layout.ts";
 

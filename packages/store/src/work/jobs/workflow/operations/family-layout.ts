@@ -20,7 +20,7 @@ import {
   type ReadContext,
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, prefixRange } from "../../../../engine/table.ts";
-import { counterLayout } from "../../queue/operations/records/fields.ts";
+import { counterLayout } from "../../../../items/fields.ts";
 import {
   type FamilyLink,
   type JobRef,

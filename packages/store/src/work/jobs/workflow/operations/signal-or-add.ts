@@ -3,12 +3,12 @@ import { invariant, layout } from "@mosaik/primitives/internal";
 import { defineWrite, type WriteOperation } from "../../../../engine/operation.ts";
 import { findSentSignal, needsToSignal } from "../../queue/operations/records/duplicates.ts";
 import { type SentSignal, signalFields } from "../../queue/operations/records/fields.ts";
-import { otherSignalWarning } from "../../queue/operations/records/fingerprints.ts";
 import {
   hasEnded,
   isCompensating,
   type JobRecord,
 } from "../../queue/operations/records/job-record.ts";
+import { otherSignalWarning } from "../../queue/operations/records/signal-warning.ts";
 import {
   checkIdOwner,
   enqueue,

@@ -32,7 +32,8 @@ import {
   prefixRange,
   type ReadonlyTable,
 } from "../../../../engine/table.ts";
-import { counterLayout, errorTextLayout } from "../../queue/operations/records/fields.ts";
+import { counterLayout } from "../../../../items/fields.ts";
+import { errorTextLayout } from "../../queue/operations/records/fields.ts";
 import {
   type JobRecord,
   type PendingRetry,

@@ -9,19 +9,15 @@ import {
   type WriteOperation,
 } from "../../../../engine/operation.ts";
 import { counterKey, type Key, keyAfter, type ReadonlyTable } from "../../../../engine/table.ts";
+import { counterLayout } from "../../../../items/fields.ts";
 import { findSentSignal, needsToSignal } from "../../queue/operations/records/duplicates.ts";
-import {
-  counterLayout,
-  runFields,
-  type SentSignal,
-  signalFields,
-} from "../../queue/operations/records/fields.ts";
-import { otherSignalWarning } from "../../queue/operations/records/fingerprints.ts";
+import { runFields, type SentSignal, signalFields } from "../../queue/operations/records/fields.ts";
 import {
   hasEnded,
   type JobRecord,
   readJobRecord,
 } from "../../queue/operations/records/job-record.ts";
+import { otherSignalWarning } from "../../queue/operations/records/signal-warning.ts";
 import { checkWorkerQuota, heldJob } from "../../queue/operations/records/workers.ts";
 import { change } from "../../queue/operations/transitions/change.ts";
 import { type Ending, endingLayout, readEnding } from "./compensation.ts";

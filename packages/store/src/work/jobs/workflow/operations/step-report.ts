@@ -1,8 +1,8 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { Key } from "../../../../engine/table.ts";
+import { counterLayout } from "../../../../items/fields.ts";
 import { queueLimits } from "../../queue/operations/limits.ts";
 import {
-  counterLayout,
   durationLayout,
   errorTextLayout,
   outputLayout,

@@ -5,6 +5,7 @@ import {
   counterKey,
   counterKeyBytes,
   type Key,
+  noValue,
   prefixRange,
   readCounter,
   type Table,
@@ -24,7 +25,7 @@ import {
 } from "../../queue/operations/records/job-record.ts";
 import { postNotice } from "../../queue/operations/records/mailbox.ts";
 import type { QueueHead } from "../../queue/operations/records/queue-head.ts";
-import { noValue, queueKeys } from "../../queue/operations/records/queue-keys.ts";
+import { queueKeys } from "../../queue/operations/records/queue-keys.ts";
 import {
   readStepRecord,
   type StepKind,

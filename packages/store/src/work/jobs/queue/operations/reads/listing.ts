@@ -10,9 +10,9 @@ import {
   type ReadonlyTable,
   take,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
 import { membersPrefix } from "../records/failure-groups.ts";
-import { counterLayout } from "../records/fields.ts";
 import { idInIndex, indexPrefixes, readIndex, readIndexBackwards } from "../records/job-index.ts";
 import {
   type JobState,

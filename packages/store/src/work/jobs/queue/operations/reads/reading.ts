@@ -6,6 +6,7 @@ import {
   type ReadOperation,
 } from "../../../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../../../engine/table.ts";
+import { counterLayout, itemValueLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
 import { jobAttemptLayout, type RawJobAttempt, readAttempts } from "../records/attempts.ts";
 import { readWindow } from "../records/duplicates.ts";
@@ -15,7 +16,7 @@ import {
   readFailureGroups,
 } from "../records/failure-groups.ts";
 import { readFailureRoute } from "../records/failure-routes.ts";
-import { counterLayout, jobValueLayout, runFields } from "../records/fields.ts";
+import { runFields } from "../records/fields.ts";
 import { queueMinuteLayout, type RawQueueMinute, readHistory } from "../records/history.ts";
 import { jobLogLayout, type RawJobLog, readLog } from "../records/job-log.ts";
 import { readOutput } from "../records/job-output.ts";
@@ -48,7 +49,7 @@ export const storedJobLayout: Layout<StoredJob> = layout.struct({
   id: keyLayout,
   record: jobWithOutputLayout,
   version: counterLayout,
-  value: jobValueLayout,
+  value: itemValueLayout,
   parent: layout.optional(layout.struct({ queue: layout.text(), id: keyLayout })),
 });
 
@@ -93,7 +94,7 @@ export const getRunValue: ReadOperation<{ readonly id: Key; readonly token: numb
     name: "queue.run-value",
     needs: "work",
     input: layout.struct(runFields),
-    output: jobValueLayout,
+    output: itemValueLayout,
     run: (table, run, { peer }) => readJobValue(table, heldJob(table, run, peer)),
   });
 

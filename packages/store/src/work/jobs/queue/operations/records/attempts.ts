@@ -5,9 +5,10 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { stallMs } from "../../../config.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout, errorTextLayout } from "./fields.ts";
+import { errorTextLayout } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import type { QueueHead } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";

@@ -31,14 +31,14 @@ import {
   type Table,
   take,
 } from "../../../../../engine/table.ts";
-import { batchOf, type SentSignal } from "./fields.ts";
 import {
   differsFrom,
   type Fingerprint,
   fingerprintLayout,
   fingerprintOf,
   needsToCompare,
-} from "./fingerprints.ts";
+} from "../../../../../items/fingerprints.ts";
+import { batchOf, type SentSignal } from "./fields.ts";
 import { findJob, hasEnded, type JobRecord, jobStateLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 

@@ -11,9 +11,9 @@ import {
   readCounter,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { errorTitles } from "../../../error-chain.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout } from "./fields.ts";
 import type { JobIndex } from "./job-index.ts";
 import type { JobRecord } from "./job-record.ts";
 import type { QueueHead } from "./queue-head.ts";

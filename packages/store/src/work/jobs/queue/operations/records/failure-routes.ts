@@ -20,6 +20,7 @@ import {
 import { isConsumerGroup, need, textOf } from "../../../../../engine/rights.ts";
 import {
   type Key,
+  noValue,
   prefixRange,
   type ReadonlyTable,
   type Table,
@@ -27,7 +28,7 @@ import {
   textKey,
 } from "../../../../../engine/table.ts";
 import { deadlineMsLayout } from "./fields.ts";
-import { noValue, queueKeys } from "./queue-keys.ts";
+import { queueKeys } from "./queue-keys.ts";
 
 /** The route of a queue's failure notices. */
 export interface FailureRoute {

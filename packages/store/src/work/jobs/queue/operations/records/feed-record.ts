@@ -5,7 +5,7 @@ import {
   keyLayout,
 } from "../../../../../engine/operation.ts";
 import type { Key } from "../../../../../engine/table.ts";
-import { counterLayout } from "./fields.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 
 /** What the queue of a consumer group knows about its log. */
 export interface FeedRecord {
@@ -148,24 +148,4 @@ export const eventFactsLayout: Layout<EventFacts> = layout.struct({
   batch: layout.optional(counterLayout),
   isSaved: layout.optional(layout.flag),
   isAcknowledged: layout.optional(layout.flag),
-});
-
-/** Where a reader or a group begins. */
-export type Start =
-  | { readonly kind: "first" | "latest" }
-  | { readonly kind: "offset"; readonly offset: number }
-  | { readonly kind: "time"; readonly sinceMs: number }
-  /** The first event that was appended after this version of the key space. */
-  | { readonly kind: "version"; readonly version: number }
-  /** This offset, provided that the events before it are still those that the log had at this version. */
-  | { readonly kind: "resume"; readonly offset: number; readonly version: number };
-
-/** The layout of a {@link Start}. */
-export const startLayout: Layout<Start> = layout.variant("kind", {
-  first: {},
-  latest: {},
-  offset: { offset: counterLayout },
-  time: { sinceMs: counterLayout },
-  resume: { offset: counterLayout, version: counterLayout },
-  version: { version: counterLayout },
 });

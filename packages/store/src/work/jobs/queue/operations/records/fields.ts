@@ -1,19 +1,16 @@
 // The layouts of the fields that several records and operations of a queue share.
 
 import { type Layout, layout } from "@mosaik/primitives/internal";
-import { decodeKey } from "../../../../../engine/encoding/key-format.ts";
 import { keyLayout } from "../../../../../engine/operation.ts";
 import type { Key } from "../../../../../engine/table.ts";
+import { encodedText } from "../../../../../items/fields.ts";
+import { itemLimits } from "../../../../../items/limits.ts";
 import { queueLimits } from "../limits.ts";
 
-/** A count, a token or a time. */
-export const counterLayout: Layout<number> = layout.uint();
 /** A time span in milliseconds. */
 export const durationLayout: Layout<number> = layout.uint(0, queueLimits.durationMs);
 /** The `deadlineMs` of a job. */
 export const deadlineMsLayout: Layout<number> = layout.uint(1, queueLimits.durationMs);
-/** The encoded value of a job. */
-export const jobValueLayout: Layout<Uint8Array> = layout.bytes(queueLimits.valueBytes);
 /** An encoded result. */
 export const outputLayout: Layout<Uint8Array> = layout.bytes(queueLimits.outputBytes);
 /** The description of an error. */
@@ -46,7 +43,7 @@ export const signalFields: { readonly [Name in keyof SentSignal]: Layout<SentSig
   signal: layout.checked(layout.text(queueLimits.stepNameLength), (name) => name !== ""),
   value: outputLayout,
   isValidated: layout.flag,
-  signalId: layout.nullable(encodedText(queueLimits.idLength)),
+  signalId: layout.nullable(encodedText(itemLimits.idLength)),
 };
 
 /** As many items as one operation handles. */
@@ -61,18 +58,4 @@ export function signedUpTo(max: number): Layout<number> {
     (value) => Number.isInteger(value) && value < 0 && value >= -max,
   );
   return layout.either(layout.uint(0, max), negative, (value) => value >= 0);
-}
-
-/** A text of a number of characters, encoded as a key. A character takes up to three bytes. */
-export function encodedText(lengthMax: number): Layout<Key> {
-  return layout.checked(layout.latin1(4 * lengthMax), isEncodedText);
-}
-
-/** An id or a name that no client could decode would break every worker and every listing that meets it. */
-function isEncodedText(key: Key): boolean {
-  try {
-    return typeof decodeKey(key) === "string";
-  } catch {
-    return false;
-  }
 }

@@ -11,8 +11,8 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout } from "./fields.ts";
 import { type QueueHead, type QueueTotals, readQueueHead, totalsFields } from "./queue-head.ts";
 import { queueKeys } from "./queue-keys.ts";
 import { readOldestAge } from "./waiting-ages.ts";

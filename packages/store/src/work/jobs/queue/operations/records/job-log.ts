@@ -8,8 +8,9 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout, runFields } from "./fields.ts";
+import { runFields } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 

@@ -3,16 +3,11 @@ import { keyLayout } from "../../../../../engine/operation.ts";
 import { notUndoneText } from "../../../../../engine/stored-texts.ts";
 import type { Entry, Key, ReadonlyTable } from "../../../../../engine/table.ts";
 import type { Change } from "../../../../../engine/wire.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
+import { type Fingerprint, fingerprintLayout } from "../../../../../items/fingerprints.ts";
 import { queueLimits } from "../limits.ts";
 import { type EventFacts, eventFactsLayout } from "./feed-record.ts";
-import {
-  counterLayout,
-  durationLayout,
-  errorTextLayout,
-  priorityLayout,
-  reasonLayout,
-} from "./fields.ts";
-import { type Fingerprint, fingerprintLayout } from "./fingerprints.ts";
+import { durationLayout, errorTextLayout, priorityLayout, reasonLayout } from "./fields.ts";
 import { isOutputKey, queueKeys, valueKey } from "./queue-keys.ts";
 
 /**

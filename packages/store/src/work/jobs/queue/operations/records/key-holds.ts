@@ -19,8 +19,8 @@ import {
   readCounter,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import type { QueueExtension } from "../extension.ts";
-import { counterLayout } from "./fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import type { KeyLines } from "./key-lines.ts";
 import type { QueueHead } from "./queue-head.ts";

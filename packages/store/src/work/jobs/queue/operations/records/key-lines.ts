@@ -4,13 +4,14 @@ import {
   counterKey,
   counterKeyBytes,
   type Key,
+  noValue,
   prefixRange,
   readCounter,
   type Table,
   take,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout } from "./fields.ts";
 import { idInIndex, indexPrefixes, rankOf } from "./job-index.ts";
 import { hasEnded, type JobRecord } from "./job-record.ts";
 import {
@@ -21,7 +22,7 @@ import {
   type PlaceInLine,
 } from "./key-record.ts";
 import type { QueueHead, QueueRules } from "./queue-head.ts";
-import { noValue, queueKeys } from "./queue-keys.ts";
+import { queueKeys } from "./queue-keys.ts";
 import type { WaitingAges } from "./waiting-ages.ts";
 
 /** A key that a write has used. */

@@ -1,7 +1,7 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { keyLayout } from "../../../../../engine/operation.ts";
 import { counterKey, type Key, type Range } from "../../../../../engine/table.ts";
-import { counterLayout } from "./fields.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { indexPrefixes } from "./job-index.ts";
 import { isParked, type JobRecord } from "./job-record.ts";
 

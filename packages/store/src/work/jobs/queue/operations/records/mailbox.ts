@@ -20,8 +20,9 @@ import {
   type Table,
   take,
 } from "../../../../../engine/table.ts";
+import { counterLayout, itemValueLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout, jobValueLayout, runFields } from "./fields.ts";
+import { runFields } from "./fields.ts";
 import { type JobRecord, type JobSettings, jobSettingsLayout } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 
@@ -105,7 +106,7 @@ const mailLayout: Layout<Mail> = layout.variant("kind", {
         loggedLines: counterLayout,
         continues: counterLayout,
         shouldHandOver: layout.optional(layout.flag),
-        value: jobValueLayout,
+        value: itemValueLayout,
         omittedBytes: layout.optional(counterLayout),
         trace: layout.nullable(layout.bytes()),
       }),

@@ -1,7 +1,7 @@
 import type { Key } from "../../../../../engine/table.ts";
+import type { Fingerprint } from "../../../../../items/fingerprints.ts";
 import { queueLimits } from "../limits.ts";
 import { deadlineFrom } from "./deadlines.ts";
-import type { Fingerprint } from "./fingerprints.ts";
 import type { JobRecord, JobSettings } from "./job-record.ts";
 
 /** What a new job brings into its record. */

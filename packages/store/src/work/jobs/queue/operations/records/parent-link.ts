@@ -5,7 +5,7 @@ import {
   keyLayout,
 } from "../../../../../engine/operation.ts";
 import { counterKey, type Key, type ReadonlyTable } from "../../../../../engine/table.ts";
-import { counterLayout } from "./fields.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import type { JobRecord } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 

@@ -1,7 +1,8 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { type FeedRecord, feedLayout } from "./feed-record.ts";
-import { counterLayout, durationLayout } from "./fields.ts";
+import { durationLayout } from "./fields.ts";
 import type { JobState } from "./job-record.ts";
 import { queueKeys } from "./queue-keys.ts";
 import { readOldestAge } from "./waiting-ages.ts";

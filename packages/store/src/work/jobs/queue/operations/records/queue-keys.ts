@@ -125,6 +125,3 @@ export function outputKey(id: Key): Key {
 export function isOutputKey(key: Key): boolean {
   return key.endsWith("o");
 }
-
-/** The value of the entries that consist of their key alone. */
-export const noValue: Uint8Array = new Uint8Array(0);

@@ -3,6 +3,7 @@ import type { WriteContext } from "../../../../../engine/operation.ts";
 import {
   counterKey,
   type Key,
+  noValue,
   prefixRange,
   type ReadonlyTable,
   readCounter,
@@ -12,7 +13,7 @@ import {
 import { queueLimits } from "../limits.ts";
 import type { KeyLines } from "./key-lines.ts";
 import type { QueueHead, QueueRules } from "./queue-head.ts";
-import { noValue, queueKeys } from "./queue-keys.ts";
+import { queueKeys } from "./queue-keys.ts";
 
 /** What the rate limit needs of a write to its queue. */
 interface RateLimitHost {

@@ -7,7 +7,7 @@ import {
   type Table,
   take,
 } from "../../../../../engine/table.ts";
-import { counterLayout } from "./fields.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueKeys } from "./queue-keys.ts";
 
 /** The jobs that have begun to wait within one period of this length share a record, in milliseconds. */

@@ -8,8 +8,8 @@ import {
   type ReadonlyTable,
   type Table,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout } from "./fields.ts";
 import { queueKeys } from "./queue-keys.ts";
 
 /** Who a worker is. */

@@ -6,14 +6,16 @@ import {
   counterKey,
   counterKeyBytes,
   type Key,
+  noValue,
   prefixRange,
   type ReadonlyTable,
   readCounter,
   type Table,
   take,
 } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { queueLimits } from "../limits.ts";
-import { counterLayout, durationLayout } from "./fields.ts";
+import { durationLayout } from "./fields.ts";
 import { ranks } from "./job-index.ts";
 import { type JobRecord, readJobRecord } from "./job-record.ts";
 import {
@@ -25,7 +27,7 @@ import {
   valueBytesOf,
 } from "./mailbox.ts";
 import type { QueueHead } from "./queue-head.ts";
-import { noValue, queueKeys } from "./queue-keys.ts";
+import { queueKeys } from "./queue-keys.ts";
 import { readProfile, retireProfile, type WorkerProfile } from "./worker-profiles.ts";
 
 /** What a worker says about itself in each of its requests. */

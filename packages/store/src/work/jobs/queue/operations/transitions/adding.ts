@@ -17,30 +17,28 @@ import {
 } from "../../../../../engine/operation.ts";
 import { need } from "../../../../../engine/rights.ts";
 import { type Key, type Table, valueLength } from "../../../../../engine/table.ts";
-import {
-  findSchedule,
-  scheduleId,
-  schedulesCollection,
-} from "../../../schedule/record-operations.ts";
-import { queueLimits } from "../limits.ts";
-import { holderOfName, openWindow, readWindow } from "../records/duplicates.ts";
-import {
-  batchOf,
-  counterLayout,
-  deadlineMsLayout,
-  durationLayout,
-  encodedText,
-  jobValueLayout,
-  priorityLayout,
-  signedUpTo,
-} from "../records/fields.ts";
+import { counterLayout, encodedText, itemValueLayout } from "../../../../../items/fields.ts";
 import {
   differsFrom,
   type Fingerprint,
   fingerprintOf,
   needsToCompare,
   otherValueWarning,
-} from "../records/fingerprints.ts";
+} from "../../../../../items/fingerprints.ts";
+import { itemLimits } from "../../../../../items/limits.ts";
+import {
+  findSchedule,
+  scheduleId,
+  schedulesCollection,
+} from "../../../schedule/record-operations.ts";
+import { holderOfName, openWindow, readWindow } from "../records/duplicates.ts";
+import {
+  batchOf,
+  deadlineMsLayout,
+  durationLayout,
+  priorityLayout,
+  signedUpTo,
+} from "../records/fields.ts";
 import {
   findJobValue,
   hasEnded,
@@ -81,9 +79,9 @@ export interface NewJob extends JobContent {
 
 /** The layout of a {@link NewJob}. */
 export const newJobLayout: Layout<NewJob> = layout.struct({
-  id: encodedText(queueLimits.idLength),
-  value: jobValueLayout,
-  key: layout.optional(encodedText(queueLimits.keyLength)),
+  id: encodedText(itemLimits.idLength),
+  value: itemValueLayout,
+  key: layout.optional(encodedText(itemLimits.keyLength)),
   priority: layout.optional(priorityLayout),
   delayMs: layout.optional(durationLayout),
   atMs: layout.optional(signedUpTo(8.64e15)), // the range of a `Date`
@@ -97,7 +95,7 @@ export const newJobLayout: Layout<NewJob> = layout.struct({
   trace: layout.optional(layout.bytes(traceBytesMax)),
   replace: layout.optional(layout.flag),
   maxDelayMs: layout.optional(durationLayout),
-  unique: layout.optional(encodedText(queueLimits.idLength)),
+  unique: layout.optional(encodedText(itemLimits.idLength)),
   opensWindow: layout.optional(layout.flag),
   capacity: layout.optional(counterLayout),
 });

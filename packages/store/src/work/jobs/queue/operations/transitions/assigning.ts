@@ -3,6 +3,7 @@ import {
   counterKey,
   type Key,
   keyAfter,
+  noValue,
   readCounter,
   valueLength,
 } from "../../../../../engine/table.ts";
@@ -16,7 +17,6 @@ import {
   postDelivery,
   valueBytesOf,
 } from "../records/mailbox.ts";
-import { noValue } from "../records/queue-keys.ts";
 import { countStart, forgetStarts, rateLimitedUntil } from "../records/rate-limit.ts";
 import { mayGetJobs, workerForSuspect, workerWithRetainedRun } from "./choosing-workers.ts";
 import { DeclinedJobOffers } from "./declining.ts";

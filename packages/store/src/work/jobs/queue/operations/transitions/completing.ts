@@ -1,10 +1,10 @@
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { defineRead, type ReadOperation } from "../../../../../engine/operation.ts";
 import type { Key } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import type { Suspension } from "../extension.ts";
 import { failAttempt, noteRetry } from "../records/attempts.ts";
 import {
-  counterLayout,
   durationLayout,
   errorTextLayout,
   outputLayout,

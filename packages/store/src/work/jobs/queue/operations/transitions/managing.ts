@@ -3,10 +3,11 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import { decodeKey } from "../../../../../engine/encoding/key-format.ts";
 import { defineWrite, keyLayout, type WriteOperation } from "../../../../../engine/operation.ts";
 import type { Key } from "../../../../../engine/table.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
 import { storeAttempt } from "../records/attempts.ts";
 import { deadlineFrom } from "../records/deadlines.ts";
 import { closeWindow } from "../records/duplicates.ts";
-import { batchOf, counterLayout } from "../records/fields.ts";
+import { batchOf } from "../records/fields.ts";
 import {
   hasEnded,
   hasStepsInEffect,

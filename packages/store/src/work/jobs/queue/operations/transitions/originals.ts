@@ -1,12 +1,12 @@
 import { equalBytes, invariant, layout } from "@mosaik/primitives/internal";
 import type { WriteContext } from "../../../../../engine/operation.ts";
 import type { Key, ReadonlyTable } from "../../../../../engine/table.ts";
+import { noValue } from "../../../../../engine/table.ts";
 import { queueLimits } from "../limits.ts";
 import { readJob, readParent, type StoredJob, storedJobLayout } from "../reads/reading.ts";
 import { readWindow } from "../records/duplicates.ts";
 import { decodeJob, findJob, type JobRecord, jobWithOutputLayout } from "../records/job-record.ts";
 import { type JobContent, newRecord } from "../records/new-record.ts";
-import { noValue } from "../records/queue-keys.ts";
 
 /** What the producer of a duplicate is told about the job that was there first. */
 export interface Original {

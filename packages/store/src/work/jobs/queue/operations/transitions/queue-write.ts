@@ -5,6 +5,7 @@ import {
   counterKey,
   type Key,
   keyAfter,
+  noValue,
   prefixRange,
   readCounter,
   type Table,
@@ -50,7 +51,7 @@ import {
   readQueueHead,
   rulesOf,
 } from "../records/queue-head.ts";
-import { noValue, queueKeys, valueKey } from "../records/queue-keys.ts";
+import { queueKeys, valueKey } from "../records/queue-keys.ts";
 import { deleteSuccessor, isUnderWay, readSuccessor } from "../records/successors.ts";
 import { WaitingAges } from "../records/waiting-ages.ts";
 import { QueueWorkers } from "../records/workers.ts";

@@ -13,8 +13,8 @@ import {
   type WriteOperation,
   type WriteWarning,
 } from "../../../../../engine/operation.ts";
-import { type Start, startLayout } from "../records/feed-record.ts";
-import { counterLayout } from "../records/fields.ts";
+import { counterLayout } from "../../../../../items/fields.ts";
+import { type Start, startLayout } from "../../../../../items/log-start.ts";
 import { queueRulesLayout, rulesOf, type StatedRules } from "../records/queue-head.ts";
 import { profileFields, storeProfile, type WorkerProfile } from "../records/worker-profiles.ts";
 import { type WorkerState, workerStateLayout } from "../records/workers.ts";

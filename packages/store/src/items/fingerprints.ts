@@ -6,16 +6,15 @@
  */
 
 import { hashText, type Layout, layout } from "@mosaik/primitives/internal";
-import { decodeKey } from "../../../../../engine/encoding/key-format.ts";
+import { decodeKey } from "../engine/encoding/key-format.ts";
 import type {
   CollectionRef,
   Requirement,
   WriteContext,
   WriteWarning,
-} from "../../../../../engine/operation.ts";
-import { need } from "../../../../../engine/rights.ts";
-import type { Key } from "../../../../../engine/table.ts";
-import type { SentSignal } from "./fields.ts";
+} from "../engine/operation.ts";
+import { need } from "../engine/rights.ts";
+import type { Key } from "../engine/table.ts";
 
 /** What is kept of an original for as long as its id is taken, even if the retention removes its value. */
 export interface Fingerprint {
@@ -77,15 +76,6 @@ export function needsToCompare(
 ): Requirement[] {
   if (!items.some(({ opensWindow }) => opensWindow)) return [];
   return [{ ...need(collection, "read"), isOnlyForOutput: true }];
-}
-
-/** The warning about a signal that was left out although it has another value. */
-export function otherSignalWarning(job: Key, { signal, signalId }: SentSignal): WriteWarning {
-  const message =
-    "a signal was left out as a duplicate, although its value differs from that of the original with its id; " +
-    "give each signal its own id";
-  const facts = { id: decodeKey(job), signal, signalId: signalId && decodeKey(signalId) };
-  return { message, facts };
 }
 
 /** The warning about those items of a write that were left out although they have other values. */

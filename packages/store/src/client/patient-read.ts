@@ -1,9 +1,9 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { KeyspaceClient, OrderOptions } from "../../../client/client.ts";
-import type { Call } from "../../../engine/operation.ts";
-import type { ReadResult } from "../../../engine/requests.ts";
 import { workerBackoff } from "../config.ts";
+import type { Call } from "../engine/operation.ts";
+import type { ReadResult } from "../engine/requests.ts";
+import type { KeyspaceClient, OrderOptions } from "./client.ts";
 
 /** Repeats a read for as long as the data nodes are unavailable. @throws any other error, or the reason of the signal. */
 export async function readPatiently<Output>(
