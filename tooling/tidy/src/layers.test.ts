@@ -45,7 +45,8 @@ it("every place in a layer exists", () => {
 it.each([
   ["../workflow/a.ts", true],
   ["../worker/a.ts", true],
-  ["../../event-log/a.ts", true],
+  ["../../../replay/event-log/a.ts", true],
+  ["../../outbox/a.ts", true],
   ["../../queue-kind.ts", true],
   ["../../../server/a.ts", true],
   ["../../../engine/a.ts", false],

@@ -33,11 +33,12 @@ export const layers: Layers = {
     ["engine/", "config.ts", "version.ts"],
     ["client/"],
     ["collections/", "items/"],
-    ["work/", "replay/"],
+    ["work/jobs/"],
+    ["replay/"],
+    ["work/outbox/", "work/queue-kind.ts"],
     ["server/"],
   ],
-  "packages/store/src/work/": [["jobs/"], ["outbox/"]],
-  "packages/store/src/replay/": [["event-log/", "recorder/"], ["view/"]],
+  "packages/store/src/replay/": [["event-log/", "consumer-groups/", "recorder/"], ["view/"]],
   "packages/store/src/work/jobs/": [
     [
       "queue/",
@@ -96,7 +97,11 @@ function* upwardImports(
 }
 
 /** The files that an import may lead to: by a path, by a private name such as `#threads`, or by the package's own name. */
-function targetsOf({ packages }: Repository, module: SourceModule, specifier: string): string[] {
+export function targetsOf(
+  { packages }: Repository,
+  module: SourceModule,
+  specifier: string,
+): string[] {
   if (specifier.startsWith(".")) return [resolveImport(module, specifier)];
   const own = [...packages.values()].find(({ folder }) => folder === module.folder);
   if (own === undefined) return [];

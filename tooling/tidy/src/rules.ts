@@ -1,3 +1,4 @@
+import { borders, bordersHold } from "./borders.ts";
 import { documented } from "./documented.ts";
 import { errorCodes } from "./error-codes.ts";
 import { importsPointDown, layers } from "./layers.ts";
@@ -13,6 +14,7 @@ import type { Rule } from "./violation.ts";
 export const rules: Readonly<Record<string, Rule>> = {
   "packages stand only on packages below them": packageArrows,
   "imports within a package point down its layers": importsPointDown(layers),
+  "imports pass a border only at its crossings": bordersHold(borders),
   "files import only what their place allows": placeImports,
   "listed places exist": placesExist,
   "pure code is synchronous and deterministic": pureCode,

@@ -1,14 +1,14 @@
 import { boundWrites } from "../engine/bound-operations.ts";
 import { need } from "../engine/rights.ts";
 import { isWithin, prefixRange } from "../engine/table.ts";
-import { GroupExtension } from "../replay/event-log/operations/group-extension.ts";
+import { GroupExtension } from "../replay/consumer-groups/operations/group-extension.ts";
 import {
   detachGroup,
   findBlockingEvent,
   groupOperations,
   lastStatus,
-} from "../replay/event-log/operations/group-operations.ts";
-import { continueSeek } from "../replay/event-log/operations/group-seek.ts";
+} from "../replay/consumer-groups/operations/group-operations.ts";
+import { continueSeek } from "../replay/consumer-groups/operations/group-seek.ts";
 import { readJobIds, readJobPage } from "./jobs/queue/operations/reads/listing.ts";
 import {
   getFailureGroups,

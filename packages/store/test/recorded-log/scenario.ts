@@ -24,9 +24,9 @@ import {
   defineSet,
   type Leadership,
 } from "../../src/index.ts";
+import { createGroup } from "../../src/replay/consumer-groups/operations/group-operations.ts";
 import { groupRef } from "../../src/replay/event-log/group-names.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
-import { createGroup } from "../../src/replay/event-log/operations/group-operations.ts";
 import {
   recordEvents,
   recordRound,

@@ -26,7 +26,6 @@ import type { Key } from "../../engine/table.ts";
 import { itemLimits } from "../../items/limits.ts";
 import type { Start } from "../../items/log-start.ts";
 import { encodeName } from "../../items/names.ts";
-import type { EventFacts } from "../../work/jobs/queue/operations/records/feed-record.ts";
 import type { EventGap, EventOptions, EventStart } from "./event-api.ts";
 import { bytesOfEvent } from "./operations/blocks.ts";
 import { logLimits } from "./operations/limits.ts";
@@ -147,15 +146,6 @@ export function readStart(start: EventStart): Start {
   throw new RangeError(
     `start.since is ${start.since.toISOString()}, which looks like a duration or seconds; for a duration, pass new Date(Date.now() - ${Math.abs(sinceMs)})`,
   );
-}
-
-/** Returns the gap that the job at the offset `from` represents, or `undefined` if the job is an ordinary event. */
-export function gapOf(
-  from: number,
-  { gapEnd, key }: Pick<EventFacts, "gapEnd" | "key">,
-): EventGap | undefined {
-  if (gapEnd === undefined) return undefined;
-  return { from, to: gapEnd, ...(key !== undefined && { key: decodeName(key) }) };
 }
 
 /** The error for a gap that a reader or a worker without `onGap` has reached. */

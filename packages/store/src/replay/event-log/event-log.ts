@@ -13,23 +13,25 @@ import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { withSpanContext } from "../../items/span-context.ts";
 import type { JobWorker } from "../../work/jobs/worker/worker-api.ts";
+import { ConsumerGroup, groupOf } from "../consumer-groups/consumer-group.ts";
+import { startEventWorker } from "../consumer-groups/event-worker.ts";
+import type { EventHandler, WorkEventsOptions } from "../consumer-groups/group-api.ts";
+import {
+  consumerGroupStatus,
+  getProgress,
+} from "../consumer-groups/operations/group-operations.ts";
 import { StreamRecorder } from "../recorder/recorder.ts";
-import { ConsumerGroup, groupOf } from "./consumer-group.ts";
 import type {
-  EventHandler,
   EventLogSettings,
   EventLogStatus,
   EventOptions,
   LoggedEvent,
   ReadEventsOptions,
-  WorkEventsOptions,
 } from "./event-api.ts";
 import { type EventFormat, eventOptions, oneAppend } from "./event-format.ts";
 import { EventReader, type ReadListener } from "./event-reader.ts";
-import { startEventWorker } from "./event-worker.ts";
 import { groupRef } from "./group-names.ts";
 import { bytesOfEvent } from "./operations/blocks.ts";
-import { consumerGroupStatus, getProgress } from "./operations/group-operations.ts";
 import {
   type AppendResult,
   appendEvents,

@@ -7,7 +7,14 @@
  * @module
  */
 
-export type { ConsumerGroup } from "./consumer-group.ts";
+export type { ConsumerGroup } from "../consumer-groups/consumer-group.ts";
+export type {
+  DeadLetter,
+  EventHandler,
+  EventRun,
+  SeekResult,
+  WorkEventsOptions,
+} from "../consumer-groups/group-api.ts";
 export {
   defineEventLog,
   type EventLogDefinition,
@@ -16,21 +23,16 @@ export {
 } from "./define-event-log.ts";
 export type {
   ConsumerGroupStatus,
-  DeadLetter,
   EventGap,
-  EventHandler,
   EventInfo,
   EventLogSettings,
   EventLogStatus,
   EventOptions,
   EventPosition,
-  EventRun,
   EventStart,
   LoggedEvent,
   LogRetention,
   ReadEventsOptions,
-  SeekResult,
-  WorkEventsOptions,
 } from "./event-api.ts";
 export type { EventLog } from "./event-log.ts";
 export type { AppendResult } from "./operations/log-operations.ts";

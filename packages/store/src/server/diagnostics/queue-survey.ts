@@ -15,7 +15,7 @@ import {
   hasEventsToTake,
   isHeldAtLimit,
   waitsForRoom,
-} from "../../replay/event-log/operations/feed.ts";
+} from "../../replay/consumer-groups/operations/feed.ts";
 import { queueMetrics, removeWorkerMetrics } from "../../work/jobs/metrics.ts";
 import { readStall } from "../../work/jobs/queue/operations/reads/stalls.ts";
 import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";

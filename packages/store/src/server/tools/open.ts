@@ -16,7 +16,7 @@ import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { findCodec } from "../../engine/encoding/value-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { spaceIn } from "../../engine/spaces/names.ts";
-import type { ConsumerGroup } from "../../replay/event-log/consumer-group.ts";
+import type { ConsumerGroup } from "../../replay/consumer-groups/consumer-group.ts";
 import { EventFormat } from "../../replay/event-log/event-format.ts";
 import { EventLog } from "../../replay/event-log/event-log.ts";
 import { parseGroupName } from "../../replay/event-log/group-names.ts";

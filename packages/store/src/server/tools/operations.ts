@@ -15,7 +15,7 @@ import { need, needToList } from "../../engine/rights.ts";
 import {
   type ConsumerGroupReport,
   describeGroup,
-} from "../../replay/event-log/operations/group-report.ts";
+} from "../../replay/consumer-groups/operations/group-report.ts";
 import { readLogHead, readMissingItems } from "../../replay/event-log/operations/log-layout.ts";
 import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
 import {

@@ -1,8 +1,7 @@
 import { boundWrites } from "../../../engine/bound-operations.ts";
 import type { Kind } from "../../../engine/operation.ts";
-import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { groupRef } from "../group-names.ts";
-import { logKeys, readGroupNames, readLogHead } from "./log-layout.ts";
+import { countDeadLetters, dropGroups } from "../../consumer-groups/operations/log-hooks.ts";
+import { logKeys, readLogHead } from "./log-layout.ts";
 import {
   appendEvents,
   checkIds,
@@ -39,14 +38,8 @@ export const eventLogKind: Kind = {
     applyRetention(table, { ...readLogHead(table), wakeAt: 0 }, context, log),
   configured: (table, context, log) => applyRetention(table, readLogHead(table), context, log),
   contents: (log, context) => {
-    const table = context.table(log);
-    const { first, next } = readLogHead(table);
-    let deadLetters = 0;
-    for (const name of readGroupNames(table))
-      deadLetters += readQueueHead(context.table(groupRef(log, name))).counts.failed;
-    return { entries: next - first, deadLetters };
+    const { first, next } = readLogHead(context.table(log));
+    return { entries: next - first, deadLetters: countDeadLetters(log, context) };
   },
-  dropping: (table, context, log) => {
-    for (const name of readGroupNames(table)) context.drop(groupRef(log, name));
-  },
+  dropping: dropGroups,
 };

@@ -1,25 +1,13 @@
 import { budgets, costs } from "../../../config.ts";
 import type { CollectionRef, WriteContext } from "../../../engine/operation.ts";
-import {
-  type Entry,
-  type Key,
-  noValue,
-  type Table,
-  take,
-  valueLength,
-} from "../../../engine/table.ts";
-import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { groupRef } from "../group-names.ts";
-import { rewindMarkersBefore, updateGroup } from "./feed.ts";
-import { feedOf } from "./group-extension.ts";
-import { readFirstWaiting } from "./key-cursors.ts";
+import { type Entry, type Key, noValue, type Table, valueLength } from "../../../engine/table.ts";
+import { letGroupsCopy } from "../../consumer-groups/operations/log-hooks.ts";
 import { logLimits } from "./limits.ts";
 import {
   blocksFrom,
   endOfBlock,
   type LogHead,
   logKeys,
-  readGroupNames,
   storeLogHead,
   timeOfBlock,
 } from "./log-layout.ts";
@@ -70,46 +58,6 @@ function findDueBlocks(
     due.push(block);
   }
   return { due, nextAt: undefined };
-}
-
-/**
- * Lets every group copy the events that it still needs from blocks that are about to be removed. Returns false if a
- * later write has to continue.
- */
-function letGroupsCopy(
-  table: Table,
-  context: WriteContext,
-  log: CollectionRef,
-  blocks: readonly (readonly [Key, Entry])[],
-): boolean {
-  const last = blocks.at(-1);
-  if (last === undefined) return true;
-  const end = endOfBlock(last[0]);
-  const freedBytes = blocks.reduce((sum, [, block]) => sum + valueLength(block), 0);
-  let hasCopied = false;
-  for (const name of readGroupNames(table)) {
-    const group = context.table(groupRef(log, name));
-    const { feed } = readQueueHead(group);
-    // An unfinished seek may still add rewind markers for these blocks.
-    if (feed?.seek) return false;
-    const hasInFlight = feed?.inFlight.some(({ offset }) => offset < end) === true;
-    // A cursor still has to scan its range of the log if all of its events were discarded.
-    const hasWaiting = Boolean(feed?.cursors.keys) && readFirstWaiting(group) < end;
-    // Leave the waiting events to the timer. They may be so many that copying them would make a client's append exceed
-    // its quota.
-    if (hasWaiting && context.peer !== "") return false;
-    if (!hasInFlight && !hasWaiting && take(group, rewindMarkersBefore(end), 1).length === 0)
-      continue;
-    if (hasCopied && context.isBudgetLow()) return false;
-    // Do not dispatch here, because that would put more events of these blocks in flight.
-    let isDone = true;
-    updateGroup(group, context, (queue) => {
-      isDone = feedOf(queue)?.copyBefore(end, freedBytes) ?? true;
-    });
-    if (!isDone) return false;
-    hasCopied = true;
-  }
-  return true;
 }
 
 function removeBlock(table: Table, head: LogHead, [key, block]: readonly [Key, Entry]): void {

@@ -28,11 +28,11 @@ export interface FeedRecord {
   readonly cursors: CursorCounts;
   /** The log's place in the line of cursors that are ready to dispatch. The lowest order goes first. */
   logOrder: number;
-  /** It is set while a seek is still removing jobs; see event-log/operations/group-seek.ts. */
+  /** It is set while a seek is still removing jobs; see consumer-groups/operations/group-seek.ts. */
   seek: PendingSeek | null;
 }
 
-/** What a group knows about the events that wait for their keys; see event-log/operations/key-cursors.ts. */
+/** What a group knows about the events that wait for their keys; see consumer-groups/operations/key-cursors.ts. */
 export interface CursorCounts {
   /** The number of those events. */
   events: number;
@@ -54,7 +54,7 @@ interface PendingSeek {
   readonly next: Key;
 }
 
-/** The first run of an event, for which no job is stored; see event-log/operations/feed.ts. */
+/** The first run of an event, for which no job is stored; see consumer-groups/operations/feed.ts. */
 export interface InFlightEvent {
   readonly offset: number;
   readonly token: number;

@@ -64,7 +64,7 @@ export interface JobSettings {
   readonly interrupted?: "retry" | "fail" | undefined;
   /**
    * The time for which a schedule has added the job. No client can set it. The job of an event has a count here instead;
-   * see event-log/operations/event-settings.ts.
+   * see consumer-groups/operations/event-settings.ts.
    */
   readonly scheduledMs?: number | undefined;
   /** The event that the job stands for, if its queue is a consumer group. No client can set it either. */

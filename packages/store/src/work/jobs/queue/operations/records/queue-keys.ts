@@ -47,8 +47,8 @@
  * | `z` worker | nothing: the index of healthy workers |
  * | `l` lease id | the number of the worker that holds the lease |
  * | `r` time, token | nothing: a run that has started by then, while it counts against the rate limit |
- * | `B` offset | marks an event that a consumer group will take again after a seek; see event-log/operations/group-seek.ts |
- * | `p`, `q`, `O` or `N`, … | the events that wait for their keys; see event-log/operations/key-cursors.ts |
+ * | `B` offset | marks an event that a consumer group will take again after a seek; see consumer-groups/operations/group-seek.ts |
+ * | `p`, `q`, `O` or `N`, … | the events that wait for their keys; see consumer-groups/operations/key-cursors.ts |
  * | `t` | nothing: it expires when the queue next has something to do |
  *
  * @module

@@ -21,11 +21,17 @@ import { lateWrite, RunWrites, unlessAborted } from "../../work/jobs/worker/run-
 import { Worker } from "../../work/jobs/worker/worker.ts";
 import type { JobRun, JobWorker } from "../../work/jobs/worker/worker-api.ts";
 import { type RunFormat, readWorkOptions } from "../../work/jobs/worker/worker-init.ts";
-import type { EventHandler, EventRun, WorkEventsOptions } from "./event-api.ts";
-import { decodeName, type EventFormat, eventsMissed, gapOf, readStart } from "./event-format.ts";
+import {
+  decodeName,
+  type EventFormat,
+  eventsMissed,
+  readStart,
+} from "../event-log/event-format.ts";
+import { logLimits } from "../event-log/operations/limits.ts";
+import { gapOf } from "./gaps.ts";
+import type { EventHandler, EventRun, WorkEventsOptions } from "./group-api.ts";
 import { missingBeforeIn } from "./operations/event-settings.ts";
 import { acknowledgeEvent, createGroup, findBlockingEvent } from "./operations/group-operations.ts";
-import { logLimits } from "./operations/limits.ts";
 
 /** The names of a log and of one of its groups, and the queue of that group. */
 interface GroupNames {

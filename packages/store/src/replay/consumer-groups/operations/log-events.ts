@@ -1,9 +1,14 @@
 import { invariant } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../engine/table.ts";
 import type { EventFacts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { type Block, decodeBlock, type StoredEvent, withId } from "./blocks.ts";
-import { logLimits } from "./limits.ts";
-import { findBlock } from "./log-layout.ts";
+import {
+  type Block,
+  decodeBlock,
+  type StoredEvent,
+  withId,
+} from "../../event-log/operations/blocks.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
+import { findBlock } from "../../event-log/operations/log-layout.ts";
 
 /** An event, with what its run or its job has to know about it. */
 export interface FoundEvent {

@@ -26,12 +26,18 @@ import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue
 import { heldJob } from "../../../work/jobs/queue/operations/records/workers.ts";
 import { change } from "../../../work/jobs/queue/operations/transitions/change.ts";
 import type { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
-import type { ConsumerGroupStatus, SeekResult } from "../event-api.ts";
-import { parseGroupName } from "../group-names.ts";
+import type { ConsumerGroupStatus } from "../../event-log/event-api.ts";
+import { parseGroupName } from "../../event-log/group-names.ts";
+import {
+  type LogHead,
+  logKeys,
+  readLogHead,
+  storeLogHead,
+} from "../../event-log/operations/log-layout.ts";
+import type { SeekResult } from "../group-api.ts";
 import { attachGroup, hasEventsToTake, holdsUpCursor, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { beginSeek } from "./group-seek.ts";
-import { type LogHead, logKeys, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** How far a consumer group has come, as far as that can be told without its log. */
 export interface GroupProgress {

@@ -34,7 +34,7 @@ import {
 import { counterLayout } from "../../../items/fields.ts";
 import type { CursorCounts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
 import { queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
-import { logLimits } from "./limits.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
 import type { LogEvents } from "./log-events.ts";
 
 /** The events of a key from the offset `from` up to `to`, which is excluded. `count` includes those that were discarded. */

@@ -55,7 +55,15 @@ import { newRecord } from "../../../work/jobs/queue/operations/records/new-recor
 import type { QueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
 import { queueKeys, valueKey } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
 import { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
-import { parseGroupName } from "../group-names.ts";
+import { parseGroupName } from "../../event-log/group-names.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
+import {
+  type LogHead,
+  logKeys,
+  offsetOf,
+  readLogHead,
+  storeLogHead,
+} from "../../event-log/operations/log-layout.ts";
 import { settingsOfEvent } from "./event-settings.ts";
 import {
   isAtCursorLimit,
@@ -65,9 +73,7 @@ import {
   sizeOf,
   startOf,
 } from "./key-cursors.ts";
-import { logLimits } from "./limits.ts";
 import { type FoundEvent, LogEvents } from "./log-events.ts";
-import { type LogHead, logKeys, offsetOf, readLogHead, storeLogHead } from "./log-layout.ts";
 
 /** The methods of a write that check whether the key space has room for more bytes. */
 type QuotaCheck = Pick<WriteContext, "hasRoom" | "hasGroupReserve">;

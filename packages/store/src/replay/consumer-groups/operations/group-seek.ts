@@ -24,12 +24,12 @@ import { hasEnded } from "../../../work/jobs/queue/operations/records/job-record
 import { queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
 import { change } from "../../../work/jobs/queue/operations/transitions/change.ts";
 import type { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
-import type { SeekResult } from "../event-api.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
+import { offsetOf, readLogHead } from "../../event-log/operations/log-layout.ts";
+import type { SeekResult } from "../group-api.ts";
 import { rewindMarkers, updateGroup } from "./feed.ts";
 import { feedOf } from "./group-extension.ts";
 import { endOf, type KeyCursors } from "./key-cursors.ts";
-import { logLimits } from "./limits.ts";
-import { offsetOf, readLogHead } from "./log-layout.ts";
 
 /** Moves the cursor of a group, and begins to remove jobs. @throws `NOT_FOUND` if there is no such group or offset. */
 export function beginSeek(table: Table, context: WriteContext, start: Start): SeekResult {

@@ -15,8 +15,8 @@ import {
   withoutRun,
 } from "../../../work/jobs/queue/operations/records/job-record.ts";
 import type { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
 import { attachGroup, GroupFeed } from "./feed.ts";
-import { logLimits } from "./limits.ts";
 
 /** Returns the feed of a queue during a write, or `undefined` if the queue is not a consumer group. */
 export function feedOf(queue: QueueWrite): GroupFeed | undefined {

@@ -4,13 +4,13 @@ import type { ReadonlyTable } from "../../../engine/table.ts";
 import { listIds } from "../../../work/jobs/queue/operations/reads/listing.ts";
 import { readJobRecord } from "../../../work/jobs/queue/operations/records/job-record.ts";
 import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import type { ConsumerGroupStatus } from "../event-api.ts";
-import { parseGroupName } from "../group-names.ts";
+import type { ConsumerGroupStatus } from "../../event-log/event-api.ts";
+import { parseGroupName } from "../../event-log/group-names.ts";
+import { logLimits } from "../../event-log/operations/limits.ts";
+import { findBlock, readLogHead, timeOfBlock } from "../../event-log/operations/log-layout.ts";
 import { jobIdOf } from "./feed.ts";
 import { consumerGroupStatus, readProgress } from "./group-operations.ts";
 import { readFirstWaiting } from "./key-cursors.ts";
-import { logLimits } from "./limits.ts";
-import { findBlock, readLogHead, timeOfBlock } from "./log-layout.ts";
 
 /** The status of a consumer group, with what tools and health checks need in addition. */
 export interface ConsumerGroupReport extends ConsumerGroupStatus {

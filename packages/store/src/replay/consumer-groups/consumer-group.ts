@@ -19,9 +19,13 @@ import {
   removeJobs,
   retryJobs,
 } from "../../work/jobs/queue/operations/transitions/managing.ts";
-import type { ConsumerGroupStatus, DeadLetter, EventStart, SeekResult } from "./event-api.ts";
-import { decodeName, type EventFormat, gapOf, readStart } from "./event-format.ts";
-import { groupRef } from "./group-names.ts";
+import type { ConsumerGroupStatus, EventStart } from "../event-log/event-api.ts";
+import { decodeName, type EventFormat, readStart } from "../event-log/event-format.ts";
+import { groupRef } from "../event-log/group-names.ts";
+import { logLimits } from "../event-log/operations/limits.ts";
+import { getLog } from "../event-log/operations/log-operations.ts";
+import { gapOf } from "./gaps.ts";
+import type { DeadLetter, SeekResult } from "./group-api.ts";
 import { missingBeforeIn } from "./operations/event-settings.ts";
 import { jobIdOf } from "./operations/feed.ts";
 import {
@@ -30,8 +34,6 @@ import {
   getProgress,
   moveGroup,
 } from "./operations/group-operations.ts";
-import { logLimits } from "./operations/limits.ts";
-import { getLog } from "./operations/log-operations.ts";
 
 /** Returns the queue of a group. @throws `TypeError` or `RangeError` if a text cannot be the name of a group. */
 export function groupOf(log: CollectionRef, name: string): CollectionRef {
