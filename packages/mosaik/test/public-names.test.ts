@@ -30,11 +30,14 @@ test("mosaik/advanced repeats no name of the root", () => {
   expect(advanced.filter((name) => root.includes(name))).toEqual([]);
 });
 
-test.each(["jobs", "event-log"])("the root has every public name of @mosaik/store/%s", (entry) => {
-  const root = namesOf("src/index.ts");
-  const names = namesOf(`../store/src/work/${entry}/index.ts`);
-  expect(names.filter((name) => !root.includes(name))).toEqual([]);
-});
+test.each(["work/jobs", "replay/event-log"])(
+  "the root has every public name of the store's %s",
+  (folder) => {
+    const root = namesOf("src/index.ts");
+    const names = namesOf(`../store/src/${folder}/index.ts`);
+    expect(names.filter((name) => !root.includes(name))).toEqual([]);
+  },
+);
 
 test("browsers get a substitute for everything that only Node.js has", async () => {
   const inBrowsers = await import("../src/browser.ts");
