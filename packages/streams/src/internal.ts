@@ -6,6 +6,7 @@
  */
 
 export type { RunDelivery } from "./consumer/inbox.ts";
+export type { ProducerStanding, ProducerSurvey } from "./consumer/producer-survey.ts";
 export type { StreamIdentity } from "./define-stream.ts";
 export {
   type ConsumedStream,

@@ -119,3 +119,116 @@ test("a view of a live stream has to accept partial answers, and never claims to
     await view.when.ready();
     expect([view.get(), view.missed, view.partial]).toEqual([1, 0, true]);
   }));
+
+/** Starts a producer that refuses to give its state until it is mended. */
+async function broken(cluster: Cluster, total: number) {
+  const node = await viewer(cluster);
+  let isBroken = true;
+  const initialState = (): number[] => {
+    if (isBroken) throw new Error("the state is still loading");
+    return [total];
+  };
+  node.streams.produce(Amounts, { initialState });
+  return { node, mend: () => (isBroken = false) };
+}
+
+function problemsOf({ status }: Awaited<ReturnType<typeof viewer>>): string[] {
+  return status.value.problems.map(({ name }) => name);
+}
+
+test("a view waits for a feed that starts slowly", () =>
+  inCluster(async (cluster) => {
+    await withState(cluster, 1);
+    const slow = await broken(cluster, 100);
+    const node = await viewer(cluster);
+    const view = node.views.fold(Total);
+    await cluster.sleep(3_000);
+    slow.mend();
+    await view.when.ready();
+    expect([view.get(), problemsOf(node)]).toEqual([101, []]);
+  }));
+
+test.each(["answers", "leaves"])(
+  "a refusing feed is left out, and is a problem until it %s",
+  (end) =>
+    inCluster(async (cluster) => {
+      const [healthy, other] = [await withState(cluster, 1), await broken(cluster, 100)];
+      const node = await viewer(cluster);
+      const view = node.views.fold(Total);
+      await cluster.sleep(9_500);
+      expect([view.when.ready().met, problemsOf(node)]).toEqual([false, []]);
+      await cluster.sleep(1_500);
+      expect([view.get(), problemsOf(node)]).toEqual([1, ["view.lacks-producer"]]);
+
+      await healthy.restart();
+      await healthy.send(2);
+      await cluster.sleep(5_000);
+      expect(problemsOf(node)).toEqual(["view.lacks-producer"]);
+      await cluster.sleep(6_000);
+      expect(view.get()).toBe(3);
+
+      if (end === "answers") other.mend();
+      else await other.node.close();
+      await cluster.sleep(16_000);
+      expect([view.get(), problemsOf(node)]).toEqual([end === "answers" ? 103 : 3, []]);
+    }),
+);
+
+test("a view follows frequent deploys, and never counts a feed together with its successor", () =>
+  inCluster(async (cluster) => {
+    await broken(cluster, 0);
+    let feed = await withState(cluster, 100);
+    const view = (await viewer(cluster)).views.fold(Total);
+    await view.when.ready();
+    for (let total = 101; total <= 112; total++) {
+      await feed.node.close();
+      feed = await withState(cluster, total);
+      await cluster.sleep(2_000);
+      expect(view.get()).toBeLessThanOrEqual(total);
+    }
+    expect(view.get()).toBeGreaterThan(101);
+  }));
+
+test("refusing feeds that keep appearing do not prolong the wait", () =>
+  inCluster(async (cluster) => {
+    await withState(cluster, 1);
+    await broken(cluster, 0);
+    const view = (await viewer(cluster)).views.fold(Total);
+    for (let left = 3; left > 0; left--) {
+      await cluster.sleep(4_000);
+      await broken(cluster, 0);
+    }
+    expect(view.get()).toBe(1);
+  }));
+
+test("a view makes room for itself at a producer that allows one consumer", () =>
+  inCluster(async (cluster) => {
+    const { streams } = await viewer(cluster);
+    const start = (total: number) =>
+      streams.produce(Amounts, { initialState: () => [total], maxConsumers: 1 });
+    const other = await withState(cluster, 100);
+    start(1);
+    const node = await viewer(cluster);
+    const view = node.views.fold(Total);
+    await view.when.ready();
+    await other.node.close();
+    await cluster.sleep(30_000);
+    expect([view.get(), problemsOf(node)]).toEqual([1, []]);
+  }));
+
+test("a feed that does not allow the node is a problem without a wait, unless `peers` leaves it out", () =>
+  inCluster(async (cluster) => {
+    await withState(cluster, 1);
+    const closed = await viewer(cluster);
+    closed.streams.produce(Amounts, { initialState: () => [100], allow: () => false });
+    const [all, choosy] = [await viewer(cluster), await viewer(cluster)];
+    const view = all.views.fold(Total);
+    choosy.views.fold(Total, { peers: ({ peer }) => peer !== closed.peer });
+    await cluster.sleep(2_000);
+    expect(view.get()).toBe(1);
+    await cluster.sleep(10_000);
+    expect([all, choosy].map(problemsOf)).toEqual([["view.lacks-producer"], []]);
+    await view.close();
+    await cluster.sleep(100);
+    expect(problemsOf(all)).toEqual([]);
+  }));

@@ -21,7 +21,8 @@ import {
   type LoopOwner,
   type RunDelivery,
 } from "./inbox.ts";
-import type { ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
+import type { ProducerSurvey } from "./producer-survey.ts";
+import type { ConsumeOptions, ConsumerTotals, RawConsumer } from "./raw-consumer.ts";
 
 /** The conditions of a {@link Consumer}. */
 export interface ConsumerConditions extends StreamConditions {
@@ -213,6 +214,16 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   /** @internal Lets a producer know that a recorder's log has dealt with all items of a run before a sequence. */
   "~confirmAppended"(producer: PeerId, incarnation: string, sequence: number): void {
     this.#raw.confirmAppended(producer, incarnation, sequence);
+  }
+
+  /** @internal For views: how far it has come with each producer, or `undefined` once it is closed. */
+  "~survey"(): ProducerSurvey | undefined {
+    return this.#raw.survey();
+  }
+
+  /** @internal Sets the function that is called when the survey may have changed. It must not call the consumer at once. */
+  "~onSurveyChange"(listener: () => void): void {
+    this.#raw.onSurveyChange = listener;
   }
 
   /** @internal For recorders, whose consumers have no filter and no states. */
