@@ -21,5 +21,5 @@ console.log(`others join with: node notes.mts ${node.invite()}`);
 createInterface({ input: process.stdin })
   .on("line", (line) => lines.push([line]))
   .on("close", () => node.close());
-for await (const edit of node.streams.consume(Edits, { start: "initial-state", own: false }))
-  applyUpdate(notes, edit, node);
+const received = node.streams.consume(Edits, { start: "initial-state", merge: true, own: false });
+for await (const edit of received) applyUpdate(notes, edit, node);

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 import { createTestCluster } from "mosaik/testing";
 import { expect, test } from "vitest";
-import { Quotes, showPrices, startFeed } from "./prices.ts";
+import { openBoard, Quotes, startFeed } from "./prices.ts";
 
 test("a board that starts in the middle of a list gets every price", async () => {
   await using cluster = await createTestCluster({ seed: 1, latencyMs: [1, 5] });
@@ -18,14 +18,13 @@ test("a board that starts in the middle of a list gets every price", async () =>
   let isSent = false;
   const sent = publish(quotes).then(() => (isSent = true));
   await cluster.advance(10);
-  const board = new Map<string, number>();
-  void showPrices(late, board);
+  const board = openBoard(late);
   await cluster.advance(40);
   expect(isSent).toBe(false);
 
   await cluster.advanceUntil(sent);
   await cluster.advance(2_000);
-  expect(board.size).toBe(quotes.length);
+  expect((await board).size).toBe(quotes.length);
 });
 
 test("an invalid quote does not keep the state from later boards", async () => {
@@ -33,8 +32,17 @@ test("an invalid quote does not keep the state from later boards", async () => {
   const publish = startFeed(await cluster.addNode());
   await publish([{ symbol: "EURUSD", price: 1.1 }]);
   await expect(publish([{ symbol: "EURUSD", price: Number.NaN }])).rejects.toThrow();
-  const board = new Map<string, number>();
-  void showPrices(await cluster.addNode(), board);
+  const board = await cluster.advanceUntil(openBoard(await cluster.addNode()));
+  expect([...board.entries()]).toEqual([["EURUSD", 1.1]]);
+});
+
+test("a board drops a symbol that the next feed no longer has", async () => {
+  await using cluster = await createTestCluster({ seed: 1 });
+  const [first, second] = [await cluster.addNode(), await cluster.addNode()];
+  await startFeed(first)([{ symbol: "EURDEM", price: 1.96 }]);
+  const board = await cluster.advanceUntil(openBoard(await cluster.addNode()));
+  await cluster.advanceUntil(first.close());
+  await startFeed(second)([{ symbol: "EURUSD", price: 1.1 }]);
   await cluster.advance(2_000);
-  expect([...board]).toEqual([["EURUSD", 1.1]]);
+  expect([...board.entries()]).toEqual([["EURUSD", 1.1]]);
 });

@@ -1,5 +1,5 @@
 // A feed that gives late consumers the latest price of each symbol: see docs/guides/store.md.
-import { defineStream, type Node } from "mosaik";
+import { defineStream, defineView, type Node, type View } from "mosaik";
 import { z } from "zod";
 
 const Quote = z.object({ symbol: z.string(), price: z.number() });
@@ -18,7 +18,16 @@ export function startFeed(node: Node) {
   };
 }
 
-export async function showPrices(node: Node, board: Map<string, number>): Promise<void> {
-  for await (const { symbol, price } of node.streams.consume(Quotes, { start: "initial-state" }))
-    board.set(symbol, price);
+export const Board = defineView("board", {
+  from: Quotes,
+  acceptPartial: true,
+  key: (quote) => quote.symbol,
+  initial: () => 0,
+  reduce: (_, quote) => quote.price,
+});
+
+export async function openBoard(node: Node): Promise<View<number>> {
+  const board = node.views.fold(Board);
+  await board.when.ready();
+  return board; // board.get("EURUSD") follows the feed from now on
 }

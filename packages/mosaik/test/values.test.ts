@@ -94,7 +94,7 @@ it("consumers, filters, keys, late consumers and views of a stream see items nor
     expect(await take(bank.streams.consume(Prices, { start: "first" }), 2)).toEqual(both);
     const late = bank.streams.consume(Prices, { start: "first", filter: { price: { $gte: 600 } } });
     expect(await take(late, 1)).toEqual([{ price: 600 }]);
-    const initial = bank.streams.consume(Prices, { start: "initial-state" });
+    const initial = bank.streams.consume(Prices, { start: "initial-state", merge: true });
     expect(await take(initial, 1)).toEqual([{ price: 900 }]);
     const total = bank.views.fold(Total);
     await network.sleep(10_000);

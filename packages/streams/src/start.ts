@@ -20,6 +20,7 @@ export type StreamPosition = ReadonlyMap<PeerId, ProducerPosition>;
  *   the producer's `recent` items are reported as a gap.
  * - `"initial-state"`: With the producer's `initialState`, followed by the items that are sent
  *   after it was taken. A producer without that option serves the consumer as for `"first"`.
+ *   A later state replaces the earlier items, so read `deliveries()`, or pass `merge: true`.
  * - `{ position }`: After the last item that an earlier consumer has read. Pass that consumer's
  *   `position`. A run that the position does not know is read as for `"first"`.
  */

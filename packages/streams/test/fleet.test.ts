@@ -151,7 +151,7 @@ describe("consumers that ask for a state together", () => {
     };
     streams.produce(Ticks, { initialState });
     const consumers = filters.map((filter) =>
-      streams.consume(Ticks, { start: "initial-state", ...(filter && { filter }) }),
+      streams.consume(Ticks, { start: "initial-state", merge: true, ...(filter && { filter }) }),
     );
     await cluster.sleep(100);
     return { streams, calls, consumers };
@@ -181,7 +181,9 @@ describe("consumers that ask for a state together", () => {
     inCluster(async (cluster) => {
       let n = 0;
       const { streams } = await ask(cluster, () => [{ n: n++ }], [undefined, undefined]);
-      expect(await streams.consume(Ticks, { start: "initial-state" }).receive()).toEqual({ n: 1 });
+      expect(
+        await streams.consume(Ticks, { start: "initial-state", merge: true }).receive(),
+      ).toEqual({ n: 1 });
     }));
 
   it("are not told to raise maxConsumers if the producer is busy", { tags: "slow" }, () =>

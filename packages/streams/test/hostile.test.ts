@@ -293,7 +293,7 @@ describe("a consumer", () => {
         closed: (reason) => void reasons.push(reason),
       }),
     );
-    const consumer = good.streams.consume(Text, { start });
+    const consumer = good.streams.consume(Text, { start, merge: true });
     const offer = node.discovery.offer("stream.producer", Text.id);
     return { consumer, reasons, bad: node.peer, node, good, offer };
   }

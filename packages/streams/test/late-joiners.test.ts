@@ -236,12 +236,30 @@ describe("an initial state", () => {
       expect(seen).toEqual([[], 0, 1, [0, 1, 2, 3, 4]]);
     }));
 
+  it("cannot be read as bare items, unless the consumer merges states", () =>
+    inCluster(async (cluster) => {
+      const [a, b] = await pair(cluster);
+      a.streams.produce(Ticks, { initialState: () => ticks(0, 2) });
+      const consumer = b.streams.consume(Ticks, { start: "initial-state" });
+      const advice = /view.*deliveries\(\).*merge: true/;
+      expect(() => consumer[Symbol.asyncIterator]()).toThrow(advice);
+      expect(() => consumer.batches()).toThrow(advice);
+      expect(() => consumer.readable()).toThrow(advice);
+      expect(() => consumer.tryReceive()).toThrow(advice);
+      await expect(consumer.receive()).rejects.toThrow(advice);
+      const seen = read(consumer);
+      await consumer.when.caughtUp();
+      expect(seen).toEqual([[0, 1]]);
+      const merging = b.streams.consume(Ticks, { start: "initial-state", merge: true });
+      expect([await merging.receive(), await merging.receive()]).toEqual([...ticks(0, 2)]);
+    }));
+
   it("arrives as a whole or not at all", () =>
     inCluster(async (cluster) => {
       const nodes = await pair(cluster);
       const options = { initialState: () => ticks(0, 1_000), egress: { bytesPerSecond: 5_000 } };
       const producer = nodes[0].streams.produce(Ticks, options);
-      const consumer = nodes[1].streams.consume(Ticks, { start: "initial-state" });
+      const consumer = nodes[1].streams.consume(Ticks, { start: "initial-state", merge: true });
       await cluster.until(() => consumer.totals.items > 0);
       await interrupt(cluster, producer, nodes, async () => {});
       expect(consumer.tryReceive()).toBeUndefined();
@@ -312,7 +330,10 @@ describe("an initial state", () => {
       }
       expect(calls).toBeLessThan(15);
       expect(
-        await cluster.within(1_000, b.streams.consume(Ticks, { start: "initial-state" }).receive()),
+        await cluster.within(
+          1_000,
+          b.streams.consume(Ticks, { start: "initial-state", merge: true }).receive(),
+        ),
       ).toBeDefined();
     }),
   );

@@ -283,7 +283,10 @@ test("loops that were left do not use up a producer's consumers", async ({ netwo
   other.streams.produce(Stream, { initialState: () => [1] });
   let answers = 0;
   for (let request = 0; request < 40; request++) {
-    for await (const item of node.streams.consume(Stream, { start: "initial-state" })) {
+    for await (const item of node.streams.consume(Stream, {
+      start: "initial-state",
+      merge: true,
+    })) {
       answers += item;
       break;
     }

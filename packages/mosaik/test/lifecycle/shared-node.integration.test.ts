@@ -79,7 +79,7 @@ const application = (edition: number): string => `
     signal.onabort = () => resolve(note("abdication"));
   }));
   export async function use() {
-    const late = node.streams.consume(Orders, { start: "initial-state" });
+    const late = node.streams.consume(Orders, { start: "initial-state", merge: true });
     if ((await late.receive()) !== ${edition}) throw new Error("the state is from another edition");
     await late.close();
     await Promise.all([elected.promise, worker.when.subscribed()]);

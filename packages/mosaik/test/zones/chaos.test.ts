@@ -34,7 +34,7 @@ it.each([1, 2])(
       });
       const received = collect(reader.zone.consume(Orders));
       const leaked = (["latest", "first", "initial-state"] as const).map((start) =>
-        collect(outsider.zone.consume(Orders, { start })),
+        collect(outsider.zone.consume(Orders, { start, merge: true })),
       );
       // This node is a member, but reads the stream of the same name outside the zone.
       const namesake = bystander.node.streams.consume(Orders);

@@ -43,9 +43,9 @@ it("the relay between two members gets no item, recent item or initial state", a
   expect(await live.receive()).toBe("secret past");
 
   const starts = ["first", "initial-state", "latest"] as const;
-  const spies = starts.map((start) => forged.consume(Orders, { start }));
+  const spies = starts.map((start) => forged.consume(Orders, { start, merge: true }));
   const consumers = starts.map((start) =>
-    start === "latest" ? live : atBank.consume(Orders, { start }),
+    start === "latest" ? live : atBank.consume(Orders, { start, merge: true }),
   );
   await Promise.all(consumers.map((consumer) => consumer.when.subscribed()));
   await producer.send("secret news");

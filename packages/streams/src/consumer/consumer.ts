@@ -55,6 +55,9 @@ export type ConsumerFrom<Item, Start extends StreamStart> = Consumer<
  * read its items. Leaving any of its loops closes the consumer, and a further loop then throws
  * `CLOSED`. {@link receive} reads without closing it.
  *
+ * With `start: "initial-state"`, read {@link deliveries}, which shows where a state replaces the
+ * last one. All other ways to read throw a `TypeError`, unless the consumer has `merge: true`.
+ *
  * @example
  * ```ts
  * for await (const order of consumer) await ship(order);
@@ -69,6 +72,8 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   readonly #raw: RawConsumer;
   readonly #owner: LoopOwner;
   readonly #spans: ConsumerSpans | undefined;
+  /** True if bare items would hide that a state replaces the earlier items. */
+  readonly #needsDeliveries: boolean;
 
   /** @internal */
   constructor(
@@ -76,13 +81,18 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     inbox: Inbox<Item>,
     raw: RawConsumer,
     spans: ConsumerSpans | undefined,
-    signal: AbortSignal | undefined,
+    {
+      signal,
+      start,
+      merge,
+    }: Pick<ConsumeOptions<unknown, StreamStart>, "signal" | "start" | "merge">,
   ) {
     this.definition = definition;
     this.#inbox = inbox;
     this.#raw = raw;
     this.#owner = { name: definition.name, signal, close: () => raw.close() };
     this.#spans = spans;
+    this.#needsDeliveries = start === "initial-state" && merge !== true;
     this.when = {
       ...raw.when,
       caughtUp: (options) => {
@@ -155,6 +165,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    * ```
    */
   tryReceive(): Item | undefined {
+    this.#checkBareItems();
     const item = this.#inbox.take();
     return item === emptyInbox ? undefined : item;
   }
@@ -175,6 +186,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     // Not an async method, which would cost another promise for each item.
     try {
       checkOptions("receive()", options, waitOptions);
+      this.#checkBareItems();
     } catch (error) {
       return Promise.reject(error);
     }
@@ -188,6 +200,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
    * @throws `CLOSED` if an earlier loop was left.
    */
   [Symbol.asyncIterator](): AsyncIterator<Item> {
+    this.#checkBareItems();
     return this.#inbox.reader.items(this.#owner);
   }
 
@@ -276,6 +289,7 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
     checkOptions("batches()", options, { maxItems: true });
     const { maxItems = batchItemsDefault } = options;
     checkInteger("maxItems", maxItems, 1);
+    this.#checkBareItems();
     return { [Symbol.asyncIterator]: () => this.#inbox.reader.batches(this.#owner, maxItems) };
   }
 
@@ -304,5 +318,12 @@ export class Consumer<Item, State = never> implements AsyncIterable<Item> {
   /** Calls {@link close} at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #checkBareItems(): void {
+    if (!this.#needsDeliveries) return;
+    throw new TypeError(
+      `with start: "initial-state", a new state of "${this.definition.name}" replaces what its producer has sent before, and bare items do not show where it begins: fold the stream into a view with node.views.fold(), read deliveries(), or pass merge: true to consume() if states only add or overwrite`,
+    );
   }
 }

@@ -68,7 +68,8 @@ export const rows: readonly Row[] = [
       needsCatalog: true, // each attempt is a new subscription
       async setUp(scene) {
         await (await scene.start()).streams.produce(guarded({ consume: insiders }), late).send(1);
-        return (visitor) => () => readsPast(scene, visitor.streams.consume(Unguarded, { start }));
+        return (visitor) => () =>
+          readsPast(scene, visitor.streams.consume(Unguarded, { start, merge: true }));
       },
     },
     {

@@ -142,7 +142,10 @@ class SlowLinksRun implements WorkloadRun {
       ...(isLate && { initialState }),
     });
     const consume = async (): Promise<void> => {
-      const consumer = to.streams.consume(Stream, isLate ? { start: "initial-state" } : {});
+      const consumer = to.streams.consume(
+        Stream,
+        isLate ? { start: "initial-state", merge: true } : {},
+      );
       for await (const item of consumer) receive(item);
     };
     if (reader === "member") to.streams.work(Stream, "readers", receive);

@@ -88,10 +88,13 @@ export abstract class View<Value> implements ViewEntries<Value> {
    * incomplete or out of date**, so use them only where such an answer is better than none. After
    * `reduce` has thrown, they may include half an event.
    *
+   * A view that is ready may be out of date too. For a log, `catchUp()` proves that it is not. For a
+   * stream, a consumer's `when.subscribed()` says whether any producer is left.
+   *
    * @example
    * ```ts
    * const total = revenue.unchecked.get("Bonn") ?? 0;
-   * console.log(revenue.when.ready().met ? `${total}` : `${total} (out of date)`);
+   * console.log(revenue.when.ready().met ? `${total}` : `${total} (incomplete)`);
    * ```
    */
   readonly unchecked: ViewEntries<Value>;
@@ -201,9 +204,13 @@ export abstract class View<Value> implements ViewEntries<Value> {
    * @throws The view's {@link error} if it stops.
    * @example
    * ```ts
-   * async function showRevenue(signal: AbortSignal) {
+   * async function copyRevenue(copy: Map<string, number>, signal: AbortSignal) {
    *   for await (const { changed, isResync } of revenue.watch({ signal })) {
-   *     for (const [city, total] of isResync ? revenue.entries() : changed) console.log(city, total);
+   *     if (isResync) copy.clear(); // entries may be gone
+   *     for (const [city, total] of isResync ? revenue.entries() : changed) {
+   *       if (total === undefined) copy.delete(city);
+   *       else copy.set(city, total);
+   *     }
    *   }
    * }
    * ```
