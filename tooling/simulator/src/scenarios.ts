@@ -38,6 +38,7 @@ import { movePromises } from "../../../packages/store/test/spaces/simulation/pro
 import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.ts";
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
+import { feeds } from "../../../packages/store/test/view/feeds/simulation/workload.ts";
 import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
 import { outages } from "../../../packages/streams/test/outages/simulation/workload.ts";
@@ -107,6 +108,8 @@ const solitary: readonly Workload[] = [
   splitViews,
   // It aims its own faults, because its model must know when a recorder was healthy.
   recording,
+  // It aims its own faults, and half of its seeds must be free of them.
+  feeds,
   // It needs no data nodes, and some of its seeds must be free of faults.
   machines,
   sequencer,

@@ -40,6 +40,7 @@ const summaries: Readonly<Record<string, string>> = {
   reconnect: "Clients behind DNS or a load balancer, through resets, new addresses and failovers",
   "recorder-restarts":
     "Recorders of a feed without recent items that are away for up to ten minutes",
+  feeds: "Views of a stream whose feeds come, go and refuse",
   recording: "Recorders that join, close, crash and pause during outages, beside deployed feeds",
   restores: "Crashes and power failures during a restore",
   rollout: "The probes, the verdict and a rolling restart, with one sick data node",
