@@ -17,7 +17,7 @@ export async function programOf(example: Example): Promise<string> {
   const missing = undeclaredNames(source);
   const take = (names: readonly string[]): string[] => names.filter((name) => missing.delete(name));
   const [, packageName, folder] =
-    /^packages\/([^/]+)\/(?:src\/(?:work\/)?([^/]+)\/)?/.exec(example.file) ?? [];
+    /^packages\/([^/]+)\/(?:src\/(?:(?:work|replay)\/)?([^/]+)\/)?/.exec(example.file) ?? [];
   const contextFile = [
     `${folder}.ts`,
     packageName ? `${packageName}.ts` : `${basename(example.file, ".md")}.page.ts`,
