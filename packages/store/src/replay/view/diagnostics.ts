@@ -15,6 +15,10 @@ const view = v.object({
   missed: count,
   /** For a view of an event log, the offset of the next event that it folds. */
   nextOffset: v.optional(count),
+  /** For a view of an event log, by how many events it is behind the end of the log, as far as it knows that end. */
+  lag: v.optional(count),
+  /** The stored checkpoint, as this node last saw it. `ageMs` is absent if the node does not know when it was saved. */
+  checkpoint: v.optional(v.object({ nextOffset: count, ageMs: v.optional(count) })),
   /** The code of the error that has stopped it. */
   error: v.optional(text),
 });
