@@ -52,6 +52,7 @@ export { parseGroupName } from "./replay/event-log/group-names.ts";
 export { predictingLog } from "./replay/event-log/predicting-log.ts";
 export { type ReportedView, ViewsSection } from "./replay/view/diagnostics.ts";
 export type { AnyViewDefinition } from "./replay/view/entries.ts";
+export { viewMetrics } from "./replay/view/metrics.ts";
 export { adaptedViews } from "./replay/view/views.ts";
 export type { DataNodeWiring } from "./server/data-node/data-node-api.ts";
 export { type Outlook, outlooksOf } from "./server/data-node/outlook.ts";

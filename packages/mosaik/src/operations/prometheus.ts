@@ -2,7 +2,7 @@ import { discoveryMetrics } from "@mosaik/discovery/internal";
 import { functionMetrics } from "@mosaik/functions/internal";
 import { groupsMetrics } from "@mosaik/groups/internal";
 import type { Infer, Metric } from "@mosaik/primitives";
-import { keyspaceMetrics, logMetrics, queueMetrics } from "@mosaik/store/internal";
+import { keyspaceMetrics, logMetrics, queueMetrics, viewMetrics } from "@mosaik/store/internal";
 import { streamsMetrics, topicsMetrics } from "@mosaik/streams/internal";
 import { type MetricsSection, severities, transportMetrics } from "@mosaik/transport/internal";
 import { formatRemedy } from "./health/problem.ts";
@@ -18,7 +18,7 @@ export function metricsByArea(): Readonly<Record<string, readonly Metric[]>> {
     Functions: Object.values(functionMetrics),
     Groups: Object.values(groupsMetrics),
     "Shared data": Object.values(keyspaceMetrics),
-    "Event logs": Object.values(logMetrics),
+    "Event logs": [...Object.values(logMetrics), ...Object.values(viewMetrics)],
     Queues: Object.values(queueMetrics),
   };
 }

@@ -93,9 +93,8 @@ test.concurrent("a late process has the same replica and view as an early one, f
   await write(1, 10);
   const early = await start("follower");
   const view = Sum as LogViewDefinition<unknown, number>; // only its checkpoint is read here
-  const checkpoints = new ViewCheckpoints(node.data.client, view, 1, signal);
-  const beginning = { nextOffset: 0, version: 0, missed: 0 };
-  await expect.poll(() => checkpoints.load(beginning), patience).toBeDefined();
+  const checkpoints = new ViewCheckpoints(node.data.client, { ...view, version: 1 }, signal);
+  await expect.poll(async () => (await checkpoints.readHead()).head, patience).toBeDefined();
   await write(11, 20);
   const late = await start("follower");
   await write(21, 30);

@@ -2,6 +2,7 @@ import { type Codec, jsonCodec } from "@mosaik/primitives";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
+import { sampleLimits } from "../../src/replay/view/config.ts";
 import { defineView, removeEntry, type View } from "../../src/replay/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
@@ -174,18 +175,19 @@ test(
       await append(log, [2, 4, 6]);
       await cluster.sleep(15_000);
       await writer.data.drop("events");
-      await append(log, [1, 1, 1, 1]);
+      await append(log, Array(20).fill(1));
       const other = (await viewer(cluster)).views.fold(sums().Sums);
       for (const each of [view, other]) {
         await each.catchUp();
-        expect([...each.entries()]).toEqual([["odd", 4]]);
+        expect([...each.entries()]).toEqual([["odd", 20]]);
       }
 
       await cluster.sleep(25_000);
       const { Sums, folded } = sums();
       const last = (await viewer(cluster)).views.fold(Sums);
       await last.when.ready();
-      expect([last.get("odd"), folded]).toEqual([4, []]);
+      // It has folded only the samples of the checkpoint.
+      expect([last.get("odd"), folded.length]).toEqual([20, sampleLimits.events]);
     }),
 );
 
@@ -292,10 +294,17 @@ test(
       const { warnings, log: logger } = collectWarnings();
       const options = { from, version: 1, initial: () => 0 };
       const first = await viewer(cluster, { log: logger });
-      first.views.fold(defineView("last", { ...options, reduce: (_, value) => value }));
+      const Last = defineView("last", { ...options, reduce: (_, value) => value });
+      first.views.fold(Last);
       await cluster.sleep(25_000);
       const view = (await viewer(cluster)).views.fold(
-        defineView("last", { ...options, reduce: () => 0 }),
+        defineView("last", {
+          ...options,
+          version: 2,
+          previous: Last,
+          migrate: (last) => last,
+          reduce: () => 0,
+        }),
       );
       await view.catchUp();
       expect([view.get(), warnings]).toEqual([5, []]);

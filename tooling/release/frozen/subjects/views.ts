@@ -8,7 +8,10 @@ const Sale = z.object({ city: z.string(), cents: z.number() });
 const sale = (n: number): z.infer<typeof Sale> => ({ city: n % 2 ? "Oslo" : "Lima", cents: n });
 const defineSales = (part: Part) => defineEventLog(`${part}.sales`, { schema: Sale });
 
-/** Starts the view. It counts the events that it folds, which are those that it has not got from a checkpoint. */
+/** The most events that a view folds again to check a checkpoint. */
+const samplesMax = 8;
+
+/** Starts the view. It counts the events that it folds, which are those that it has not got from a checkpoint, and the samples of that. */
 function fold(node: Node, part: Part) {
   const counts = { folded: 0 };
   const Totals = defineView(`${part}-totals`, {
@@ -34,7 +37,7 @@ export const views: Subject<null> = {
       const other = fold(dataNodes[0], part);
       await other.view.when.reaches(19);
       await other.view.close();
-      return other.counts.folded === 0;
+      return other.counts.folded <= samplesMax;
     });
     await view.close();
     await log.append(sale(20));
@@ -45,7 +48,7 @@ export const views: Subject<null> = {
     const { view, counts } = fold(client, part);
     await view.when.reaches(20);
     assert.deepEqual([view.get("Lima"), view.get("Oslo"), view.missed], [110n, 100n, 0]);
-    assert.ok(counts.folded <= 1, `the view has folded ${counts.folded} events again`);
+    assert.ok(counts.folded <= 1 + samplesMax, `the view has folded ${counts.folded} events again`);
     await view.close();
   },
 };

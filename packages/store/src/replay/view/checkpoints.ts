@@ -6,53 +6,73 @@
  * |---|---|
  * | `h` | the {@link CheckpointHead}, which names the complete checkpoint |
  * | `c` id, number | a chunk of the entries of the checkpoint with this id |
+ * | `c` id, `s` | its samples, if its writer has taken any |
+ * | `c` id, `w` | when it was written, if its writer has noted that |
  * | `t` | nothing: whoever adds it may write the next checkpoint, and it expires when another one is due |
+ * | `l` | nothing: whoever adds it may write a last checkpoint as its view closes, and then removes it |
+ *
+ * The samples and the time lie among the chunks, so a release that knows neither still deletes them with their checkpoint.
  *
  * @module
  */
 
-import { digest, isMosaikError, MosaikError } from "@mosaik/primitives";
-import { concatBytes, inBatches, type Layout, layout } from "@mosaik/primitives/internal";
-import type { KeyspaceClient, OrderOptions, WaitOptions } from "../../client/client.ts";
+import { digest } from "@mosaik/primitives";
+import { type Layout, layout } from "@mosaik/primitives/internal";
+import type { KeyspaceClient, OrderOptions } from "../../client/client.ts";
 import {
   addEntries,
   deleteEntries,
+  expireEntry,
+  getTtl,
   getValue,
   swapEntry,
 } from "../../collections/map/operations.ts";
 import { readPage } from "../../engine/common-operations.ts";
-import { decodeKey, encodeKey } from "../../engine/encoding/key-format.ts";
-import { Values } from "../../engine/encoding/values.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { counterKey, type Key, type Range } from "../../engine/table.ts";
-import { type PageRequest, readEvents } from "../event-log/operations/log-operations.ts";
-import { readSizedPage, type SizedPage } from "../event-log/sized-page.ts";
-import { checkpointBytesPerMs, checkpointIntervalMs, chunkBytes } from "./config.ts";
-import { isRestored } from "./copies.ts";
-import type { LogViewDefinition } from "./define-view.ts";
-import { Entries } from "./entries.ts";
+import { readEvents } from "../event-log/operations/log-operations.ts";
+import { EntryFormat } from "./chunks.ts";
+import { leaseRenewalMs } from "./config.ts";
+import type { VersionedView } from "./define-view.ts";
+import type { ReportedView } from "./diagnostics.ts";
+import { pageAfter, requestAfter, type ViewProgress } from "./progress.ts";
+import { readAhead } from "./read-ahead.ts";
+import { decodeSamples, encodeSamples, type Sample } from "./samples.ts";
 
-/** How far a view has come in its log. */
-export interface ViewProgress {
-  readonly nextOffset: number;
-  /** A version of the key space at which the log had the events before that offset. */
-  readonly version: number;
-  /** How many of those events the view lacks. The items that the log itself lacks are not among them. */
-  readonly missed: number;
-}
-
-/** The state of a view. */
-export interface Checkpoint<Value> {
-  readonly progress: ViewProgress;
-  readonly entries: Entries<Value>;
-}
-
-interface CheckpointHead extends ViewProgress {
+/** Says how far a checkpoint has come, and where its entries are. */
+export interface CheckpointHead extends ViewProgress {
   /** The version of the write with which its writer acquired the writer lease, so later checkpoints have higher ids. */
   readonly id: number;
   readonly chunks: number;
   readonly bytes: number;
+}
+
+/** What a map of checkpoints held when it was read. */
+export interface StoredCheckpoint {
+  /** The encoded head, which a writer expects when it replaces it. */
+  readonly encoded: Uint8Array | undefined;
+  /** Absent if there is no checkpoint, or only one of a log that was dropped or rolled back since. */
+  readonly head: CheckpointHead | undefined;
+  /** The first offset that the log still had. It is 0 without a head. */
+  readonly first: number;
+}
+
+/** What a checkpoint is written from. */
+export interface ViewSnapshot<Value> {
+  readonly progress: ViewProgress;
+  readonly entries: Iterable<[string, Value]>;
+  readonly samples: readonly Sample[];
+}
+
+/** The right to write one checkpoint. */
+export interface WriterLease {
+  readonly key: Key;
+  /** The id of that checkpoint. */
+  readonly id: number;
+  readonly lifetimeMs: number;
+  /** When it expires at the earliest, on the monotonic clock. */
+  readonly untilMs: number;
 }
 
 const count = layout.uint();
@@ -64,198 +84,231 @@ const headLayout: Layout<CheckpointHead> = layout.struct({
   chunks: count,
   bytes: count,
 });
-/** A chunk holds a batch of entries. If one value makes the batch too large, the batch `continues` in the next chunk. */
-const chunkLayout = layout.struct({ continues: layout.flag, bytes: layout.bytes() });
-const batchLayout = layout.list(layout.tuple(layout.latin1(), layout.bytes()));
+const writtenLayout = layout.struct({ atMs: layout.float });
 
 const headKey = "h";
 /** An entry with a TTL. Only the node that has created it may write a checkpoint. */
 const writerLeaseKey = "t";
+/** The same among the nodes that close, which cannot wait for the writer lease. */
+const closingLeaseKey = "l";
 const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKey(at)}`;
+const samplesKey = (id: number): Key => `c${counterKey(id)}s`;
+const writtenKey = (id: number): Key => `c${counterKey(id)}w`;
 
-/** Loads and saves the checkpoint of one version of a view. */
+/** Reads and writes the checkpoint of one version of a view. Its callers decide when. */
 export class ViewCheckpoints<Value> {
-  collection: CollectionRef;
+  readonly format: EntryFormat<Value>;
   readonly #client: KeyspaceClient;
-  readonly #view: LogViewDefinition<unknown, Value>;
   readonly #log: CollectionRef;
-  readonly #values: Values<Value>;
   readonly #wait: OrderOptions;
+  readonly #onAnswer: (() => void) | undefined;
+  #collection: CollectionRef;
+  /** The head that was last read or written, and when it was written, on the monotonic clock. */
+  #seen: { readonly head: CheckpointHead; readonly writtenMs: number | undefined } | undefined;
 
+  /** @param onAnswer - called whenever the data nodes have answered a request. */
   constructor(
     client: KeyspaceClient,
-    view: LogViewDefinition<unknown, Value>,
-    version: number,
+    view: VersionedView<Value>,
     signal: AbortSignal,
+    onAnswer?: () => void,
   ) {
     const log = view.from;
     // The data nodes compare the codec, and so refuse another format, or a view of another log that has the same name.
     const codec = `view-${digest("mosaik/view/1", log.name, view.codec.id).slice(0, 16)}`;
-    this.collection = { name: `view.${view.name}.v${version}`, kind: "map", codec };
+    this.#collection = { name: `view.${view.name}.v${view.version}`, kind: "map", codec };
+    this.format = new EntryFormat(this.name, view.codec);
     this.#client = client;
-    this.#view = view;
     this.#log = log;
-    this.#values = new Values(this.collection.name, undefined, view.codec);
     this.#wait = { signal, isInternal: true };
+    this.#onAnswer = onAnswer;
   }
 
-  /** Loads the checkpoint, if a view with this progress would gain by it. */
-  async load(own: ViewProgress): Promise<Checkpoint<Value> | undefined> {
-    for (let damaged: number | undefined; ; ) {
-      const { head, first } = await this.#readHead();
-      if (head === undefined || first === undefined) return undefined;
-      // A view never goes back, because its callers may have waited for an offset.
-      if (head.nextOffset <= own.nextOffset || !isBetter(head, own, first)) return undefined;
-      if (head.id === damaged) throw new MosaikError("CORRUPT_DATA", "a part of it was deleted");
-      const entries = await this.#readEntries(head);
-      if (entries !== undefined) return { progress: head, entries };
-      damaged = head.id; // unless another checkpoint has just replaced it
+  /** The name of the map. */
+  get name(): string {
+    return this.#collection.name;
+  }
+
+  /** The checkpoint as this node last saw it. */
+  report(): ReportedView["checkpoint"] {
+    if (this.#seen === undefined) return undefined;
+    const { head, writtenMs } = this.#seen;
+    if (writtenMs === undefined) return { nextOffset: head.nextOffset };
+    const ageMs = Math.max(0, Math.round(this.#nowMs() - writtenMs));
+    return { nextOffset: head.nextOffset, ageMs };
+  }
+
+  /** Reads the head, and checks that it belongs to the log as it is now. */
+  async readHead(): Promise<StoredCheckpoint> {
+    // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
+    const space = await this.#client.locate(this.#log, this.#wait);
+    if (space !== (this.#collection.space ?? defaultSpace))
+      this.#collection = { ...this.#collection, space };
+    await this.#client.locate(this.#collection, this.#wait);
+    const encoded = await this.#get(headKey);
+    if (encoded !== undefined) {
+      const head = layout.decode(headLayout, encoded);
+      const [page, writtenMs] = await Promise.all([
+        pageAfter(this.#client, this.#log, head, this.#wait),
+        head.id === this.#seen?.head.id ? this.#seen.writtenMs : this.#readWrittenMs(head),
+      ]);
+      this.#onAnswer?.();
+      if (page !== undefined) {
+        this.#seen = { head, writtenMs };
+        return { encoded, head, first: page.output.first };
+      }
     }
+    this.#seen = undefined;
+    return { encoded, head: undefined, first: 0 };
   }
 
-  /** Replaces the checkpoint, unless that is at least as good. Returns false if the writer lease is taken. */
-  async save(progress: ViewProgress, entries: Iterable<[string, Value]>): Promise<boolean> {
-    const { stored, head, first } = await this.#readHead();
-    if (head !== undefined && first !== undefined && !isBetter(progress, head, first)) return true;
-    const lifetime = Math.max(
-      checkpointIntervalMs,
-      Math.ceil((head?.bytes ?? 0) / checkpointBytesPerMs),
-    );
-    const acquired = await this.#client.write(
-      [
-        call(this.collection, addEntries, {
-          entries: [[writerLeaseKey, new Uint8Array()]],
-          lifetime,
-        }),
-      ],
-      this.#wait,
-    );
-    if (acquired.outputs[0] === 0) return false;
-    const id = acquired.version;
+  async #readWrittenMs({ id }: CheckpointHead): Promise<number | undefined> {
+    const stored = await this.#get(writtenKey(id));
+    if (stored === undefined) return undefined;
+    return this.#nowMs() - (this.#wallMs() - layout.decode(writtenLayout, stored).atMs);
+  }
+
+  /** Reads the samples of a checkpoint. Do so before {@link readEntries}, which tells if it has been deleted meanwhile. */
+  async readSamples({ id }: CheckpointHead): Promise<readonly Sample[]> {
+    const stored = await this.#get(samplesKey(id));
+    return stored === undefined ? [] : decodeSamples(stored);
+  }
+
+  /** Passes each entry to `take`. Returns false if a chunk is missing, as it is once the checkpoint has been replaced. */
+  async readEntries(
+    { id, chunks }: CheckpointHead,
+    take: (key: string, value: Value) => void,
+  ): Promise<boolean> {
+    const decode = this.format.fromChunks(take);
+    const [{ clock }, link] = [this.#client.context, this.#client.at(this.#collection)];
+    for await (const chunk of readAhead(clock, link, chunks, (at) => this.#get(chunkKey(id, at)))) {
+      if (chunk === undefined) return false;
+      decode(chunk);
+    }
+    return true;
+  }
+
+  /** Acquires the writer lease, unless it is taken. Nobody releases it, so its lifetime paces the saves of all nodes. */
+  acquireWriterLease(lifetimeMs: number): Promise<WriterLease | undefined> {
+    return this.#acquire(writerLeaseKey, lifetimeMs);
+  }
+
+  /** Shortens a writer lease whose holder has not known the retention, so that it lasts no longer than this. */
+  async limitWriterLease(lifetime: number): Promise<void> {
+    const leftMs = await this.#run(call(this.#collection, getTtl, writerLeaseKey));
+    if ((leftMs ?? 0) > lifetime)
+      await this.#run(call(this.#collection, expireEntry, { key: writerLeaseKey, lifetime }));
+  }
+
+  /** Acquires the lease of the closing nodes, unless one of them has it. */
+  acquireClosingLease(): Promise<WriterLease | undefined> {
+    return this.#acquire(closingLeaseKey, leaseRenewalMs);
+  }
+
+  /** Lets the next node that closes save too. */
+  async releaseClosingLease(): Promise<void> {
+    await this.#run(call(this.#collection, deleteEntries, [closingLeaseKey]));
+  }
+
+  async #acquire(key: Key, lifetime: number): Promise<WriterLease | undefined> {
+    const untilMs = this.#nowMs() + lifetime;
+    const entries = [[key, new Uint8Array()] as const];
+    const { outputs, version } = await this.#write([
+      call(this.#collection, addEntries, { entries, lifetime }),
+    ]);
+    return outputs[0] === 0 ? undefined : { key, id: version, lifetimeMs: lifetime, untilMs };
+  }
+
+  /**
+   * Writes a checkpoint. Returns false if another writer has replaced the head first.
+   *
+   * @param replaced - must have been read before the lease was acquired, so that the ids of the heads only rise.
+   */
+  async write(
+    lease: WriterLease,
+    replaced: StoredCheckpoint,
+    snapshot: ViewSnapshot<Value>,
+  ): Promise<boolean> {
+    const { id } = lease;
     const deleteOwn = () => this.#delete({ start: chunkKey(id, 0), end: chunkKey(id + 1, 0) });
-    const size = await this.#writeEntries(id, entries).catch(async (error: unknown) => {
+    const size = await this.#writeParts(lease, snapshot).catch(async (error: unknown) => {
       await deleteOwn(); // half a checkpoint must not fill the key space
       throw error;
     });
-    const next = layout.encode(headLayout, { ...progress, id, ...size });
-    const swap = { key: headKey, expected: stored ?? null, next, lifetime: "forever" } as const;
-    // The read refuses the write if the log was dropped or restored since these events were folded.
-    const check = call(this.#log, readEvents, requestAfter(progress));
-    const calls = [check, call(this.collection, swapEntry, swap)];
-    const isSwapped = (await this.#client.write(calls, this.#wait)).outputs[1] === true;
+    const { nextOffset, version, missed } = snapshot.progress;
+    const head = { nextOffset, version, missed, id, ...size };
+    const [expected, next] = [replaced.encoded ?? null, layout.encode(headLayout, head)];
+    const { outputs } = await this.#write([
+      // The read refuses the write if the log was dropped or restored since these events were folded.
+      call(this.#log, readEvents, requestAfter(head)),
+      call(this.#collection, swapEntry, { key: headKey, expected, next, lifetime: "forever" }),
+    ]);
+    if (outputs[1] !== true) {
+      await deleteOwn();
+      return false;
+    }
+    this.#seen = { head, writtenMs: this.#nowMs() };
     // Writers with lower ids expect an earlier head, so their chunks can never be used again.
-    if (isSwapped) await this.#delete({ start: chunkKey(0, 0), end: chunkKey(id, 0) });
-    else await deleteOwn();
-    return isSwapped;
+    await this.#delete({ start: chunkKey(0, 0), end: chunkKey(id, 0) });
+    return true;
   }
 
-  /** Reads the head, and the first offset of the log. That offset is `undefined` if the head belongs to a former log. */
-  async #readHead(): Promise<{
-    stored?: Uint8Array;
-    head?: CheckpointHead;
-    first?: number | undefined;
-  }> {
-    // A checkpoint is replaced in one write with a read of its log, so a new one is created wherever the log is now.
-    const space = await this.#client.locate(this.#log, this.#wait);
-    if (space !== (this.collection.space ?? defaultSpace))
-      this.collection = { ...this.collection, space };
-    await this.#client.locate(this.collection, this.#wait);
-    const stored = await this.#run(call(this.collection, getValue, headKey));
-    if (stored === undefined) return {};
-    const head = layout.decode(headLayout, stored);
-    const page = await pageAfter(this.#client, this.#log, head, this.#wait);
-    return { stored, head, first: page?.output.first };
-  }
-
-  async #readEntries({ id, chunks }: CheckpointHead): Promise<Entries<Value> | undefined> {
-    const entries = new Entries(this.#view);
-    const parts: Uint8Array[] = [];
-    for (let at = 0; at < chunks; at++) {
-      const stored = await this.#run(call(this.collection, getValue, chunkKey(id, at)));
-      if (stored === undefined) return undefined;
-      const { continues, bytes } = layout.decode(chunkLayout, stored);
-      parts.push(bytes);
-      if (continues) continue;
-      for (const [key, value] of layout.decode(batchLayout, concatBytes(...parts.splice(0))))
-        entries.set(String(decodeKey(key)), this.#values.decode(value));
-    }
-    return entries;
-  }
-
-  async #writeEntries(
-    id: number,
-    entries: Iterable<[string, Value]>,
-  ): Promise<Omit<CheckpointHead, keyof ViewProgress | "id">> {
+  async #writeParts(
+    { key, id, lifetimeMs, untilMs }: WriterLease,
+    { entries, samples }: ViewSnapshot<Value>,
+  ): Promise<Pick<CheckpointHead, "chunks" | "bytes">> {
     const size = { chunks: 0, bytes: 0 };
-    const batches = inBatches(this.#encode(entries), {
-      bytesMax: chunkBytes,
-      bytesOf: ([key, value]) => 8 + key.length + value.length,
-    });
-    for (const batch of batches) {
-      const whole = layout.encode(batchLayout, batch);
-      size.bytes += whole.length;
-      for (let from = 0; from < whole.length; from += chunkBytes) {
-        const to = from + chunkBytes;
-        const chunk = { continues: to < whole.length, bytes: whole.subarray(from, to) };
-        const entry = [chunkKey(id, size.chunks++), layout.encode(chunkLayout, chunk)] as const;
-        await this.#run(
-          call(this.collection, addEntries, { entries: [entry], lifetime: "forever" }),
-        );
+    const add = (parts: (readonly [Key, Uint8Array])[]): Call =>
+      call(this.#collection, addEntries, { entries: parts, lifetime: "forever" });
+    // If the lease ended during a slow save, other nodes would begin further copies. A short lease has to stay short.
+    const lifetime = Math.min(leaseRenewalMs, lifetimeMs);
+    let renewAtMs = untilMs - lifetime / 2;
+    for (const [chunk, bytes] of this.format.toChunks(entries)) {
+      const calls = [add([[chunkKey(id, size.chunks++), chunk]])];
+      size.bytes += bytes;
+      if (this.#nowMs() >= renewAtMs) {
+        renewAtMs = this.#nowMs() + lifetime / 2;
+        calls.push(call(this.#collection, expireEntry, { key, lifetime }));
       }
+      await this.#write(calls);
     }
+    const written = layout.encode(writtenLayout, { atMs: this.#wallMs() });
+    const sampled = samples.length > 0 ? [[samplesKey(id), encodeSamples(samples)] as const] : [];
+    await this.#write([add([...sampled, [writtenKey(id), written]])]);
     return size;
-  }
-
-  *#encode(entries: Iterable<[string, Value]>): Generator<[Key, Uint8Array]> {
-    for (const [key, value] of entries) {
-      const bytes = this.#values.encode(value, key);
-      // A node that continued from a changed value would come to another result than this one.
-      if (!isRestored(this.#values.decode(bytes), value)) {
-        const message = `the codec does not restore the value of "${key}" as it is; use plain data without instances of classes, objects without a prototype or two references to one object, or give the view a codec that restores them`;
-        throw new MosaikError("INVALID_VALUE", message);
-      }
-      yield [encodeKey(key), bytes];
-    }
   }
 
   async #delete(range: Range): Promise<void> {
     for (let isDone = false; !isDone; ) {
-      const { entries, isLast } = await this.#run(call(this.collection, readPage, range));
+      const { entries, isLast } = await this.#run(call(this.#collection, readPage, range));
       const keys = entries.map(([key]) => key);
-      if (keys.length > 0) await this.#run(call(this.collection, deleteEntries, keys));
+      if (keys.length > 0) await this.#run(call(this.#collection, deleteEntries, keys));
       isDone = isLast;
     }
   }
 
-  #run<Output>(request: Call<Output>): Promise<Output> {
-    return this.#client.run(request, this.#wait);
+  #get(key: Key): Promise<Uint8Array | undefined> {
+    return this.#run(call(this.#collection, getValue, key));
   }
-}
 
-/** Whether `a` will lack fewer events than `b` in a log that now begins at `first`, or as few and has come further. */
-function isBetter(a: ViewProgress, b: ViewProgress, first: number): boolean {
-  const lacks = ({ missed, nextOffset }: ViewProgress) => missed + Math.max(0, first - nextOffset);
-  return lacks(a) === lacks(b) ? a.nextOffset > b.nextOffset : lacks(a) < lacks(b);
-}
+  async #run<Output>(request: Call<Output>): Promise<Output> {
+    const output = await this.#client.run(request, this.#wait);
+    this.#onAnswer?.();
+    return output;
+  }
 
-function requestAfter({ nextOffset, version }: ViewProgress): PageRequest {
-  return { start: { kind: "resume", offset: nextOffset, version }, scale: 1 };
-}
+  async #write(calls: readonly Call[]): ReturnType<KeyspaceClient["write"]> {
+    const written = await this.#client.write(calls, this.#wait);
+    this.#onAnswer?.();
+    return written;
+  }
 
-/** Reads the events that follow a progress. The result is `undefined` if the log was dropped or rolled back since. */
-export async function pageAfter(
-  client: KeyspaceClient,
-  log: CollectionRef,
-  progress: ViewProgress,
-  options: WaitOptions | undefined,
-): Promise<SizedPage | undefined> {
-  try {
-    return await readSizedPage(client, log, requestAfter(progress), (read) =>
-      client.read(read, options),
-    );
-  } catch (error) {
-    // Without an offset, the error says that the whole key space is lost.
-    if (isMosaikError(error, "DATA_LOST") && error.data?.["offset"] !== undefined) return undefined;
-    throw error;
+  #nowMs(): number {
+    return this.#client.context.clock.monotonic();
+  }
+
+  /** The time of the data nodes, on which all nodes agree whatever their own clocks say. */
+  #wallMs(): number {
+    return this.#client.at(this.#log).time().wallMs;
   }
 }

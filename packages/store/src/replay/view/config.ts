@@ -15,3 +15,42 @@ export const chunkBytes: number = 128 * 1_024;
 
 /** How often a view that needs its whole log looks whether the log has been given a retention, in milliseconds. */
 export const retentionCheckMs = 60_000;
+
+/**
+ * Both the writer lease and the pause between two attempts to save last at most this share of `retain.forMs`. Together
+ * they stay below a half, and leave some time for the save itself.
+ */
+export const retentionShare: number = 1 / 5;
+
+/** However short a retention is, a view pauses this long between two attempts to save, in milliseconds. */
+export const checkpointIntervalMsMin = 50;
+
+/** A closing view gives up its last checkpoint if the data nodes answer nothing for this long, in milliseconds. */
+export const closingSilenceMs = 2_000;
+
+/** How often a closing view tries to save, if running nodes keep replacing the checkpoint with one that is behind it. */
+export const closingAttemptsMax = 3;
+
+/** The lease of a save that is under way is extended to this many milliseconds, which outlasts {@link closingSilenceMs}. */
+export const leaseRenewalMs = 4_000;
+
+/** The most chunks that a loading view has asked for and not yet received, which makes 1 MiB. */
+export const chunksAheadMax = 8;
+
+/** How long those chunks should occupy the link at most, in milliseconds. The node's other answers wait behind them. */
+export const chunksAheadMs = 300;
+
+/** How often a view looks whether another node has converted the checkpoint of an earlier version, in milliseconds. */
+export const conversionPollMs = 500;
+
+/** The limits of the samples with which a loading view finds out whether its code has changed. */
+export const sampleLimits = {
+  /** The events with entries that a checkpoint has samples of. They are taken in a row, so that one page has them all. */
+  events: 8,
+  /** The size of all samples of a checkpoint, as they are stored. */
+  bytes: 65_536,
+  /** The time between two rows of samples, in milliseconds. Each checkpoint thus gets new samples, at little cost. */
+  intervalMs: 5_000,
+  /** A check reads through at most this many events between two samples, and otherwise asks for another page. */
+  skippedEvents: 1_000,
+} as const;

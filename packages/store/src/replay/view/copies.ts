@@ -116,6 +116,8 @@ export function isRestored(decoded: unknown, original: unknown): boolean {
   const [counterparts, used] = [new Map<object, object>(), new Set<object>()];
   const matches = (one: unknown, other: unknown): boolean => {
     if (!isObject(one) || !isObject(other)) return true;
+    // An entry often holds the date of an event in two fields, and `reduce` replaces dates instead of changing them.
+    if (builtInTypeOf(one) === "Date") return true;
     if (counterparts.has(one) || used.has(other)) return counterparts.get(one) === other;
     counterparts.set(one, other);
     used.add(other);
@@ -125,6 +127,30 @@ export function isRestored(decoded: unknown, original: unknown): boolean {
     return partsOf(one).every(([name, part]) => matches(part, others.get(name)));
   };
   return matches(original, decoded);
+}
+
+/** Whether a value takes more than this many bytes in any usual codec. It looks at no more of the value than that. */
+export function isSurelyLarger(value: unknown, bytes: number): boolean {
+  let left = bytes;
+  const objects = new Set<object>();
+  const exceeds = (part: unknown): boolean => {
+    left -= typeof part === "string" ? part.length + 1 : 1;
+    if (isObject(part)) objects.add(part);
+    return left < 0;
+  };
+  if (exceeds(value)) return true;
+  // The loop also visits what it adds.
+  for (const object of objects) {
+    const type = builtInTypeOf(object);
+    if (isBinary(object)) left -= viewBytes(object).length;
+    else if (Array.isArray(object) || type === "Map" || type === "Set") {
+      for (const part of object as Iterable<unknown>) if (exceeds(part)) return true; // as just tested
+    } else {
+      for (const name in object)
+        if (exceeds(name) || exceeds(Reflect.get(object, name))) return true;
+    }
+  }
+  return left < 0;
 }
 
 function isObject(value: unknown): value is object {

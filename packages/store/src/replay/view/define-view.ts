@@ -36,8 +36,9 @@ export interface ItemInfo {
 /**
  * Options of {@link defineView}. `Info` is what the functions are told about an event apart from its value.
  * `Part` is what `key` and `reduce` get: an element of the result of `flatMap`, or else the event.
+ * `Previous` is the type of the values of the `previous` version.
  */
-export interface ViewOptions<From, Event, Value, Info, Part = Event> {
+export interface ViewOptions<From, Event, Value, Info, Part = Event, Previous = never> {
   /** The definition of the event log or of the stream that the view is computed from. */
   readonly from: From;
   /**
@@ -93,6 +94,41 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
    */
   readonly version?: number;
   /**
+   * The definition of an earlier version of this view, whose checkpoint this version continues from. It
+   * needs {@link migrate}, the same name, the same log and a lower `version`, and may have a `previous`
+   * itself. The events in that checkpoint keep the results of the earlier rules, even if the log still
+   * has them. Default: a new version folds the log from its first event.
+   *
+   * @example
+   * ```ts
+   * const First = defineView("revenue", {
+   *   from: Sales,
+   *   version: 1,
+   *   initial: () => 0,
+   *   reduce: (total, { amount }) => total + amount,
+   * });
+   *
+   * const Second = defineView("revenue", {
+   *   from: Sales,
+   *   version: 2,
+   *   previous: First,
+   *   migrate: (total) => ({ total, sales: 0 }),
+   *   initial: () => ({ total: 0, sales: 0 }),
+   *   reduce: ({ total, sales }, { amount }) => ({ total: total + amount, sales: sales + 1 }),
+   * });
+   * ```
+   */
+  readonly previous?: {
+    readonly name: string;
+    readonly version: number | undefined;
+    readonly initial: (key: string) => Previous;
+  };
+  /**
+   * Converts the value of an entry of the {@link previous} version. The entry keeps its key. One node
+   * calls it for each entry, and stores the results for all nodes.
+   */
+  readonly migrate?: (value: NoInfer<Previous>, key: string) => NoInfer<Value>;
+  /**
    * If true, the view goes on answering although it lacks events, and counts them in `missed`.
    * Default: false, so it stops with `EVENTS_MISSED`. Items of a recorded stream that never reached
    * the log count in `missed` too, but stop no view.
@@ -100,8 +136,8 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
   readonly acceptPartial?: boolean;
   /**
    * The codec for the values in checkpoints, and for copying values that contain instances of
-   * classes. If it does not restore a value as it is, the view logs a warning and saves no
-   * checkpoint, and a value that needs it to be copied cannot be read. Default: superjson, which
+   * classes. If it does not restore a value as it is, the view saves no checkpoint, which
+   * becomes a problem of its node, and a value that needs it to be copied cannot be read. Default: superjson, which
    * restores neither two references to one object nor an object without a prototype.
    */
   readonly codec?: Codec<Value> | Codec; // the second keeps a codec for any value from making the entries `unknown`
@@ -110,13 +146,27 @@ export interface ViewOptions<From, Event, Value, Info, Part = Event> {
 /** Describes how to reduce events to one value per key. Created by {@link defineView}. */
 export interface ViewDefinition<From, Event, Value, Info, Part = Event>
   extends Required<
-      Omit<ViewOptions<From, Event, Value, Info, Part>, "version" | "flatMap" | "codec">
+      Omit<
+        ViewOptions<From, Event, Value, Info, Part>,
+        "version" | "flatMap" | "codec" | "previous" | "migrate"
+      >
     >,
     Pick<ViewOptions<From, Event, Value, Info, Part>, "flatMap"> {
   readonly name: string;
   readonly version: number | undefined;
   readonly codec: Codec<Value>;
+  /** @internal */
+  readonly migration?: ViewMigration;
 }
+
+/** @internal How a view continues an earlier version. */
+export interface ViewMigration {
+  readonly previous: VersionedView<unknown>;
+  migrate(value: unknown, key: string): unknown;
+}
+
+/** @internal The definition of a view of an event log that has checkpoints. */
+export type VersionedView<Value> = LogViewDefinition<unknown, Value> & { readonly version: number };
 
 /** The definition of a view of an event log. */
 export type LogViewDefinition<Event, Value, Part = Event> = ViewDefinition<
@@ -166,6 +216,8 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
   initial: true,
   reduce: true,
   version: true,
+  previous: true,
+  migrate: true,
   acceptPartial: "boolean",
   codec: true,
 };
@@ -181,7 +233,8 @@ const viewOptions: OptionNames<ViewOptions<never, never, never, never>> = {
  *
  * @param name - The name that identifies the view in the network, 1 to 100 characters.
  * @throws `TypeError` if an option is unknown or missing, or if the log has a retention and the view
- * has neither a `version` nor `acceptPartial`. `RangeError` if the name or the version is out of range.
+ * has neither a `version` nor `acceptPartial`, or if `previous` is not an earlier version of this view.
+ * `RangeError` if the name or the version is out of range.
  * @example
  * ```ts
  * const LargestSale = defineView("largest-sale", {
@@ -200,17 +253,21 @@ export function defineView<
   Given extends ViewOptionName = never,
   Part = DefaultPart<Event, Given>,
   Kind extends string = "stream",
+  Previous = never,
 >(
   name: string,
-  options: ViewOptions<ViewSource<Event, Kind>, Event, Value, InfoOf<Kind>, Part> & {
+  options: ViewOptions<ViewSource<Event, Kind>, Event, Value, InfoOf<Kind>, Part, Previous> & {
     readonly [Name in Given]?: unknown;
-  } & NoInfer<Kind extends "stream" ? { readonly acceptPartial: true } : unknown>,
+  } & NoInfer<Kind extends "stream" ? { readonly acceptPartial: true } : unknown> &
+    NoInfer<
+      [Previous] extends [never] ? unknown : { readonly version: number; readonly migrate: unknown }
+    >,
 ): Kind extends "stream"
   ? StreamViewDefinition<Event, Value, Part>
   : LogViewDefinition<Event, Value, Part>;
 export function defineView<From, Event, Value, Info, Part>(
   name: string,
-  options: ViewOptions<From, Event, Value, Info, Part>,
+  options: Omit<ViewOptions<From, Event, Value, Info, Part>, "previous" | "migrate">,
 ): ViewDefinition<From, Event, Value, Info, Part> {
   checkDefineArguments("defineView", name, options, viewOptions);
   if (name.length === 0 || name.length > viewNameLengthMax || !name.isWellFormed()) {
@@ -244,7 +301,46 @@ export function defineView<From, Event, Value, Info, Part>(
   const view = { from: source, version, acceptPartial };
   const refusal = retentionRefusal(view, source.bounds);
   if (refusal !== undefined) throw new TypeError(`the view "${name}" is refused: ${refusal}`);
-  return { name, from, version, acceptPartial, ...splitting, key, initial, reduce, codec };
+  const migration = readMigration(name, options, source);
+  const rules = { ...splitting, key, initial, reduce };
+  return { name, from, version, acceptPartial, ...rules, codec, ...(migration && { migration }) };
+}
+
+function readMigration(
+  name: string,
+  options: { readonly version?: number; readonly previous?: unknown; readonly migrate?: unknown },
+  from: { readonly name: string },
+): ViewMigration | undefined {
+  const { version, previous, migrate } = options;
+  if (previous === undefined && migrate === undefined) return undefined;
+  const refuse = (reason: string) => new TypeError(`the view "${name}" ${reason}`);
+  if (previous === undefined) throw refuse("has migrate, so it needs previous");
+  if (!isEventLog(from))
+    throw refuse("cannot have previous, because a view of a stream has no checkpoint");
+  const isView =
+    typeof previous === "object" && previous !== null && "reduce" in previous && "name" in previous;
+  checkType(
+    `previous of the view "${name}"`,
+    "a definition made by defineView()",
+    previous,
+    isView,
+  );
+  const earlier = previous as VersionedView<unknown>; // the following checks refuse any other view
+  if (migrate === undefined)
+    throw refuse("has previous, so it needs migrate to convert the value of each entry");
+  checkType(`migrate of the view "${name}"`, "a function", migrate, typeof migrate === "function");
+  if (earlier.name !== name)
+    throw refuse(`needs a previous version with the same name, got "${earlier.name}"`);
+  if (!isEventLog(earlier.from) || earlier.from.name !== from.name)
+    throw refuse(
+      `needs a previous version of the log "${from.name}", got one of "${earlier.from.name}"`,
+    );
+  if (version === undefined || !(earlier.version < version)) {
+    throw refuse(
+      `needs a higher version than its previous version, got ${version ?? "none"} after ${earlier.version ?? "none"}`,
+    );
+  }
+  return { previous: earlier, migrate: migrate as ViewMigration["migrate"] }; // a function, as checked above
 }
 
 /** What decides whether a view can do with a log that has a retention. */
@@ -258,14 +354,17 @@ export function needsWholeLog({ version, acceptPartial }: RetentionNeeds): boole
   return version === undefined && !acceptPartial;
 }
 
+/** Whether a log with these bounds ever removes events. */
+export function hasRetention(bounds: Bounds | undefined): boolean {
+  return Number.isFinite(bounds?.["retain.forMs"]) || Number.isFinite(bounds?.["retain.bytes"]);
+}
+
 /** Says why a view cannot be folded from a log with these bounds, or returns `undefined` if it can. */
 export function retentionRefusal(
   view: RetentionNeeds,
   bounds: Bounds | undefined,
 ): string | undefined {
-  const removesEvents =
-    Number.isFinite(bounds?.["retain.forMs"]) || Number.isFinite(bounds?.["retain.bytes"]);
-  if (!removesEvents || !needsWholeLog(view)) return undefined;
+  if (!hasRetention(bounds) || !needsWholeLog(view)) return undefined;
   return (
     `its log "${view.from.name}" has a retention, so a node that starts later would lack the oldest events; ` +
     "give the view a version, with which the nodes share a checkpoint, or acceptPartial: true"

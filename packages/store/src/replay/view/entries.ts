@@ -19,6 +19,12 @@ export interface AnyViewDefinition<Value> {
   reduce(value: Value, part: unknown, info: object): Value | typeof removeEntry;
 }
 
+/** Sees the stored value of an entry around each call of `reduce`, or `undefined` if there is none. It must not keep it. */
+export interface FoldObserver<Value> {
+  before(key: string, value: Value | undefined): void;
+  after(key: string, value: Value | undefined): void;
+}
+
 /** What one call of `reduce` folds. It shares no data with any other part. */
 interface KeyedPart {
   readonly key: string;
@@ -89,10 +95,24 @@ export class Entries<Value> {
    * @param onChange - called with the key of each entry that may have changed.
    * @throws What the functions throw, `TypeError` for a wrong result, and `INVALID_VALUE` for a value that cannot be copied.
    */
-  fold(event: unknown, createInfo: () => object, onChange?: (key: string) => void): void {
+  fold(
+    event: unknown,
+    createInfo: () => object,
+    onChange?: (key: string) => void,
+    observer?: FoldObserver<Value>,
+  ): void {
     detached(() => {
-      for (const part of this.#split(event, createInfo)) this.#foldPart(part, onChange);
+      for (const part of this.#split(event, createInfo)) {
+        observer?.before(part.key, this.#slots.get(part.key)?.value);
+        this.#foldPart(part, onChange);
+        observer?.after(part.key, this.#slots.get(part.key)?.value);
+      }
     });
+  }
+
+  /** Returns the keys of the entries that an event belongs to, and changes nothing. @throws What `flatMap` and `key` throw. */
+  keysOf(event: unknown, createInfo: () => object): Set<string> {
+    return new Set(detached(() => this.#split(event, createInfo)).map(({ key }) => key));
   }
 
   #split(event: unknown, createInfo: () => object): readonly KeyedPart[] {

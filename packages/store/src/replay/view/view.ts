@@ -10,7 +10,7 @@ import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosai
 import type { WaitOptions } from "../../client/client.ts";
 import type { KeyRange } from "../../engine/sorted-tree.ts";
 import { watchedKeysMax } from "./config.ts";
-import { type AnyViewDefinition, Entries } from "./entries.ts";
+import { type AnyViewDefinition, Entries, type FoldObserver } from "./entries.ts";
 
 const ViewStopped = defineProblem<{ view: string }>("view.stopped", {
   severity: "error",
@@ -277,8 +277,8 @@ export abstract class View<Value> implements ViewEntries<Value> {
   }
 
   /** @internal Folds one event into the entries. @throws What the functions of the view throw. */
-  protected fold(event: unknown, createInfo: () => object): void {
-    this.#entries.fold(event, createInfo, this.#noteChange);
+  protected fold(event: unknown, createInfo: () => object, observer?: FoldObserver<Value>): void {
+    this.#entries.fold(event, createInfo, this.#noteChange, observer);
   }
 
   readonly #noteChange = (key: string): void => {
@@ -320,8 +320,11 @@ export abstract class View<Value> implements ViewEntries<Value> {
     return Object.assign(read, { then, catch: onFailed, finally: onSettled });
   }
 
-  /** @internal Stops the view for good, unless it has ended. Its readers get an error with the code and the data of the reason. */
-  protected stop(reason: MosaikError): void {
+  /**
+   * @internal Stops the view for good, unless it has ended. Its readers get an error with the code and the data of the reason.
+   * @param logged - goes into the log in place of that error.
+   */
+  protected stop(reason: MosaikError, logged?: MosaikError): void {
     if (this.ended.aborted) return;
     const view = this.#name;
     const { code, detail, data, cause } = reason;
@@ -330,7 +333,7 @@ export abstract class View<Value> implements ViewEntries<Value> {
     // The reason may quote an event, which the readers of the diagnostics must not see.
     const shown = `the view "${view}" has stopped with ${code}, and gives no answers`;
     this.#error = error;
-    this.#problems.set(ViewStopped, { view }, shown, { error });
+    this.#problems.set(ViewStopped, { view }, shown, { error: logged ?? error });
     this.#ended.abort();
     this.#changed();
   }

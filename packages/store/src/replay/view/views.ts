@@ -60,6 +60,8 @@ export class Views {
   readonly #client: KeyspaceClient;
   readonly #adapt: AdaptView;
   readonly #folded = new Map<string, Folded>();
+  /** The views that are closed, and may still be saving their last checkpoint. */
+  readonly #closing = new Set<Promise<void>>();
   #isClosed = false;
 
   /** @internal */
@@ -69,6 +71,12 @@ export class Views {
     this.#client = client;
     this.#adapt = adapt;
     context.diagnostics.addSection(ViewsSection, () => [...this.#folded.values()].map(report));
+    // A terminating node closes no view, because its program still reads them.
+    context.lifecycle.onTerminate("hand-over", () => {
+      const views = [...this.#folded.values()].map(({ view }) => view);
+      const saving = views.filter((view) => view instanceof LogView).map((view) => view.saveLast());
+      return Promise.all([...saving, ...this.#closing]);
+    });
   }
 
   /**
@@ -114,6 +122,9 @@ export class Views {
     const onClose = (): void => {
       aborting?.[Symbol.dispose]();
       if (this.#folded.get(id)?.view === view) this.#folded.delete(id);
+      if (!(view instanceof LogView)) return;
+      const saving = view.saveLast().finally(() => this.#closing.delete(saving));
+      this.#closing.add(saving);
     };
     const view: View<unknown> = isOfLog(definition)
       ? new LogView(this.#client, this.#adapt(definition), onClose)
@@ -128,6 +139,7 @@ export class Views {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([...this.#folded.values()].map(({ view }) => view.close()));
+    await Promise.all(this.#closing);
   }
 }
 
@@ -143,7 +155,7 @@ function report({ view, identity }: Folded): ReportedView {
     ready: view.when.ready().met,
     entries: view.unchecked.size,
     missed: view.missed,
-    ...(view instanceof LogView && { nextOffset: view.nextOffset }),
+    ...(view instanceof LogView && view.report()),
     ...(view.error && { error: view.error.code }),
   };
 }

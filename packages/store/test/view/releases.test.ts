@@ -1,0 +1,201 @@
+import { expect, expectTypeOf, test, vi } from "vitest";
+import { defineView } from "../../src/replay/view/index.ts";
+import { inCluster } from "../cluster.ts";
+import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
+import { collectLog, problemsOf, viewer, withOneWriter } from "./setup.ts";
+
+const seconds = { retain: { forMs: 4_000 } };
+
+/** The rules of a view that has the sum of all events, times a factor. */
+const rules = (log: NumberOptions, factor = 1) => ({
+  from: numbers(log),
+  version: 1,
+  key: () => "secret-key",
+  initial: () => 0,
+  reduce: (total: number, value: number) => total + value * factor,
+});
+
+/** Three versions. The second also counts the events, and the third has both in a text. */
+function versions(log: NumberOptions) {
+  const from = numbers(log);
+  const converted = vi.fn();
+  const First = defineView("sum", { from, version: 1, initial: () => 0, reduce: (a, b) => a + b });
+  const Second = defineView("sum", {
+    from,
+    version: 2,
+    previous: First,
+    migrate: (total, key) => {
+      expectTypeOf(total).toEqualTypeOf<number>();
+      converted(key);
+      return { total, count: 0 };
+    },
+    initial: () => ({ total: 0, count: 0 }),
+    reduce: ({ total, count }, value) => ({ total: total + value, count: count + 1 }),
+  });
+  const Third = defineView("sum", {
+    from,
+    version: 3,
+    previous: Second,
+    migrate: ({ total, count }) => `${total}/${count}`,
+    initial: () => "",
+    reduce: (text, value) => `${text}+${value}`,
+  });
+  return { First, Second, Third, converted };
+}
+
+test("one node converts the earlier checkpoint although the log has all events, and all nodes agree", () =>
+  withLog({}, async (log, cluster) => {
+    const { First, Second, converted } = versions({});
+    await append(log, [1, 2]);
+    (await viewer(cluster)).views.fold(First);
+    await cluster.sleep(1_000);
+    await log.append(4);
+    const nodes = [await viewer(cluster), await viewer(cluster), await viewer(cluster)];
+    const views = nodes.map((node) => node.views.fold(Second));
+    await Promise.all(views.map((view) => view.when.ready()));
+    for (const view of views) expect(view.get()).toEqual({ total: 7, count: 1 });
+    expect(converted.mock.calls).toEqual([[""]]);
+  }));
+
+test("without any checkpoint, a view with previous folds the log", () =>
+  withLog({}, async (log, cluster) => {
+    await append(log, [1, 2]);
+    const view = (await viewer(cluster)).views.fold(versions({}).Second);
+    await view.when.ready();
+    expect(view.get()).toEqual({ total: 3, count: 2 });
+  }));
+
+test("the newest version wins a tie, and an older one wins if it lacks fewer events", () =>
+  withLog(seconds, async (log, cluster) => {
+    const { First, Second, Third } = versions(seconds);
+    const { views } = await viewer(cluster);
+    await log.append(1);
+    views.fold(First);
+    await cluster.sleep(500);
+    const second = views.fold(Second);
+    await second.when.ready();
+    await second.when.reaches((await log.append(2)).offset);
+    await second.close();
+    await log.append(4);
+    await cluster.sleep(1_500);
+    const third = views.fold(Third);
+    await third.when.ready();
+    expect(third.get()).toBe("3/1+4");
+    await third.close();
+
+    await log.append(8);
+    await cluster.sleep(7_000);
+    const again = views.fold(Third);
+    await again.when.ready();
+    expect([again.get(), again.missed]).toEqual(["15/0", 0]);
+  }));
+
+test("a node that may not write waits for the conversion, and says so", () =>
+  inCluster(async (cluster) => {
+    const { First, Second } = versions({});
+    const writer = await viewer(cluster, { secretKey: await withOneWriter(cluster) });
+    await (await writer.open(numbers())).append(5);
+    writer.views.fold(First);
+    await cluster.sleep(1_000);
+    const reader = await viewer(cluster);
+    const view = reader.views.fold(Second);
+    await cluster.sleep(2_000);
+    expect(view.when.ready().met).toBe(false);
+    expect(reader.status.value.problems).toMatchObject([
+      { name: "view.waiting", message: expect.stringContaining("write:collection:view.sum.v2") },
+    ]);
+    writer.views.fold(Second);
+    await view.when.ready();
+    expect([view.get(), problemsOf(reader)]).toEqual([{ total: 5, count: 0 }, []]);
+  }));
+
+test.for([
+  ["INVALID_CONFIG", { key: () => "other", migrate: (total: number) => total }],
+  ["HANDLER_FAILED", { migrate: (): number => JSON.parse("{") }],
+] as const)("a migration that changes keys or throws is refused with %s", ([code, change]) =>
+  withLog({}, async (log, cluster) => {
+    const previous = defineView("sum", rules({}));
+    const { lines, log: logger } = collectLog();
+    const { views } = await viewer(cluster, { log: logger });
+    await log.append(1);
+    views.fold(previous);
+    await cluster.sleep(1_000);
+    const view = views.fold(defineView("sum", { ...rules({}), version: 2, previous, ...change }));
+    const message = expect.stringContaining("secret-key");
+    await expect(view.when.ready()).rejects.toMatchObject({ code, message });
+    expect(lines.join()).toContain(code);
+    expect(lines.join()).not.toContain("secret-key");
+  }),
+);
+
+test("previous needs migrate, the same name and a lower version", () => {
+  const previous = defineView("sum", rules({}));
+  const next = { ...rules({}), version: 2, previous };
+  const migrate = (total: number) => total;
+  // @ts-expect-error It lacks `migrate`.
+  expect(() => defineView("sum", next)).toThrow("needs migrate");
+  expect(() => defineView("other", { ...next, migrate })).toThrow("the same name");
+  expect(() => defineView("sum", { ...next, migrate, version: 1 })).toThrow("a higher version");
+  expect(() => defineView("sum", { ...rules({}), migrate })).toThrow("needs previous");
+  // @ts-expect-error The earlier values are numbers.
+  defineView("sum", { ...next, migrate: (text: string) => text.length });
+  // @ts-expect-error The new values are numbers.
+  defineView("sum", { ...next, migrate: (total) => `${total}` });
+});
+
+test.for([
+  ["values", { reduce: rules({}, 100).reduce }, [["secret-key", 2_000]]],
+  ["keys", { key: () => "other" }, [["other", 20]]],
+] as const)(
+  "code with other %s and the same version folds the log again, and replaces the checkpoint",
+  ([, change, expected]) =>
+    withLog({ retain: { forMs: 20_000 } }, async (log, cluster) => {
+      const options = rules({ retain: { forMs: 20_000 } });
+      await append(log, Array(20).fill(1));
+      const { views } = await viewer(cluster);
+      for (const code of [options, { ...options, ...change }]) {
+        const view = views.fold(defineView("sum", code));
+        await view.when.ready();
+        await view.close();
+        if (code !== options) expect([...view.unchecked.entries()]).toEqual(expected);
+      }
+      const reduce = vi.fn({ ...options, ...change }.reduce);
+      const view = views.fold(defineView("sum", { ...options, ...change, reduce }));
+      await view.when.ready();
+      expect([...view.entries()]).toEqual(expected);
+      expect(reduce.mock.calls.length).toBeLessThan(20);
+    }),
+);
+
+test("once events have expired, changed code is refused, or has a problem if it accepts partial answers", () =>
+  withLog(seconds, async (log, cluster) => {
+    const old = (await viewer(cluster)).views.fold(defineView("sum", rules(seconds)));
+    await log.append(70_000);
+    await cluster.sleep(6_000);
+    await old.when.reaches((await log.append(7)).offset);
+    await old.close();
+
+    const { lines, log: logger } = collectLog();
+    const node = await viewer(cluster, { log: logger });
+    const exact = node.views.fold(defineView("sum", rules(seconds, 100)));
+    await expect(exact.when.ready()).rejects.toThrow(/previous.*secret-key.*70007.*70700/);
+    await exact.close();
+    const partial = node.views.fold(
+      defineView("sum", { ...rules(seconds, 100), acceptPartial: true }),
+    );
+    await partial.when.ready();
+    expect([partial.get("secret-key"), problemsOf(node)]).toEqual([70_007, ["view.changed"]]);
+    expect(lines.join() + JSON.stringify(node.status.value)).not.toMatch(/secret-key|70007|70700/);
+  }));
+
+test("the samples of large entries stay within 64 KiB", () =>
+  withLog({}, async (log, cluster, writer) => {
+    await append(log, range(0, 10));
+    const initial = () => "x".repeat(20_000);
+    const Text = defineView("text", { from: numbers(), version: 1, initial, reduce: initial });
+    (await viewer(cluster)).views.fold(Text);
+    await cluster.sleep(1_000);
+    const stored = (await writer.data.list()).find(({ name }) => name === "view.text.v1");
+    expect(stored?.bytes).toBeGreaterThan(60_000);
+    expect(stored?.bytes).toBeLessThan(21_000 + 65_536);
+  }));
