@@ -8,7 +8,12 @@
 export { defineProblem, type ProblemReporter } from "@mosaik/transport";
 export { followDefinitions } from "./client/bounds.ts";
 export type { Executor, KeyspaceClient } from "./client/client.ts";
-export { type ClientFlow, type ClientReport, ClientSection } from "./client/client-section.ts";
+export {
+  type ClientFlow,
+  type ClientReport,
+  ClientSection,
+  type ReportedRecorder,
+} from "./client/client-section.ts";
 export { dataNodesOffering, servedSpaces } from "./client/data-nodes.ts";
 export type { TransactionExecutor } from "./client/definition.ts";
 export { inventoryPages } from "./client/keyspace.ts";

@@ -1,7 +1,7 @@
 import { ClientSection } from "@mosaik/store/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineEventLog, defineQueue } from "../../src/index.ts";
+import { defineEventLog, defineQueue, defineStream, defineView } from "../../src/index.ts";
 import { createTestCluster, createTestNode, type TestNode } from "../../src/testing.ts";
 
 const schema = z.string();
@@ -44,6 +44,27 @@ test("each node reports what it adds, what it takes, and which data node it uses
   await working.close();
   await cluster.advance(1_000);
   expect((await reportOf(worker)).flows[0]).toMatchObject({ name: "orders", workers: 0 });
+});
+
+test("a node reports its recorders until they close, and which events its views have read", async () => {
+  await using node = await createTestNode();
+  const Sales = defineStream("sales", { schema });
+  const recorder = node.streams.record(Sales, await node.open(Payments));
+  const initial = () => 0;
+  node.views.fold(defineView("count", { from: Payments, initial, reduce: (count) => count + 1 }));
+  await node.streams.produce(Sales).sendMany(["lamp", "desk"]);
+  await node.advance(3_000);
+  for await (const _ of (await node.open(Payments)).read({ start: "first" })) break;
+
+  expect(await reportOf(node)).toMatchObject({
+    recorders: [
+      { stream: "sales", log: "payments", state: "running", producers: 1, backlogBytes: 0 },
+    ],
+    flows: [{ name: "payments", taken: 3, folded: 2 }],
+  });
+  await recorder.close();
+  await node.advance(1_000);
+  expect((await reportOf(node)).recorders).toEqual([]);
 });
 
 test("a node reports at most 256 queues, and never forgets a queue that it works on", {

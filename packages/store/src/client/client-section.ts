@@ -28,6 +28,20 @@ export interface ClientReport extends Omit<SpaceClientReport, "space"> {
   readonly writes: number;
   /** The queues and event logs that it has added to or taken from, at most 256. */
   readonly flows: readonly ClientFlow[];
+  /** Its running recorders. It is absent on a node of a release that does not report them. */
+  readonly recorders?: readonly ReportedRecorder[] | undefined;
+}
+
+/** A recorder that appends the items of a stream to an event log. */
+export interface ReportedRecorder {
+  readonly stream: string;
+  readonly log: string;
+  /** It is `refused` while it appends nothing, because its stream is restricted and every peer can read the log. */
+  readonly state: "running" | "refused";
+  /** The producers that it is subscribed to. */
+  readonly producers: number;
+  /** The approximate size of the items that it has received, and that the log has not confirmed yet. */
+  readonly backlogBytes: number;
 }
 
 /** What one node has done with a queue or an event log since it started. */
@@ -39,6 +53,8 @@ export interface ClientFlow {
   readonly added: number;
   /** The jobs that were assigned to its workers, or the events that it has read. */
   readonly taken: number;
+  /** The part of `taken` that its views have read, if they have read any. */
+  readonly folded?: number | undefined;
   /** The workers that it has registered at the moment. */
   readonly workers: number;
 }
@@ -49,6 +65,14 @@ const stateFields = {
   reason: v.optional(v.string()),
   dataNode: v.optional(v.string()),
 };
+
+const recorder = v.object({
+  stream: v.string(),
+  log: v.string(),
+  state: v.picklist(["running", "refused"]),
+  producers: count,
+  backlogBytes: count,
+});
 
 /** The diagnostics section that every client of the key space has. */
 export const ClientSection: Section<ClientReport> = defineSection("keyspace.client", {
@@ -70,11 +94,13 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
           kind: v.picklist(["queue", "event-log"]),
           added: count,
           taken: count,
+          folded: v.optional(count),
           workers: count,
         }),
       ),
       v.maxLength(flowsMax),
       v.readonly(),
     ),
+    recorders: v.optional(v.pipe(v.array(recorder), v.readonly())),
   }),
 });

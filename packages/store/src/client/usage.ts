@@ -1,12 +1,13 @@
 import { flowsMax } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
-import type { ClientFlow, ClientReport } from "./client-section.ts";
+import type { ClientFlow, ClientReport, ReportedRecorder } from "./client-section.ts";
 
-type UsageCounters = { -readonly [Field in Exclude<keyof ClientFlow, "name">]: ClientFlow[Field] };
+type UsageCounters = { -readonly [Field in keyof Omit<ClientFlow, "name">]: ClientFlow[Field] };
 
 /** Counts what a client does with the key space, so that its diagnostics can say where jobs and events flow. */
 export class Usage {
   readonly #flows = new Map<string, UsageCounters>();
+  readonly #recorders = new Set<() => ReportedRecorder>();
   #reads = 0;
   #writes = 0;
 
@@ -46,9 +47,16 @@ export class Usage {
     return false;
   }
 
-  /** A copy of the counters. */
-  report(): Pick<ClientReport, "reads" | "writes" | "flows"> {
+  /** Lists a recorder in the report, until the result is disposed of. */
+  addRecorder(describe: () => ReportedRecorder): Disposable {
+    this.#recorders.add(describe);
+    return { [Symbol.dispose]: () => void this.#recorders.delete(describe) };
+  }
+
+  /** A copy of the counters, and the state of the recorders. */
+  report(): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders"> {
     const flows = [...this.#flows].map(([name, counters]) => ({ name, ...counters }));
-    return { reads: this.#reads, writes: this.#writes, flows };
+    const recorders = [...this.#recorders].map((describe) => describe());
+    return { reads: this.#reads, writes: this.#writes, flows, recorders };
   }
 }

@@ -84,6 +84,7 @@ test("a client says that it waits for a data node until one serves it", () =>
       reads: 0,
       writes: 0,
       flows: [],
+      recorders: [],
     });
     await expect(client.open(Prices)).rejects.toMatchObject({ code: "UNAVAILABLE" });
     expect(await own.read(ClientSection)).toMatchObject({ state: "waiting" });

@@ -75,6 +75,9 @@ test.each<[string, object]>([
         message: expect.stringContaining("pass { public: true } to record()"),
       }),
     ]);
+    expect(node.data.client.report().recorders).toMatchObject([
+      { state: "refused", backlogBytes: expect.toSatisfy((bytes) => bytes > 0) },
+    ]);
   }),
 );
 

@@ -34,6 +34,7 @@ export class EventReader<Value> {
   readonly #log: CollectionRef;
   readonly #format: EventFormat<Value>;
   readonly #listener: ReadListener;
+  readonly #isForView: boolean;
   readonly #ended = new AbortController();
   /** The rest of the current page. The caller takes from it directly, so the loop over the pages sees only what is left. */
   #unread: Generator<LoggedEvent<Value>, undefined> | undefined;
@@ -45,7 +46,7 @@ export class EventReader<Value> {
     log: CollectionRef,
     format: EventFormat<Value>,
     options: ReadEventsOptions = {},
-    listener: ReadListener = {},
+    listener?: ReadListener,
   ) {
     checkOptions("read()", options, {
       start: true,
@@ -59,7 +60,8 @@ export class EventReader<Value> {
     this.#client = client;
     this.#log = log;
     this.#format = format;
-    this.#listener = listener;
+    this.#listener = listener ?? {};
+    this.#isForView = listener !== undefined;
     const open = (ended: AbortSignal): AsyncGenerator<LoggedEvent<Value>> => {
       const tail = follow ? LogTail.join(client, log, ended) : undefined;
       const aborting = onAbort(signal, (reason) => this.#ended.abort(reason));
@@ -143,6 +145,7 @@ export class EventReader<Value> {
         }
         signal.throwIfAborted();
         usage.taken += 1;
+        if (this.#isForView) usage.folded = (usage.folded ?? 0) + 1;
         this.#offset++;
         yield {
           offset,

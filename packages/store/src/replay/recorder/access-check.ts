@@ -54,6 +54,11 @@ export class AccessCheck {
     return this.#access.value === "permitted";
   }
 
+  /** True if every peer is known to be able to read the log. */
+  get isRefused(): boolean {
+    return this.#access.value === "refused";
+  }
+
   /** Resolves when the recorder may append, or when it has given up. */
   untilPermitted(): Promise<void> {
     return this.#until("permitted");

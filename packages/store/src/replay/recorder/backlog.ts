@@ -71,6 +71,11 @@ export class Backlog {
     return this.#queue.length === 0;
   }
 
+  /** The approximate size of all that it holds. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
   /** Whether a round would do more than ask whether the waits are over. */
   get hasWork(): boolean {
     return this.#bytes > this.#waitingBytes || this.#waitingBytes >= runWait.bytesMax;

@@ -11,6 +11,7 @@ import { closeOnAbort, sleep, waitAtMost } from "@mosaik/primitives/internal";
 import type { Recorder } from "@mosaik/streams";
 import type { Recording, RunDelivery } from "@mosaik/streams/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
+import type { ReportedRecorder } from "../../client/client-section.ts";
 import { closeTimeoutMsDefault } from "../../config.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { EventFormat } from "../event-log/event-format.ts";
@@ -46,6 +47,7 @@ export class StreamRecorder<Item> implements Recorder {
   readonly #rounds = new WatchSource(0);
   readonly #givenUp = new AbortController();
   readonly #work: Disposable;
+  readonly #listing: Disposable;
   readonly #aborting: Disposable;
   readonly #reading: Promise<void>;
   #writing: Writing = { state: "idle" };
@@ -73,6 +75,7 @@ export class StreamRecorder<Item> implements Recorder {
     this.#access = recording.isRestricted ? new AccessCheck(client, log, names, signal) : undefined;
     const name = `record ${definition.id} ${log.name}`;
     this.#work = context.lifecycle.addWork((withinMs) => this.#close(withinMs), name);
+    this.#listing = client.usage.addRecorder(() => this.#report());
     this.#reading = this.#read();
     this.#aborting = closeOnAbort(recording.signal, this, context.log);
   }
@@ -83,6 +86,15 @@ export class StreamRecorder<Item> implements Recorder {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  #report(): ReportedRecorder {
+    return {
+      ...this.#names,
+      state: this.#access?.isRefused ? "refused" : "running",
+      producers: this.#recording.consumer.producers.length,
+      backlogBytes: this.#backlog.bytes,
+    };
   }
 
   #close(withinMs: number): Promise<void> {
@@ -118,6 +130,7 @@ export class StreamRecorder<Item> implements Recorder {
     this.#others[Symbol.dispose]();
     this.#stripped[Symbol.dispose]();
     this.#work[Symbol.dispose]();
+    this.#listing[Symbol.dispose]();
     this.#aborting[Symbol.dispose]();
   }
 
