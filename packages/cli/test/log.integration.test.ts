@@ -2,11 +2,13 @@ import {
   createNode,
   defineEventLog,
   defineStream,
+  defineView,
   type EventLog,
   type JobWorker,
   type Node,
   PermanentError,
 } from "mosaik";
+import { composeNode, discovery, libp2pTransport } from "mosaik/advanced";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import { authorities } from "./authority.ts";
@@ -176,6 +178,53 @@ test("the items that a recording lacks are listed, and named where they are miss
   expect(events.out.match(/"missingBefore":\d+/g)).toEqual(['"missingBefore":2']);
   const { logs } = JSON.parse((await invoke(["event-logs", "ls", ...flags])).out);
   expect(logs).toContainEqual(expect.objectContaining({ name: "recorded", missingItems: 2 }));
+});
+
+test("a log is shown with its recorders and views, also if a node cannot be inspected", async () => {
+  const Sales = defineEventLog("sales", { schema: z.number() });
+  const log = await node.open(Sales);
+  const Till = defineStream("till", { schema: z.any() });
+  await using _recorder = node.streams.record(Till, log, { onGap: () => {} });
+  await using producer = node.streams.produce(Till);
+  await producer.sendMany([1, "unreadable", 2, 3]);
+  await expect.poll(() => log.status()).toMatchObject({ nextOffset: 3 });
+  const sum = { from: Sales, initial: () => 0 };
+  await using revenue = node.views.fold(
+    defineView("revenue", { ...sum, version: 2, reduce: (total, cents) => total + cents }),
+  );
+  const reduce = (total: number, cents: number): number => {
+    if (cents === 2) throw new Error("an even amount");
+    return total + cents;
+  };
+  await using odd = node.views.fold(defineView("odd", { ...sum, reduce }));
+  await revenue.when.ready();
+  await expect(odd.when.ready()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+  const seeds = node.addresses;
+  await using bare = await composeNode({
+    network: "orders",
+    seeds,
+    transport: libp2pTransport({ listen: ["127.0.0.1:0"], mdns: false }),
+    services: { discovery: discovery() },
+  });
+  await expect.poll(() => node.discovery.catalog.value.peers.has(bare.peer)).toBe(true);
+
+  const show = ["event-logs", "show", "sales", "--network", "orders", "--seed", seeds[0] ?? ""];
+  const { out, err, exitCode } = await invoke(show, { columns: 80, env: { NO_COLOR: "1" } });
+  expect(out).toMatch(/^missing items +1$/m);
+  expect(out).toMatch(/^till +\S+ +running +1 +0 B$/m);
+  expect(out).toMatch(/^odd +\S+ +- +HANDLER_FAILED +2 +1 +-\nrevenue +\S+ +2 +ready +0 +1 /m);
+  expect(err).toContain("1 node could not be inspected");
+  expect(exitCode).toBe(0);
+  const { peer } = node;
+  expect(JSON.parse((await invoke([...show, "--json"])).out)).toMatchObject({
+    missingItems: 1,
+    recorders: [{ peer, stream: "till" }],
+    views: [
+      { peer, name: "revenue", version: 2, lag: 0 },
+      { peer, name: "odd", lag: 2, error: "HANDLER_FAILED" },
+    ],
+  });
+  expect((await invoke([...show, "-o", "ndjson"])).out).toBe("");
 });
 
 test("the settings of a log are shown and configured", async () => {

@@ -27,6 +27,14 @@ export { listenOn } from "./operations/serve/http.ts";
 export type { MeasuredNode } from "./operations/serve/metrics.ts";
 export { dataNodesOf } from "./operations/snapshot/data-nodes.ts";
 export {
+  formatViewState,
+  isLogView,
+  type LogUser,
+  logUseOf,
+  type ObservedRecorder,
+  type ObservedView,
+} from "./operations/snapshot/event-logs.ts";
+export {
   bestReport,
   groupsOf,
   hasMargin,

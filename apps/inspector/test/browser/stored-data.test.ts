@@ -10,6 +10,7 @@ import {
   defineMap,
   defineQueue,
   defineStream,
+  defineView,
   type Node,
 } from "mosaik";
 import type { Page } from "playwright";
@@ -276,8 +277,9 @@ it("an event log shows its events and the lag of a group, which is moved and del
   expect(await payments.status()).toMatchObject({ nextOffset: 0, groups: [] });
 });
 
-it("a recording shows how many items it lacks, and where", async () => {
-  const readings = await worker.open(defineEventLog("readings", { schema: v.number() }));
+it("a recording shows its recorders, its views, and how many items it lacks where", async () => {
+  const Readings = defineEventLog("readings", { schema: v.number() });
+  const readings = await worker.open(Readings);
   // The log does not accept a text, so the recording lacks those items.
   const Items = defineStream("items", { schema: v.any() });
   await using _recorder = worker.streams.record(Items, readings, { onGap: () => {} });
@@ -286,7 +288,21 @@ it("a recording shows how many items it lacks, and where", async () => {
   const page = await open("?s=logs&sel=readings");
   await page.getByText("It lacks 2 items of the streams that it records.").waitFor();
   await page.locator('[data-title="Items missing before"]', { hasText: "2" }).waitFor();
+  await row(page, /items worker-1 running 1 0 B/).waitFor();
+
+  const sum = { from: Readings, initial: () => 0 };
+  await using _total = data.views.fold(
+    defineView("total", { ...sum, version: 3, reduce: (total, value) => total + value }),
+  );
+  const reduce = (): number => {
+    throw new Error("not written yet");
+  };
+  await using _mean = worker.views.fold(defineView("mean", { ...sum, reduce }));
+  await row(page, /total data-1 3 ready 0 events 2/).waitFor();
+  await row(page, /mean worker-1 – stopped: HANDLER_FAILED 2 events/).waitFor();
   await expectWellMade(page, "recording");
+  await page.goto(`${operator.url}?s=topology`);
+  await page.locator(".box.is-view", { hasText: "mean" }).getByText("1 stopped").waitFor();
 });
 
 describe("a lock", () => {

@@ -751,9 +751,9 @@ export function createCommands(environment: Environment): AnyCommand[] {
       command("ls", listing, "list the event logs")
         .addOption(spacesOption())
         .action(run(async () => (await import("./log/show.ts")).listLogs)),
-      command("show", inspecting, "list the consumer groups of a log with their lag")
+      command("show", inspecting, "show the recorders, consumer groups and views of a log")
         .argument("<name>", logText)
-        .action(run(async () => (await import("./log/show.ts")).showLog)),
+        .action(run(async () => (await import("./log/overview.ts")).showLog)),
       command("read", inspecting, "print the events of a log")
         .argument("<name>", logText)
         .option("--from <position>", "first, latest or an offset (default: first)", parsePosition)

@@ -1,4 +1,5 @@
 import { FunctionsSection } from "@mosaik/functions/internal";
+import { ViewsSection } from "@mosaik/store/internal";
 import { TopicsSection } from "@mosaik/streams/internal";
 import { MetricsSection } from "@mosaik/transport/internal";
 import { type ReportField, reportSections, type SectionRequest } from "mosaik/internal";
@@ -68,6 +69,7 @@ const intervals: { readonly [Field in ReportField]?: number } = {
 export const followed: readonly (SectionRequest & { readonly everyMs: number })[] = [
   ...reportSections.map((request) => ({ ...request, everyMs: intervals[request.field] ?? 1_000 })),
   { section: FunctionsSection, everyMs: 1_000 },
+  { section: ViewsSection, everyMs: 1_000 },
   { section: TopicsSection, everyMs: 2_000 },
   { section: MetricsSection, everyMs: 5_000 },
 ];

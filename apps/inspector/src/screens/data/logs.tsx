@@ -11,6 +11,7 @@ import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { nameColumn } from "./columns.tsx";
 import { ConsumerGroups, type Group, GroupScreen } from "./consumer-groups.tsx";
 import { LogEvents } from "./log-events.tsx";
+import { LogUsers } from "./log-users.tsx";
 import { SpaceBadge, SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
@@ -96,6 +97,7 @@ function LogScreen({ name }: { readonly name: string }) {
               ` It lacks ${formatCountOf(missingItems, "item")} of the streams that it records.`}
           </p>
           <ConsumerGroups groups={groups} />
+          <LogUsers log={log} />
           <LogEvents log={name} />
           <DropLog log={log} groups={groups} />
         </>

@@ -94,9 +94,14 @@ export function diagramOf(
     flows.flatMap(({ from, to }) => (from.kind === "topic" ? [] : [boxKeyOf(to)])),
   );
   const rank = (box: Box): number => ("nodes" in box ? Number(taking.has(box.key)) : 2);
+  // The first arrows of a box are drawn outermost. That suits views, whose nodes are mostly dead ends, and keeps the
+  // other readers of a log from crossing them on their way to the rest of the graph.
+  const isToView = ({ to }: Arrow): number => Number(ends.get(to)?.[0]?.kind === "view");
   return {
     boxes: boxes.sort((a, b) => rank(a) - rank(b) || byName(a.key, b.key)),
-    arrows: arrows.sort((a, b) => byName(a.from, b.from) || byName(a.to, b.to)),
+    arrows: arrows.sort(
+      (a, b) => byName(a.from, b.from) || isToView(b) - isToView(a) || byName(a.to, b.to),
+    ),
   };
 }
 
@@ -105,10 +110,10 @@ export function flowsAround(flows: readonly Flow[], isWanted: (end: End) => bool
   const wanted = flows.filter(({ from, to }) => isWanted(from) || isWanted(to));
   const ends = wanted.flatMap(({ from, to }) => [from, to]);
   const channels = new Set(ends.flatMap(({ kind, id }) => (kind === "node" ? [] : [id])));
-  // A stream or a log comes with all its consumer groups, which would otherwise seem to have no workers.
-  const toGroups = flows.filter(({ to }) => to.kind === "consumer group");
-  for (const { from, to } of toGroups) if (channels.has(to.id)) channels.add(from.id);
-  for (const { from, to } of toGroups) if (channels.has(from.id)) channels.add(to.id);
+  // A stream or a log comes with all its consumer groups and views, which would otherwise seem to have no nodes.
+  const branches = flows.filter(({ to }) => to.kind === "consumer group" || to.kind === "view");
+  for (const { from, to } of branches) if (channels.has(to.id)) channels.add(from.id);
+  for (const { from, to } of branches) if (channels.has(from.id)) channels.add(to.id);
   const direct = new Set(wanted);
   return flows.filter(
     (flow) => direct.has(flow) || channels.has(flow.from.id) || channels.has(flow.to.id),

@@ -1,3 +1,4 @@
+import { streamId } from "@mosaik/primitives";
 import { toolTag } from "@mosaik/primitives/internal";
 import { expect, it } from "vitest";
 import {
@@ -98,6 +99,73 @@ it("jobs flow through their queue, and events through their log and its consumer
     "web-1 → orders",
     "web-1 → payments",
   ]);
+});
+
+function views(peer: string, all: readonly object[], at?: number): Fact {
+  const common = { name: "revenue", from: "payments", ready: true, entries: 1, missed: 0 };
+  return section(
+    peer,
+    "views",
+    all.map((one) => ({ ...common, ...one })),
+    at,
+  );
+}
+
+it("a view lies between its log and the nodes that fold it, with a box for each version", () => {
+  const log = { name: "payments", kind: "event-log" };
+  const flows = messageFlows(
+    viewOf(
+      ...["api-1", "api-2", "api-3"].map((name) => node(name)),
+      client("api-1", [{ ...log, taken: 30, folded: 30 }]),
+      client("api-2", [{ ...log, taken: 9, folded: 5 }]),
+      views("api-1", [{ version: 1, nextOffset: 10 }]),
+      views("api-1", [{ version: 1, nextOffset: 30 }], 3_000),
+      views("api-2", [{ version: 1, nextOffset: 5, error: "HANDLER_FAILED" }]),
+      views("api-3", [{ version: 2, nextOffset: 0, ready: false }]),
+      views("api-3", [{ version: 2, nextOffset: 30 }], 3_000),
+    ),
+  );
+  // Only api-2 also reads the log without a view.
+  expect(describe(flows)).toEqual([
+    "payments → api-2",
+    "payments → revenue",
+    "payments → revenue",
+    "revenue → api-1",
+    "revenue → api-2",
+    "revenue → api-3",
+  ]);
+  const folds = flows.filter(({ verb }) => verb === "folds");
+  expect(folds.map(({ perSecond }) => perSecond)).toEqual([10, undefined, undefined]);
+  const notes = diagramOf(flows).boxes.flatMap((box) =>
+    "channel" in box && box.channel.kind === "view"
+      ? [box.channel.notes?.map(({ text }) => text)]
+      : [],
+  );
+  expect(notes).toEqual([["version 1", "1 stopped"], ["version 2"]]);
+  expect(describe(flowsAround(flows, ({ name }) => name === "api-1"))).toEqual(describe(flows));
+});
+
+it("a view of a stream replaces the arrow of its consumer, and ignores a log of the same name", () => {
+  const id = streamId("payments");
+  const consumer = consumedStream(id, { name: "payments" });
+  const flows = messageFlows(
+    viewOf(
+      node("api-1"),
+      node("api-2"),
+      section("api-1", "streams", { produced: {}, consumed: { a: consumer } }),
+      section("api-2", "streams", { produced: {}, consumed: { a: consumer, b: consumer } }),
+      views("api-1", [{}]),
+      views("api-2", [{}]),
+    ),
+  );
+  expect(describe(flows)).toEqual([
+    "payments → api-2",
+    "payments → revenue",
+    "revenue → api-1",
+    "revenue → api-2",
+  ]);
+  const sources = flows.filter(({ from }) => from.name === "payments").map(({ from }) => from.id);
+  expect(new Set(sources)).toEqual(new Set([`stream ${id}`]));
 });
 
 it("a filter keeps both ends of the channels that match", () => {

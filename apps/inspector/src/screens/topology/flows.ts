@@ -1,14 +1,23 @@
+import { streamId } from "@mosaik/primitives";
 import { givenName } from "@mosaik/primitives/internal";
 import {
   type ClientFlow,
   ClientSection,
   defaultSpace,
   parseGroupName,
+  type ReportedView,
   spaceOfMachine,
+  ViewsSection,
 } from "@mosaik/store/internal";
 import { TopicsSection } from "@mosaik/streams/internal";
 import { ConnectionsSection } from "@mosaik/transport";
-import { type ObservedGroup, type ObservedMember, perSecond, sumOf } from "mosaik/internal";
+import {
+  isLogView,
+  type ObservedGroup,
+  type ObservedMember,
+  perSecond,
+  sumOf,
+} from "mosaik/internal";
 import { nameOf, peerIn, peersOf, roleOf, tagsOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "../../model/snapshot.ts";
@@ -22,6 +31,7 @@ export interface Channel {
     | "queue"
     | "event log"
     | "consumer group"
+    | "view"
     | "stream"
     | "topic"
     | "function"
@@ -34,11 +44,13 @@ export interface Channel {
   /** Set if nothing takes what is sent to it. */
   readonly lacks?: "worker" | "handler" | undefined;
   /** Where its own screen is, if it has one. */
-  readonly address?: {
-    readonly screen: string;
-    readonly selected: string;
-    readonly group?: string;
-  };
+  readonly address?:
+    | {
+        readonly screen: string;
+        readonly selected: string;
+        readonly group?: string;
+      }
+    | undefined;
 }
 
 /** A fact about a channel. A bad one is highlighted. */
@@ -116,6 +128,7 @@ export function messageFlows(view: View): Flow[] {
   const reported = [
     ...peers.flatMap((peer) => storedFlows(snapshot, peer)),
     ...streamFlows(view),
+    ...viewFlows(snapshot, peers),
     ...peers.flatMap((peer) => topicFlows(snapshot, peer)),
     ...functionFlows(view),
   ].filter(({ from, to }) =>
@@ -129,8 +142,9 @@ function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
   const earlier = earlierOf(peer, ClientSection);
   const before = new Map(earlier?.value.flows.map((flow) => [flow.name, flow]));
   return (sectionOf(peer, ClientSection)?.flows ?? []).flatMap((flow) => {
-    const rate = (counter: "added" | "taken"): number | undefined =>
-      perSecond(flow[counter], before.get(flow.name)?.[counter], earlier?.elapsedMs);
+    const was = before.get(flow.name);
+    const rate = (count: (flow: ClientFlow) => number): number | undefined =>
+      perSecond(count(flow), was && count(was), earlier?.elapsedMs);
     const channel = storedChannel(flow);
     const isLog = flow.kind === "event-log";
     const flows: Flow[] = [];
@@ -139,20 +153,25 @@ function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
         from: node,
         to: channel,
         verb: isLog ? "appends" : "adds",
-        perSecond: rate("added"),
+        perSecond: rate(({ added }) => added),
       });
-    if (isLog ? flow.taken > 0 : flow.workers > 0)
+    if (isLog ? takenDirectly(flow) > 0 : flow.workers > 0)
       flows.push({
         from: channel,
         to: node,
         verb: isLog ? "reads" : "takes",
-        perSecond: rate("taken"),
+        perSecond: rate(takenDirectly),
       });
     const log = parseGroupName(flow.name)?.log;
     if (log !== undefined && flow.workers > 0)
       flows.push({ from: storedChannel({ name: log, kind: "event-log" }), to: channel, verb: "" });
     return flows;
   });
+}
+
+/** The events that views read are left out, because they flow through the boxes of these views. */
+function takenDirectly({ taken, folded = 0 }: ClientFlow): number {
+  return taken - folded;
 }
 
 function storedChannel({ name, kind }: Pick<ClientFlow, "name" | "kind">): Channel {
@@ -171,10 +190,13 @@ function storedChannel({ name, kind }: Pick<ClientFlow, "name" | "kind">): Chann
   };
 }
 
+function streamChannel(id: string, name: string): Channel {
+  return { kind: "stream", id: `stream ${id}`, name, address: { screen: "streams", selected: id } };
+}
+
 function streamFlows({ snapshot, streams }: View): Flow[] {
   return streams.flatMap(({ id, name, producers, consumers, subscriptions }) => {
-    const address = { screen: "streams", selected: id };
-    const stream: Channel = { kind: "stream", id: `stream ${id}`, name, address };
+    const stream = streamChannel(id, name);
     const flows = producers.map(({ peer, itemsPerSecond }): Flow => {
       return {
         from: nodeEnd(snapshot, peer),
@@ -199,7 +221,7 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         name: group.name,
         notes: notesOf(group),
         lacks: group.members.size === 0 ? "worker" : undefined,
-        address,
+        address: stream.address,
       };
       flows.push({ from: stream, to: channel, verb: "" });
       // The producers have forgotten a worker that is missing, but its last report names its group.
@@ -209,10 +231,16 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         grouped.add(peer);
       }
     }
-    const direct = new Set(
-      consumers.filter(({ group }) => group === undefined).map(({ peer }) => peer),
+    const direct = Map.groupBy(
+      consumers.filter(({ group }) => group === undefined),
+      ({ peer }) => peer,
     );
     for (const peer of new Set([...byConsumer.keys(), ...consumers.map(({ peer }) => peer)])) {
+      // Each view of the stream has a consumer, whose items flow through the box of that view.
+      const views = sectionOf(snapshot.peers.get(peer), ViewsSection)?.filter(
+        (one) => !isLogView(one) && one.from === name,
+      );
+      if (views?.length && (direct.get(peer)?.length ?? 0) <= views.length) continue;
       const own = byConsumer.get(peer);
       // A consumer without producers is still waiting for items.
       const isWaiting = own === undefined && !grouped.has(peer);
@@ -231,6 +259,41 @@ function notesOf({ requiredBy, waitingItems, lost }: ConsumerGroup): Note[] {
   if (lost > 0 || requiredBy === 0)
     notes.push({ text: `${formatCount(lost)} lost`, isBad: lost > 0 });
   return notes;
+}
+
+/** The flows from each log or stream to its views, and from each view to the nodes that fold it. */
+function viewFlows(snapshot: Snapshot, peers: readonly Peer[]): Flow[] {
+  const sourceOf = (view: ReportedView): Channel =>
+    isLogView(view)
+      ? storedChannel({ name: view.from, kind: "event-log" })
+      : streamChannel(streamId(view.from), view.from);
+  // Two versions of a view have different results, so each has a box of its own.
+  const idOf = (view: ReportedView): string =>
+    `view ${JSON.stringify([view.name, view.version, view.from, isLogView(view)])}`;
+  const all = peers.flatMap((peer) =>
+    (sectionOf(peer, ViewsSection) ?? []).map((view) => ({ peer, view })),
+  );
+  return [...Map.groupBy(all, ({ view }) => idOf(view))].flatMap(([id, copies]) => {
+    const [first] = copies;
+    if (first === undefined) return [];
+    const { name, version } = first.view;
+    const source = sourceOf(first.view);
+    const stopped = copies.filter(({ view }) => view.error !== undefined).length;
+    const notes: Note[] = [];
+    if (version !== undefined) notes.push({ text: `version ${version}`, isBad: false });
+    if (stopped > 0) notes.push({ text: `${formatCount(stopped)} stopped`, isBad: true });
+    const channel: Channel = { kind: "view", id, name, notes, address: source.address };
+    const folds = copies.map(({ peer, view }): Flow => {
+      const earlier = earlierOf(peer, ViewsSection);
+      // A view that was not ready may have jumped to a checkpoint, whose events it has not folded.
+      const before = earlier?.value.find((one) => one.ready && idOf(one) === id);
+      const rate = isLogView(view)
+        ? perSecond(view.nextOffset, before?.nextOffset, earlier?.elapsedMs)
+        : undefined;
+      return { from: channel, to: nodeEnd(snapshot, peer.id), verb: "folds", perSecond: rate };
+    });
+    return [{ from: source, to: channel, verb: "" }, ...folds];
+  });
 }
 
 function topicFlows(snapshot: Snapshot, peer: Peer): Flow[] {

@@ -3,8 +3,6 @@ import { formatBytes } from "@mosaik/primitives/internal";
 import type { EventGap, EventStart, LoggedEvent } from "@mosaik/store/event-log";
 import {
   type CollectionReport,
-  type ConsumerGroupReport,
-  describeCollection,
   type NamedLog,
   openLogByName,
   valueText,
@@ -21,7 +19,6 @@ import { connectToData } from "../data/data-nodes.ts";
 
 type LogStatus = NonNullable<CollectionReport["log"]>;
 type LogRow = LogStatus & Pick<CollectionReport, "name" | "bytes"> & { readonly events: number };
-type ConsumerGroupRow = ConsumerGroupReport & { readonly isPaused: boolean };
 
 /** Opens an event log. @throws `NOT_FOUND`. */
 export function openLog(
@@ -46,27 +43,6 @@ export async function listLogs(environment: Environment, options: ListFlags): Pr
       const { firstOffset, nextOffset, missingItems = 0, groups, retain } = log;
       return { name, events: size, bytes, firstOffset, nextOffset, missingItems, groups, retain };
     },
-  });
-}
-
-/** Lists the consumer groups of a log. */
-export async function showLog(
-  environment: Environment,
-  name: string,
-  options: InspectFlags,
-): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, async (session) => {
-    const data = await connectToData(environment, options, session, "list");
-    const wait = { signal: session.deadline };
-    const { groups } = await (await openLog(session, name)).status(wait);
-    const reports = await Promise.all(
-      groups.map((group) => describeCollection(data, `${name}#${group.name}`, wait)),
-    );
-    const rows = reports.flatMap((report) =>
-      report?.group ? [{ ...report.group, isPaused: report.queue?.mode === "paused" }] : [],
-    );
-    printer.list("groups", rows, groupColumns);
   });
 }
 
@@ -146,38 +122,27 @@ function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
   );
 }
 
-function count<Row>(title: string, of: (row: Row) => number, isBad = false): Column<Row> {
+/** A column of numbers. With `isBad`, all but zero are red. */
+export function countColumn<Row>(
+  title: string,
+  of: (row: Row) => number,
+  isBad = false,
+): Column<Row> {
   const style = (row: Row) => (isBad && of(row) > 0 ? "red" : undefined);
   return { title, of: (row) => String(of(row)), align: "right", style };
 }
 
 const logColumns: readonly Column<LogRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  count("EVENTS", ({ events }) => events),
+  countColumn("EVENTS", ({ events }) => events),
   { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
-  count("NEXT OFFSET", ({ nextOffset }) => nextOffset),
-  count("MISSING ITEMS", ({ missingItems = 0 }) => missingItems, true),
-  count("GROUPS", ({ groups }) => groups),
+  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset),
+  countColumn("MISSING ITEMS", ({ missingItems = 0 }) => missingItems, true),
+  countColumn("GROUPS", ({ groups }) => groups),
   {
     title: "RETAINS",
     of: ({ retain: { forMs, bytes } }) =>
       [forMs && formatSpan(forMs), bytes && formatBytes(bytes)].filter(Boolean).join(", ") ||
       "everything",
   },
-];
-
-const groupColumns: readonly Column<ConsumerGroupRow>[] = [
-  {
-    title: "GROUP",
-    of: ({ name, isPaused }) => (isPaused ? `${name} (paused)` : name),
-    style: () => "cyan",
-  },
-  count("WORKERS", ({ workers }) => workers),
-  count("LAG", ({ lag }) => lag),
-  { title: "OLDEST", of: ({ lag, oldestMs }) => (lag === 0 ? "" : formatSpan(oldestMs)) },
-  count("NEXT OFFSET", ({ nextOffset }) => nextOffset),
-  count("RUNNING", ({ running }) => running),
-  count("PENDING", ({ pending }) => pending),
-  count("DEAD LETTERS", ({ deadLetters }) => deadLetters, true),
-  count("MISSED", ({ missed }) => missed, true),
 ];

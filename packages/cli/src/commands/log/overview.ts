@@ -1,0 +1,165 @@
+import { formatBytes } from "@mosaik/primitives/internal";
+import {
+  ClientSection,
+  type ConsumerGroupReport,
+  describeCollection,
+  ViewsSection,
+} from "@mosaik/store/internal";
+import {
+  formatSpan,
+  formatViewState,
+  type LogUser,
+  listOf,
+  logUseOf,
+  type ObservedRecorder,
+  type ObservedView,
+} from "mosaik/internal";
+import type { InspectFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import {
+  inspectablePeers,
+  inspectNodes,
+  readKeyOf,
+  type UnseenNodes,
+  unseenOf,
+} from "../../network/inspect.ts";
+import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
+import { peerLabel } from "../../output/peer-label.ts";
+import {
+  type Column,
+  factLines,
+  formatCount,
+  formatDuration,
+  layOut,
+  notice,
+  Printer,
+} from "../../output/printer.ts";
+import type { Line } from "../../output/text.ts";
+import { connectToData } from "../data/data-nodes.ts";
+import { countColumn, openLog } from "./show.ts";
+
+type ConsumerGroupRow = ConsumerGroupReport & { readonly isPaused: boolean };
+
+/** Prints what a log has and lacks, with its recorders, consumer groups and views. */
+export async function showLog(
+  environment: Environment,
+  name: string,
+  options: InspectFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  // These formats have one kind of row, and scripts rely on getting the groups.
+  const isOnlyGroups = printer.format === "ndjson" || printer.format === "value";
+  await withNode(environment, options, async (session) => {
+    const data = await connectToData(environment, options, session, "list");
+    const log = await openLog(session, name);
+    const users = isOnlyGroups ? undefined : await readUsers(environment, options, session);
+    // The log is read after its views, so that none of them seems to be ahead of it.
+    const wait = { signal: session.deadline };
+    const { firstOffset, nextOffset, missingItems, ...status } = await log.status(wait);
+    const reports = await Promise.all(
+      status.groups.map((group) => describeCollection(data, `${name}#${group.name}`, wait)),
+    );
+    const groups = reports.flatMap((report) =>
+      report?.group ? [{ ...report.group, isPaused: report.queue?.mode === "paused" }] : [],
+    );
+    if (users === undefined) return printer.list("groups", groups, groupColumns);
+
+    const { recorders, views, unreported } = logUseOf({ name, nextOffset }, users.nodes);
+    const tableOf = <Row>(rows: readonly Row[], columns: readonly Column<Row>[]): Line[] =>
+      rows.length === 0 ? [] : [[], ...layOut(rows, columns, printer.columns)];
+    printer.one({ firstOffset, nextOffset, missingItems, groups, recorders, views }, () => [
+      ...factLines([
+        ["events", String(nextOffset - firstOffset)],
+        ["next offset", String(nextOffset)],
+        ["missing items", String(missingItems)],
+      ]),
+      ...tableOf(recorders, recorderColumns),
+      ...tableOf(groups, groupColumns),
+      ...tableOf(
+        views.toSorted((a, b) => order(a.name, b.name)),
+        viewColumns,
+      ),
+    ]);
+    if (unreported.length > 0) {
+      const names = listOf(unreported.map(peerLabel));
+      notice(environment, options, `recorders are not reported by the older release on ${names}`);
+    }
+    if (users.unseen) {
+      const { text, hint } = users.unseen;
+      notice(environment, options, `${text}\nrecorders and views may be missing; try: ${hint}`);
+    }
+  });
+}
+
+const order = new Intl.Collator("en", { numeric: true }).compare;
+
+/** Asks all nodes for their recorders and views. A node that does not answer does not fail the command. */
+async function readUsers(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<ClientNode>,
+): Promise<{ readonly nodes: LogUser[]; readonly unseen: UnseenNodes | undefined }> {
+  const { node } = session;
+  const readKey = await readKeyOf(environment, options);
+  const init = { readKey, signal: session.signal, deadlineOfEach: () => session.deadline };
+  const results = await inspectNodes(node, inspectablePeers(node), init, async (client, signal) => {
+    const { peer, sections } = client;
+    const [dataClient, views] = await Promise.all([
+      sections.has(ClientSection.name) ? client.read(ClientSection, { signal }) : undefined,
+      sections.has(ViewsSection.name) ? client.read(ViewsSection, { signal }) : undefined,
+    ]);
+    return { peer, dataClient, views };
+  });
+  const nodes = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
+  nodes.sort((a, b) => order(peerLabel(a.peer), peerLabel(b.peer)));
+  return { nodes, unseen: unseenOf(results) };
+}
+
+const recorderColumns: readonly Column<ObservedRecorder>[] = [
+  { title: "RECORDER OF", of: ({ stream }) => stream, style: () => "cyan" },
+  { title: "NODE", of: ({ peer }) => peerLabel(peer) },
+  {
+    title: "STATE",
+    of: ({ state }) => state,
+    style: ({ state }) => (state === "refused" ? "red" : undefined),
+  },
+  countColumn("PRODUCERS", ({ producers }) => producers),
+  { title: "BACKLOG", of: ({ backlogBytes }) => formatBytes(backlogBytes), align: "right" },
+];
+
+const groupColumns: readonly Column<ConsumerGroupRow>[] = [
+  {
+    title: "GROUP",
+    of: ({ name, isPaused }) => (isPaused ? `${name} (paused)` : name),
+    style: () => "cyan",
+  },
+  countColumn("WORKERS", ({ workers }) => workers),
+  countColumn("LAG", ({ lag }) => lag),
+  { title: "OLDEST", of: ({ lag, oldestMs }) => (lag === 0 ? "" : formatSpan(oldestMs)) },
+  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset),
+  countColumn("RUNNING", ({ running }) => running),
+  countColumn("PENDING", ({ pending }) => pending),
+  countColumn("DEAD LETTERS", ({ deadLetters }) => deadLetters, true),
+  countColumn("MISSED", ({ missed }) => missed, true),
+];
+
+const viewColumns: readonly Column<ObservedView>[] = [
+  { title: "VIEW", of: ({ name }) => name, style: () => "cyan" },
+  { title: "NODE", of: ({ peer }) => peerLabel(peer) },
+  { title: "VERSION", of: ({ version }) => formatCount(version), align: "right" },
+  {
+    title: "STATE",
+    // With more than the code of the error, the table would not fit into 80 columns.
+    of: (view) => view.error ?? formatViewState(view),
+    style: ({ error }) => (error ? "red" : undefined),
+  },
+  { title: "LAG", of: ({ lag }) => formatCount(lag), align: "right" },
+  countColumn("MISSED", ({ missed }) => missed, true),
+  { title: "CHECKPOINT", of: formatCheckpoint },
+];
+
+function formatCheckpoint({ checkpoint }: ObservedView): string {
+  if (checkpoint === undefined) return "";
+  const { nextOffset, ageMs } = checkpoint;
+  return ageMs === undefined ? `at ${nextOffset}` : `${formatDuration(ageMs)} old`;
+}
