@@ -1,5 +1,5 @@
 // What the processes of the demo have in common. Each of them imports these definitions, and none knows another's address.
-import { defineEventLog, defineMachine, defineQueue, defineStream } from "mosaik";
+import { defineEventLog, defineMachine, defineQueue, defineStream, defineView } from "mosaik";
 import { z } from "zod";
 import { addReadings, createTally, Reading, Tally } from "./tally.ts";
 
@@ -19,6 +19,17 @@ export const Summaries = defineStream("summaries", { schema: Tally });
 
 /** The readings of the last hour, stored on the data nodes. */
 export const History = defineEventLog("history", { schema: Reading, retain: { forMs: 3_600_000 } });
+
+/** The tally of the stored readings. A reader that starts after an hour does without those that have expired. */
+export const Totals = defineView("totals", {
+  from: History,
+  acceptPartial: true,
+  initial: createTally,
+  reduce: (tally, reading) => {
+    addReadings(tally, [reading]);
+    return tally;
+  },
+});
 
 /** Each job asks for a report on the readings between two times. */
 export const Reports = defineQueue("reports", {

@@ -2,8 +2,8 @@
 import { freemem, totalmem } from "node:os";
 import { setInterval as every, setTimeout as sleep } from "node:timers/promises";
 import { type GroupKey, lanTimings, type Node } from "mosaik";
-import { History, Ledger, Readings, Reports, Summaries } from "./definitions.ts";
-import { addReadings, createTally, formatTally } from "./tally.ts";
+import { History, Ledger, Readings, Reports, Summaries, Totals } from "./definitions.ts";
+import { createTally, formatTally } from "./tally.ts";
 
 /** What a role is given. */
 interface Process {
@@ -65,15 +65,11 @@ async function recorder({ node }: Process): Promise<void> {
   node.streams.record(Readings, await node.open(History));
 }
 
-/** Replays all readings of the past, and then follows the new readings. */
+/** Folds all readings of the past into a view, which then follows the new readings. */
 async function reader({ node }: Process): Promise<void> {
-  const history = await node.open(History);
-  const { nextOffset } = await history.status();
-  const tally = createTally();
-  for await (const { offset, value } of history.read({ start: "first" })) {
-    addReadings(tally, [value]);
-    if (offset === nextOffset - 1) console.log(`replayed ${formatTally(tally)}`);
-  }
+  const totals = node.views.fold(Totals);
+  await totals.when.ready();
+  console.log(`replayed ${formatTally(totals.get() ?? createTally())}`);
 }
 
 /** Writes reports, one at a time. */

@@ -21,9 +21,9 @@ it("the whole graph of the demo fits its window, and marks the processes that a 
   const graph = graphOf(page);
   const titles = async () => (await graph.locator(".box > strong").allTextContents()).sort();
   const programs = ["sensor × 4", "aggregator × 3", "recorder-1", "reader-1", "worker × 2"];
-  const channels = ["readings", "aggregators", "summaries", "reports", "history"];
+  const channels = ["readings", "aggregators", "summaries", "reports", "history", "totals"];
   await expect.poll(titles).toEqual([...programs, "dashboard", ...channels].sort());
-  await expect.poll(() => graph.locator(".arrow.busy").count()).toBe(11);
+  await expect.poll(() => graph.locator(".arrow.busy").count()).toBe(12);
   await expectTidy(page, "demo");
   const frame = (await graph.boundingBox()) ?? expect.unreachable();
   expect((await page.evaluate(() => scrollY)) + frame.y + frame.height).toBeLessThan(860);
