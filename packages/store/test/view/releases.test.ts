@@ -1,4 +1,6 @@
 import { expect, expectTypeOf, test, vi } from "vitest";
+import { z } from "zod";
+import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { defineView } from "../../src/replay/view/index.ts";
 import { inCluster } from "../cluster.ts";
 import { append, type NumberOptions, numbers, range, withLog } from "../event-log/setup.ts";
@@ -198,4 +200,58 @@ test("the samples of large entries stay within 64 KiB", () =>
     const stored = (await writer.data.list()).find(({ name }) => name === "view.text.v1");
     expect(stored?.bytes).toBeGreaterThan(60_000);
     expect(stored?.bytes).toBeLessThan(21_000 + 65_536);
+  }));
+
+test("a running view that needs the checkpoint of other code goes on, and has a problem", () =>
+  withLog(seconds, async (log, cluster) => {
+    const { lines, log: logger } = collectLog();
+    const node = await viewer(cluster, { log: logger });
+    const changed = await viewer(cluster);
+    const view = node.views.fold(defineView("sum", rules(seconds)));
+    await view.when.reaches((await log.append(7)).offset);
+    cluster.memory.partition([node.peer]);
+    const other = changed.views.fold(defineView("sum", rules(seconds, 10_000)));
+    await log.append(1);
+    await cluster.sleep(7_000);
+    cluster.memory.heal();
+    // The log has to have a sampled event whenever the node is back.
+    while (view.nextOffset === 1 && view.error === undefined) {
+      await log.append(1);
+      await cluster.sleep(500);
+    }
+    expect(view.get("secret-key")).toBeGreaterThanOrEqual(80_000);
+    expect(other.error).toBeUndefined();
+    expect(problemsOf(node)).toContain("view.changed");
+    expect(lines.join() + JSON.stringify(node.status.value)).not.toMatch(/secret-key/);
+  }));
+
+test("a default that the schema generates at each read is not taken for changed code", () =>
+  inCluster(async (cluster) => {
+    await cluster.dataNode({ founders: 1 });
+    const node = await viewer(cluster);
+    const schema = z.object({ amount: z.number() });
+    const log = await node.open(defineEventLog("sales", { schema, ...seconds }));
+    let ids = 0;
+    const withId = schema.extend({ id: z.number().default(() => ids++) });
+    const sales = (factor: number) =>
+      defineView("sales", {
+        from: defineEventLog("sales", { schema: withId, ...seconds }),
+        version: 1,
+        key: ({ amount }) => `${amount}`,
+        initial: () => 0,
+        reduce: (_, { amount, id }) => (amount === 2 ? id : amount * factor),
+      });
+    const first = node.views.fold(sales(1));
+    await log.append({ amount: 1 });
+    await cluster.sleep(6_000);
+    await log.append({ amount: 2 });
+    await first.when.reaches((await log.append({ amount: 3 })).offset);
+    await first.close();
+
+    const same = node.views.fold(sales(1));
+    await same.when.ready();
+    expect([...same.entries()]).toEqual([...first.unchecked.entries()]);
+    await same.close();
+    const changed = node.views.fold(sales(100));
+    await expect(changed.when.ready()).rejects.toThrow("the value 300");
   }));

@@ -11,6 +11,7 @@ import { Entries } from "./entries.ts";
 import { isOutage, shownCode, ViewChanged, ViewWaiting } from "./problems.ts";
 import { eventsLacked, isFurther, type ViewProgress } from "./progress.ts";
 import {
+  findLastingDifference,
   findOtherKeys,
   findOtherResult,
   readSampledEvents,
@@ -179,8 +180,10 @@ export class CheckpointLoader<Value> implements Disposable {
   async #read({ head, first }: Candidate<Value>, view: LoadingView): Promise<Attempt<Value>> {
     const { name, acceptPartial } = this.#view;
     const samples = await this.#own.readSamples(head);
-    const sampled = await this.#eventsOf(samples);
-    const difference = findOtherResult(this.#view, this.#own.format, sampled);
+    const difference = await findLastingDifference(
+      () => this.#eventsOf(samples),
+      (sampled) => findOtherResult(this.#view, this.#own.format, sampled),
+    );
     if (difference !== undefined) {
       const changed = `its code gives other results than the code that wrote its checkpoint "${this.#own.name}"`;
       const advice = "give the changed view a higher version, with previous and migrate";
@@ -215,9 +218,10 @@ export class CheckpointLoader<Value> implements Disposable {
     const { clock } = this.#client.context;
     if (clock.monotonic() < this.#convertAfterMs) return { kind: "wait" };
     const source = link.checkpoints;
-    const difference = findOtherKeys(
-      this.#view,
-      await this.#eventsOf(await source.readSamples(head)),
+    const samples = await source.readSamples(head);
+    const difference = await findLastingDifference(
+      () => this.#eventsOf(samples),
+      (sampled) => findOtherKeys(this.#view, sampled),
     );
     if (difference !== undefined) {
       const { offset, text, data } = difference;

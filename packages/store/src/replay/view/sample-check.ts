@@ -74,6 +74,24 @@ export async function readSampledEvents(
   return found;
 }
 
+/**
+ * Finds a difference that a second read of its event repeats. A result that varies from read to read, as it does with a
+ * default that the schema generates, would differ from its sample under any code.
+ */
+export async function findLastingDifference(
+  read: () => Promise<readonly SampledEvent[]>,
+  find: (sampled: readonly SampledEvent[]) => SampleDifference | undefined,
+): Promise<SampleDifference | undefined> {
+  const differences = (await read()).flatMap((pair) => find([pair]) ?? []);
+  if (differences.length === 0) return undefined;
+  const again = await read();
+  return differences.find((difference) => {
+    const pair = again.find(([sample]) => sample.offset === difference.offset);
+    // An event that has expired meanwhile cannot clear the code.
+    return pair === undefined || looksTheSame(find([pair]), difference);
+  });
+}
+
 /** Finds an event for which a view gives other keys or values than its sample has. */
 export function findOtherResult<Value>(
   view: AnyViewDefinition<Value>,
