@@ -53,3 +53,22 @@ test("a distant view loads its checkpoint in fewer round trips than it has chunk
   // A simulated link carries two of the 40 chunks in a round trip, however many are asked for.
   expect(second.now() - startMs).toBeLessThan(32 * 150);
 });
+
+test("a terminating node saves its exact view, which goes on answering", async () => {
+  await using cluster = await createTestCluster({ dataNodes: 1, log: silentLogger });
+  const from = defineEventLog("visits", { schema: z.string(), retain: { forMs: 3_600_000 } });
+  const Count = defineView("count", { from, version: 1, initial: () => 0, reduce: (n) => n + 1 });
+  const [node, next] = [await cluster.addNode(), await cluster.addNode()];
+  const visits = await next.open(from);
+  const view = node.views.fold(Count);
+  await visits.append("home");
+  await cluster.advance(1_000);
+  await view.when.reaches((await visits.append("about")).offset);
+  expect(view.report().checkpoint?.nextOffset).toBe(1);
+
+  await node["~termination"].advance("hand-over", 25_000);
+  expect(view.get()).toBe(2);
+  const successor = next.views.fold(Count);
+  await successor.when.ready();
+  expect(successor.report().checkpoint?.nextOffset).toBe(2);
+});
