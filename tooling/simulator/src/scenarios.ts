@@ -39,6 +39,7 @@ import { moveRaces } from "../../../packages/store/test/spaces/simulation/races.
 import { moves } from "../../../packages/store/test/spaces/simulation/workload.ts";
 import { contention } from "../../../packages/store/test/transaction/simulation/contention.ts";
 import { feeds } from "../../../packages/store/test/view/feeds/simulation/workload.ts";
+import { retainedViews } from "../../../packages/store/test/view/retention/simulation/workload.ts";
 import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.ts";
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
 import { outages } from "../../../packages/streams/test/outages/simulation/workload.ts";
@@ -124,6 +125,8 @@ const solitary: readonly Workload[] = [
   outages,
   // It aims its own faults, because a crash of the feed would excuse a gap.
   recorderRestarts,
+  // It times its own stops, because a fault that made one longer would excuse a lost view.
+  retainedViews,
   // It has up to twenty machines, and needs calm to tell that nothing may be lost.
   fleet,
   // It needs no data nodes, and some of its seeds last for 15 minutes.

@@ -43,6 +43,7 @@ const summaries: Readonly<Record<string, string>> = {
   feeds: "Views of a stream whose feeds come, go and refuse",
   recording: "Recorders that join, close, crash and pause during outages, beside deployed feeds",
   restores: "Crashes and power failures during a restore",
+  "retained-views": "Exact views under a retention, through crashes, migrations and a rollback",
   rollout: "The probes, the verdict and a rolling restart, with one sick data node",
   rules: "Asynchronous rules about peers that change their minds, throw and hang",
   sequencer:
