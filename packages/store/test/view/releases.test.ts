@@ -130,6 +130,29 @@ test.for([
   }),
 );
 
+test("a conversion that was given up does not hold up the next one until the retention has overtaken it", () =>
+  withLog(seconds, async (log, cluster) => {
+    const { First, Second } = versions(seconds);
+    const { views } = await viewer(cluster);
+    const first = views.fold(First);
+    await first.when.reaches((await log.append(1)).offset);
+    await first.close();
+    await log.append(2);
+    const migrate = (): number => JSON.parse("{");
+    const broken = defineView("sum", {
+      ...rules(seconds),
+      key: () => "",
+      version: 2,
+      previous: First,
+      migrate,
+    });
+    const failed = (await viewer(cluster)).views.fold(broken);
+    await expect(failed.when.ready()).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+    const view = views.fold(Second);
+    await view.when.ready();
+    expect(view.get()).toEqual({ total: 3, count: 1 });
+  }));
+
 test("previous needs migrate, the same name and a lower version", () => {
   const previous = defineView("sum", rules({}));
   const next = { ...rules({}), version: 2, previous };

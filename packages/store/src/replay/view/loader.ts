@@ -18,6 +18,7 @@ import {
   type SampledEvent,
 } from "./sample-check.ts";
 import type { Sample } from "./samples.ts";
+import type { CheckpointSaver } from "./saver.ts";
 
 /** What a view continues from. */
 export type StartingPoint<Value> =
@@ -70,6 +71,7 @@ type Attempt<Value> =
 export class CheckpointLoader<Value> implements Disposable {
   readonly #client: KeyspaceClient;
   readonly #view: VersionedView<Value>;
+  readonly #saver: CheckpointSaver<Value>;
   readonly #own: ViewCheckpoints<Value>;
   /** The earlier versions, newest first. */
   readonly #earlier: readonly ChainLink<Value>[];
@@ -83,12 +85,13 @@ export class CheckpointLoader<Value> implements Disposable {
   constructor(
     client: KeyspaceClient,
     view: VersionedView<Value>,
-    own: ViewCheckpoints<Value>,
+    saver: CheckpointSaver<Value>,
     signal: AbortSignal,
   ) {
     this.#client = client;
     this.#view = view;
-    this.#own = own;
+    this.#saver = saver;
+    this.#own = saver.checkpoints;
     this.#earlier = earlierVersions(client, view, signal);
     this.#signal = signal;
     this.#problems = client.context.diagnostics.problems();
@@ -229,7 +232,8 @@ export class CheckpointLoader<Value> implements Disposable {
       const quoted = `The event with the offset ${offset} ${text}`;
       return refusal("INVALID_CONFIG", summary, quoted, { data: { offset, ...data } });
     }
-    const lease = await this.#storing(source, this.#own.acquireWriterLease(checkpointIntervalMs));
+    const leaseMs = await this.#saver.conversionLeaseMs();
+    const lease = await this.#storing(source, this.#own.acquireWriterLease(leaseMs));
     if (lease === undefined) return { kind: "wait" };
     const entries = new Entries(this.#view);
     let failure: Attempt<Value> | undefined;

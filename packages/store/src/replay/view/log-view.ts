@@ -126,7 +126,7 @@ export class LogView<Value> extends View<Value> {
       }),
       until: (test) => this.until(test, { signal: this.ended }),
     });
-    const loader = new CheckpointLoader(this.#client, definition, saver.checkpoints, this.ended);
+    const loader = new CheckpointLoader(this.#client, definition, saver, this.ended);
     const sampler = new Sampler(this.#client.context.clock, saver.checkpoints.format);
     return { loader, saver, sampler };
   }

@@ -114,6 +114,15 @@ export class CheckpointSaver<Value> {
     }
   }
 
+  /**
+   * The lifetime of the writer lease of a conversion. If its holder crashes, another node must get its turn before the
+   * retention overtakes the earlier checkpoint.
+   */
+  async conversionLeaseMs(): Promise<number> {
+    await this.#readBounds();
+    return this.#pauseMs;
+  }
+
   /** Ends the saver at once. */
   stop(reason?: MosaikError): void {
     if (this.#phase.state === "closing") this.#phase.silence.cancel();
