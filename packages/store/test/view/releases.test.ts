@@ -153,6 +153,21 @@ test("a conversion that was given up does not hold up the next one until the ret
     expect(view.get()).toEqual({ total: 3, count: 1 });
   }));
 
+test("a node that has converted a checkpoint saves the later events as soon as it is ready", () =>
+  withLog({}, async (log, cluster) => {
+    const { First, Second } = versions({});
+    const node = await viewer(cluster);
+    await log.append(1);
+    node.views.fold(First);
+    await cluster.sleep(1_000);
+    await log.append(2);
+    await node.views.fold(Second).when.ready();
+    await cluster.sleep(500);
+    const late = (await viewer(cluster)).views.fold(Second);
+    await late.when.ready();
+    expect(late.report().checkpoint?.nextOffset).toBe(2);
+  }));
+
 test("previous needs migrate, the same name and a lower version", () => {
   const previous = defineView("sum", rules({}));
   const next = { ...rules({}), version: 2, previous };

@@ -188,9 +188,14 @@ export class ViewCheckpoints<Value> {
     return true;
   }
 
-  /** Acquires the writer lease, unless it is taken. Nobody releases it, so its lifetime paces the saves of all nodes. */
+  /** Acquires the writer lease, unless it is taken. A save does not release it, so its lifetime paces the saves of all nodes. */
   acquireWriterLease(lifetimeMs: number): Promise<WriterLease | undefined> {
     return this.#acquire(writerLeaseKey, lifetimeMs);
+  }
+
+  /** Ends the writer lease before its time. */
+  async releaseWriterLease(): Promise<void> {
+    await this.#run(call(this.#collection, deleteEntries, [writerLeaseKey]));
   }
 
   /** Shortens a writer lease whose holder has not known the retention, so that it lasts no longer than this. */

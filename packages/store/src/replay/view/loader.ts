@@ -251,6 +251,7 @@ export class CheckpointLoader<Value> implements Disposable {
     // The samples show the results of the earlier rules, so they cannot be carried over.
     const snapshot = { progress: head, entries: entries.stored(), samples: [] };
     const isStored = await this.#storing(source, this.#own.write(lease, replaced, snapshot));
+    if (isStored) this.#saver.noteConversion();
     return isStored
       ? { kind: "checkpoint", progress: head, entries, samples: [] }
       : { kind: "wait" };

@@ -62,6 +62,7 @@ export class CheckpointSaver<Value> {
   /** The retention that the log really has. It is only read for a view that must not miss events. */
   #bounds: Bounds | undefined;
   #failure: SaveFailure | undefined;
+  #hasConversionLease = false;
   #hasWarned = false;
 
   constructor(client: KeyspaceClient, definition: VersionedView<Value>, view: SavedView<Value>) {
@@ -121,6 +122,11 @@ export class CheckpointSaver<Value> {
   async conversionLeaseMs(): Promise<number> {
     await this.#readBounds();
     return this.#pauseMs;
+  }
+
+  /** A converted checkpoint is as old as its source, so the next save must not wait for the lease of the conversion. */
+  noteConversion(): void {
+    this.#hasConversionLease = true;
   }
 
   /** Ends the saver at once. */
@@ -196,6 +202,8 @@ export class CheckpointSaver<Value> {
   async #save(stored: StoredCheckpoint): Promise<void> {
     this.#checkStorable(); // a node that cannot save must not take the lease from those that can
     const leaseMs = this.#leaseMs(stored);
+    if (this.#hasConversionLease) await this.checkpoints.releaseWriterLease();
+    this.#hasConversionLease = false;
     const lease = await this.checkpoints.acquireWriterLease(leaseMs);
     if (lease === undefined) {
       if (hasRetention(this.#bounds)) await this.checkpoints.limitWriterLease(leaseMs);
