@@ -18,7 +18,7 @@ export function startFeed(node: Node) {
   };
 }
 
-export const Board = defineView("board", {
+const Board = defineView("board", {
   from: Quotes,
   acceptPartial: true,
   key: (quote) => quote.symbol,

@@ -127,6 +127,14 @@ test.for([
     await expect(view.when.ready()).rejects.toMatchObject({ code, message });
     expect(lines.join()).toContain(code);
     expect(lines.join()).not.toContain("secret-key");
+
+    await view.close();
+    const migrate = (total: number) => total;
+    const corrected = views.fold(
+      defineView("sum", { ...rules({}), version: 2, previous, migrate }),
+    );
+    await cluster.sleep(500);
+    expect(corrected.get("secret-key")).toBe(1);
   }),
 );
 

@@ -160,7 +160,7 @@ export interface ViewDefinition<From, Event, Value, Info, Part = Event>
 }
 
 /** @internal How a view continues an earlier version. */
-export interface ViewMigration {
+interface ViewMigration {
   readonly previous: VersionedView<unknown>;
   migrate(value: unknown, key: string): unknown;
 }

@@ -188,7 +188,7 @@ export class CheckpointLoader<Value> implements Disposable {
       (sampled) => findOtherResult(this.#view, this.#own.format, sampled),
     );
     if (difference !== undefined) {
-      const changed = `its code gives other results than the code that wrote its checkpoint "${this.#own.name}"`;
+      const changed = `its functions and the schema of its log give other results than those that wrote its checkpoint "${this.#own.name}"`;
       const advice = "give the changed view a higher version, with previous and migrate";
       if (first === 0) {
         const message = `the view "${name}" folds its log instead of loading its checkpoint, because ${changed}; increase its version whenever its results change`;
@@ -246,7 +246,11 @@ export class CheckpointLoader<Value> implements Disposable {
         failure = refusal("HANDLER_FAILED", summary, quoted, { cause, data: { key } });
       }
     });
-    if (failure !== undefined) return failure;
+    if (failure !== undefined) {
+      // A corrected release need not wait for the lease, unless that has already passed to another node.
+      if (clock.monotonic() < lease.untilMs) await this.#own.releaseWriterLease().catch(() => {});
+      return failure;
+    }
     if (!isComplete) return { kind: "missing" };
     // The samples show the results of the earlier rules, so they cannot be carried over.
     const snapshot = { progress: head, entries: entries.stored(), samples: [] };

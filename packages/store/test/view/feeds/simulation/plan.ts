@@ -1,7 +1,7 @@
 import type { Dice, FaultName } from "@mosaik/simulator";
 
 /** What happens to a feed. `replace` produces again in the same process, and `churn` is a series of deploys. */
-export type Action =
+type Action =
   | "deploy"
   | "replace"
   | "churn"
