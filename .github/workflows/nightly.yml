@@ -41,6 +41,11 @@ jobs:
             run: pnpm soak groups --kills 1000
           - name: fuzz
             run: pnpm fuzz --cases 1000000
+          # The packed form restates some rules of Zod, and applications bring their own version of it.
+          - name: packed values with the oldest Zod 4
+            run: pnpm --filter @mosaik/primitives add --save-dev zod@4.0.0 && pnpm fuzz packed-form packed-decoder
+          - name: packed values with the newest Zod 4
+            run: pnpm --filter @mosaik/primitives add --save-dev "zod@$(npm view zod@4 version --json | jq -r '.[]' | sort -V | tail -n 1)" && pnpm fuzz packed-form packed-decoder
     runs-on: ubuntu-latest
     timeout-minutes: 350
     env:
