@@ -45,7 +45,9 @@ export interface Recording<Item> extends Pick<RecordOptions, "onGap" | "unknownF
   readonly isRestricted: boolean;
   /** Reads the consumer until it is closed. */
   deliveries(): AsyncIterable<RunDelivery<Item>>;
-  /** Decodes a received item again, in the present version of the stream but without its schema. */
+  /** Returns a received item as the codec encodes it, even if it has arrived packed. */
+  unpack(encoded: Uint8Array): Uint8Array;
+  /** Decodes the result of {@link unpack}, in the present version of the stream but without its schema. */
   decodeWithoutSchema(encoded: Uint8Array, version: number): unknown;
   /** Says that the log has appended or skipped all items of a run before a number. */
   confirm(producer: PeerId, incarnation: string, sequence: number): void;

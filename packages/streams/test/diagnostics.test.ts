@@ -1,11 +1,13 @@
 import { discovery } from "@mosaik/discovery";
 import { CatalogEntrySection, CatalogSection } from "@mosaik/discovery/internal";
+import { superjsonCodec } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { composeNode, diagnostics } from "@mosaik/transport";
 import { MetricsSection } from "@mosaik/transport/internal";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import * as v from "valibot";
 import { expect, test } from "vitest";
+import * as z from "zod";
 import { PublishAction, StreamSampleSection, StreamsSection } from "../src/diagnostics.ts";
 import { defineStream, streams } from "../src/index.ts";
 
@@ -90,6 +92,26 @@ test("diagnostics sample items from the first read until a while after the last"
     await pair.world.sleep(100);
     expect(await look()).toEqual({ sensitive: false, seen: 0, items: {} });
     await consumer.close();
+  });
+});
+
+test("diagnostics show a packed item as the codec encodes it", async () => {
+  const Packed = defineStream("packed", { schema: z.string() });
+  const pair = new Pair();
+  await pair.run(async ({ one, two, inspection }) => {
+    const producer = two.streams.produce(Packed);
+    one.streams.consume(Packed);
+    await producer.when.subscribed();
+    const ends = [inspection, await one.diagnostics.inspect(one.peer)];
+    const query = { stream: Packed.id };
+    for (const end of ends) await end.read(StreamSampleSection, { query });
+    await producer.send("a");
+    await pair.world.sleep(100);
+    for (const end of ends) {
+      const { items } = await end.read(StreamSampleSection, { query });
+      expect(items[1]?.text).toBe('"a"');
+      expect([...(items[1]?.head ?? [])]).toEqual([...superjsonCodec.encode("a")]);
+    }
   });
 });
 

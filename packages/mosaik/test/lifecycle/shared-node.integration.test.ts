@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createServer, createServerModuleRunner } from "vite";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { z } from "zod";
 import * as mosaik from "../../src/index.ts";
 import { Cluster } from "./cluster.ts";
 
@@ -54,6 +55,26 @@ test("on a shared node, a reload keeps the producer but cannot change its requir
       node.streams.produce(Orders, { requiredGroups });
     expect(produce("billing", "shipping")).toBe(produce("shipping", "billing"));
     expect(() => produce("shipping")).toThrow("cannot change");
+  };
+  await cluster.world.settle(story());
+});
+
+test("on a shared node, items that were packed before a reload reach a consumer with the new schema", async () => {
+  const cluster = new Cluster(1);
+  const schema = z.object({ id: z.number() });
+  const Before = mosaik.defineStream("orders", { schema });
+  const After = mosaik.defineStream("orders", {
+    schema: z.object({ note: z.string().optional(), ...schema.shape }),
+  });
+  const story = async (): Promise<void> => {
+    await using node = await sharedNode(cluster.options());
+    await node.streams.produce(Before, { recent: {} }).sendMany([{ id: 1 }, { id: 2 }]);
+    await node.streams.produce(After, { recent: {} }).send({ id: 3, note: "new" });
+    const late = node.streams.consume(After, { start: "first", filter: { id: { $gte: 2 } } });
+    expect([await late.receive(), await late.receive()]).toEqual([
+      { id: 2 },
+      { id: 3, note: "new" },
+    ]);
   };
   await cluster.world.settle(story());
 });

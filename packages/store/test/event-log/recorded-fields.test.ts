@@ -17,10 +17,12 @@ interface Setup {
   };
   readonly log?: Omit<EventLogOptions<unknown>, "schema"> & { readonly schema?: Schema };
   readonly options?: RecordOptions;
+  /** The schema of the feed. Default: none. */
+  readonly feedSchema?: Schema;
 }
 
-/** Records what a feed without a schema sends. Returns the stored values, and the problems of the recorder's node. */
-async function record(items: readonly unknown[], { stream, log, options }: Setup = {}) {
+/** Records what a feed sends. Returns the stored values, and the problems of the recorder's node. */
+async function record(items: readonly unknown[], { stream, log, options, feedSchema }: Setup = {}) {
   const stored: unknown[] = [];
   const problems: unknown[] = [];
   await inCluster(async (cluster) => {
@@ -32,7 +34,8 @@ async function record(items: readonly unknown[], { stream, log, options }: Setup
       ...stream,
     } as StreamOptions<unknown>);
     const recorder = node.streams.record(Trades, history, options);
-    await feed.streams.produce(defineStream("trades"), { recent: {} }).sendMany(items);
+    const Fed = defineStream<unknown>("trades", feedSchema && { schema: feedSchema });
+    await feed.streams.produce(Fed, { recent: {} }).sendMany(items);
     await cluster.sleep(500);
     const raw = await feed.open(defineEventLog("history", { ...log, schema: z.unknown() }));
     for await (const { value } of raw.read({ follow: false })) stored.push(value);
@@ -57,6 +60,8 @@ describe.each<[string, Setup]>([
   ["both schemas strip", {}],
   ["the stream's schema strips", { log: { schema: New } }],
   ["the log's schema strips", { stream: { schema: New } }],
+  ["the log's schema strips from packed items", { stream: { schema: New }, feedSchema: New }],
+  ["the recorder strips from a feed with another packed form", { feedSchema: New }],
   ["a schema with a transform strips", { stream: { schema: Old.transform((trade) => trade) } }],
   ["the log of a stream without a schema strips", { stream: { schema: undefined } }],
   ["a log with another codec strips", { stream: { schema: New }, log: { codec: cborCodec } }],
@@ -72,6 +77,13 @@ describe.each<[string, Setup]>([
     const outcome = await record(items, { ...setup, options: keep });
     expect(outcome).toEqual({ stored: items, problems: [] });
   });
+});
+
+test("packed items are stored as the codec encodes them", async () => {
+  const schema = Old.extend({ at: z.date() });
+  const items = [{ price: 1, at: new Date(1) }];
+  const setup = { stream: { schema }, log: { schema }, feedSchema: schema, options: keep };
+  expect(await record(items, setup)).toEqual({ stored: items, problems: [] });
 });
 
 test('"drop" leaves out what the schema omits, without a problem', async () => {

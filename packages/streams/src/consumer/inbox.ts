@@ -94,7 +94,7 @@ export type RunDelivery<Item> = {
   | {
       readonly kind: "item";
       readonly item: Item;
-      /** The item as it was received, in this version of the stream. It keeps its whole pack in memory. */
+      /** The item as it was received, in this version of the stream, and possibly packed. It keeps its whole pack in memory. */
       readonly encoded: Uint8Array;
       readonly version: number;
     }

@@ -6,6 +6,8 @@ export interface Demand {
   /** True if an item must be kept for a consumer, which may be absent, for a group, or as a recent item. */
   readonly hasReceivers: boolean;
   readonly hasGroups: boolean;
+  /** True if a filter or a key is evaluated for each item. */
+  readonly hasSelections: boolean;
   /** True if an item is needed even if no filter matches it. */
   readonly isAllWanted: boolean;
   /** True if all consumers get all items as they are encoded: then there is nothing to evaluate for an item. */
@@ -23,6 +25,7 @@ export function demandOf(
   return {
     hasReceivers: keepsAll || receivers.length > 0,
     hasGroups,
+    hasSelections,
     isAllWanted: keepsAll || receivers.some(({ selection }) => selection === undefined),
     isPlain: !hasSelections && !hasGroups && !traces,
   };

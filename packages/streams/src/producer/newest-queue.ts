@@ -27,6 +27,7 @@ export class NewestQueue implements OutgoingQueue {
   readonly #lag: Lag;
   readonly #credit: SendCredit;
   readonly #start: number;
+  readonly #convert: ((frame: Uint8Array) => Uint8Array) | undefined;
   readonly #waiting = new Map<unknown, WaitingItem>();
   #waitingBytes = 0;
   /** The number of pushed items including the skipped items, and the number of skipped items. */
@@ -46,7 +47,10 @@ export class NewestQueue implements OutgoingQueue {
     readonly sequence: number;
     /** The credit for that window, if the queue shares it with a backlog. */
     readonly credit?: SendCredit;
+    /** Gives the frame of a recent item the form that the consumer reads, as it is sent. It leaves other frames alone. */
+    readonly convert?: ((frame: Uint8Array) => Uint8Array) | undefined;
   }) {
+    this.#convert = init.convert;
     this.#lag = init.lag;
     this.#credit = init.credit ?? new SendCredit(init.windowBytes);
     this.#start = init.sequence;
@@ -115,16 +119,17 @@ export class NewestQueue implements OutgoingQueue {
     const runs: number[] = [];
     let bytes = 0;
     for (const [key, item] of this.#waiting) {
-      const cost = itemCost(item.frame.byteLength - frameHeaderBytes);
-      const isTooMuch = !this.#credit.allows(cost) || bytes + item.frame.byteLength > bytesMax;
+      const frame = this.#convert?.(item.frame) ?? item.frame;
+      const cost = itemCost(frame.byteLength - frameHeaderBytes);
+      const isTooMuch = !this.#credit.allows(cost) || bytes + frame.byteLength > bytesMax;
       if (frames.length > 0 && isTooMuch) break;
       this.#credit.spend(cost);
       this.#waiting.delete(key);
-      bytes += item.frame.byteLength;
-      frames.push(item.frame);
+      this.#waitingBytes -= item.frame.byteLength;
+      bytes += frame.byteLength;
+      frames.push(frame);
       this.#tell(item, runs);
     }
-    this.#waitingBytes -= bytes;
     this.#items += frames.length;
     const joined = joinBytes(frames);
     this.#bytes += payloadBytes(joined, frames.length);

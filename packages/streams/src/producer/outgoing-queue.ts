@@ -20,6 +20,8 @@ export interface SelectedItems {
    */
   readonly before: readonly number[];
   readonly after: number;
+  /** The offset and the length of each selected item's frame in the pack of all items. */
+  readonly places?: readonly number[];
   /**
    * The newest selected item of each key, if only those items are wanted. The pack then has no
    * frames.

@@ -83,12 +83,13 @@ export class Selection {
     this.#before = [];
     this.#skipped = 0;
     this.#keys = [];
+    const selected = { before, after, places: frames };
     if (this.#keyOf !== undefined) {
-      return { ...none, selected: { before, after, newest: newestOf(all, frames, before, keys) } };
+      return { ...none, selected: { ...selected, newest: newestOf(all, frames, before, keys) } };
     }
-    if (all === undefined || before.length === 0) return { ...none, selected: { before, after } };
-    if (before.length === all.items) return { ...all, selected: { before, after } };
-    return { frames: copyFrames(all, frames), items: before.length, selected: { before, after } };
+    if (all === undefined || before.length === 0) return { ...none, selected };
+    if (before.length === all.items) return { ...all, selected };
+    return { frames: copyFrames(all, frames), items: before.length, selected };
   }
 }
 

@@ -29,6 +29,8 @@ import type {
 export class SendQueue implements OutgoingQueue {
   readonly #lag: Lag;
   readonly #credit: SendCredit;
+  readonly #convert: ((pack: EncodedPack) => EncodedPack) | undefined;
+  #isHeadConverted = false;
   /** Waiting packs, from index `#head` on. */
   #packs: (EncodedPack | undefined)[] = [];
   #head = 0;
@@ -53,7 +55,13 @@ export class SendQueue implements OutgoingQueue {
     readonly sequence: number;
     /** The credit for that window, if the queue shares it with a backlog. */
     readonly credit?: SendCredit;
+    /**
+     * Gives a pack the form that the consumer reads, when its turn has come. Converting a whole backlog at once would
+     * block the process. A queue with this function must not be trimmed.
+     */
+    readonly convert?: ((pack: EncodedPack) => EncodedPack) | undefined;
   }) {
+    this.#convert = init.convert;
     this.#lag = init.lag;
     this.#credit = init.credit ?? new SendCredit(init.windowBytes);
     this.#position = init.sequence;
@@ -103,7 +111,7 @@ export class SendQueue implements OutgoingQueue {
   }
 
   get ready(): boolean {
-    const pack = this.#packs[this.#head];
+    const pack = this.#packToSend();
     if (pack === undefined) return false;
     return this.#credit.allowsOne(itemCost(frameLength(pack.frames, this.#goneBytes)));
   }
@@ -142,7 +150,7 @@ export class SendQueue implements OutgoingQueue {
    * needed.
    */
   take(bytesMax: number = Number.POSITIVE_INFINITY): TakenFrames | undefined {
-    const pack = this.#packs[this.#head];
+    const pack = this.#packToSend();
     if (pack === undefined) return undefined;
     const frames = this.#goneBytes === 0 ? pack.frames : pack.frames.subarray(this.#goneBytes);
     const items = pack.items - this.#goneItems;
@@ -184,6 +192,19 @@ export class SendQueue implements OutgoingQueue {
     }
     this.#gap = 0;
     this.#skipped = 0;
+  }
+
+  /** Returns the first pack, in the form that the consumer reads. */
+  #packToSend(): EncodedPack | undefined {
+    const pack = this.#packs[this.#head];
+    if (this.#convert === undefined || this.#isHeadConverted || pack === undefined) return pack;
+    const converted = this.#convert(pack);
+    this.#isHeadConverted = true;
+    this.#packs[this.#head] = converted;
+    this.#waitingBytes += converted.frames.byteLength - pack.frames.byteLength;
+    converted.buffer?.hold();
+    pack.buffer?.release();
+    return converted;
   }
 
   #takeHead(frames: Uint8Array, items: number, cost: number): TakenFrames {
@@ -253,6 +274,7 @@ export class SendQueue implements OutgoingQueue {
     if (selected !== undefined) this.#skip(selected.after);
     pack?.buffer?.release();
     this.#packs[this.#head++] = undefined;
+    this.#isHeadConverted = false;
     this.#goneBytes = 0;
     this.#goneItems = 0;
     if (this.#head > 32 && this.#head * 2 > this.#packs.length) {

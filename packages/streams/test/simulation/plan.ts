@@ -42,6 +42,8 @@ export interface Plan {
   readonly hasFailingWorker: boolean;
   /** Whether each process also has two passive consumers, one of which never reads. */
   readonly hasPassiveConsumers: boolean;
+  /** Whether the producers pack their items, which only some consumers and workers can read. */
+  readonly hasPackedItems: boolean;
 }
 
 const faults = [
@@ -85,5 +87,6 @@ export function planOf(dice: Dice, seed: number): Plan {
     faults: seed % 4 === 0 ? cleanFaults : dice.some(faults, 0.5),
     hasFailingWorker: hasGroup && dice.chance(0.5),
     hasPassiveConsumers: seed % 3 === 0,
+    hasPackedItems: seed % 2 === 1,
   };
 }

@@ -32,6 +32,14 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
     seed: 18,
   },
   {
+    name: "backlog-stays-packed",
+    bug: "a consumer without the packed form gets only the first pack of its backlog converted",
+    patches: [{ from: "this.#isHeadConverted = false;", to: "" }],
+    violation: /cannot read an item/,
+    needs: ({ hasPackedItems }) => hasPackedItems,
+    seed: 1,
+  },
+  {
     name: "clean-deploy-is-a-gap",
     bug: "a consumer forgets that it has received the end of a run",
     patches: [{ from: "this.#tracker.finishRun();", to: "" }],

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { isMosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type {
@@ -12,12 +13,16 @@ import type {
 import {
   type Consumer,
   type ConsumerFrom,
+  type Delivery,
   defineStream,
+  type InitialState,
   type ItemRun,
   type Producer,
+  type StreamDefinition,
   type StreamStart,
   type StreamWorker,
 } from "@mosaik/streams";
+import { z } from "zod";
 import {
   abortedMsMax,
   ConsumerModel,
@@ -37,7 +42,17 @@ import {
 } from "./plan.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
-const Orders = defineStream<Order>("simulated orders", { partitionBy: ({ key }) => key });
+const partitionBy = ({ key }: Order) => key;
+const schema = z.object({
+  run: z.number(),
+  n: z.number(),
+  key: z.number(),
+  isEven: z.boolean(),
+  padding: z.string(),
+});
+const PackedOrders = defineStream<Order>("simulated orders", { schema, partitionBy });
+/** Without the schema, a node has no packed form, like a node of an earlier release. */
+const Orders = defineStream<Order>("simulated orders", { partitionBy });
 
 /** For this long, the producers send and faults begin. */
 const activeMs = 8_000;
@@ -178,6 +193,11 @@ class Story implements WorkloadRun {
     return []; // the models judge each delivery at once
   }
 
+  /** Draws the definition of a new consumer or worker, so that one of either form may take the place of another. */
+  #drawDefinition({ dice }: Process): StreamDefinition<Order> {
+    return this.#plan.hasPackedItems && dice.chance(0.5) ? PackedOrders : Orders;
+  }
+
   #run(process: Process, { producer, consumers, concurrency }: ProcessPlan): Program {
     const runs: Run[] = [];
     const life = { isClosing: false };
@@ -230,7 +250,8 @@ class Story implements WorkloadRun {
       this.#runs.push(run);
       runs.push(run);
       const initialState = () => stateAfter(run.sent).map((n) => orderOf(id, n));
-      const producer: Producer<Order> = node.streams.produce(Orders, {
+      const definition = this.#plan.hasPackedItems ? PackedOrders : Orders;
+      const producer: Producer<Order> = node.streams.produce(definition, {
         lag: plan.lag,
         onlineWhen: { atLeast: plan.waits ? 1 : 0 },
         ...(plan.recent > 0 && { recent: { items: plan.recent } }),
@@ -308,7 +329,8 @@ class Story implements WorkloadRun {
     let start: StreamStart = plan.start === "position" ? "first" : plan.start;
     while (!life.isClosing) {
       model.startedAt = sim.now;
-      const consumer: ConsumerFrom<Order, StreamStart> = node.streams.consume(Orders, {
+      const definition = this.#drawDefinition(process);
+      const consumer: ConsumerFrom<Order, StreamStart> = node.streams.consume(definition, {
         start,
         passive: plan.isPassive === true,
         tuning: { windowBytes: plan.windowBytes },
@@ -319,7 +341,7 @@ class Story implements WorkloadRun {
       for await (const delivery of consumer.deliveries()) {
         if (!process.isAlive) return; // the promises of a dead process still settle
         model.getsEnds = this.#group.isUndisturbed;
-        const problem = model.take(delivery);
+        const problem = checkContent(delivery) ?? model.take(delivery);
         if (problem !== undefined) sim.violation(`${name} ${problem}`);
         sim.count({ item: "consumed", gap: "gaps", "initial-state": "states" }[delivery.kind]);
         if (this.#phase !== "active") continue;
@@ -340,6 +362,7 @@ class Story implements WorkloadRun {
     const handle = async (order: Order, { attempt, signal }: ItemRun): Promise<void> => {
       if (!process.isAlive) return; // the promises of a dead process still settle
       const run = this.#runs[order.run] as Run; // every item names its run
+      judge(checkOrder(order));
       judge(this.#group.begin(run, order, process, attempt, this.#sim.now));
       if (process.machine.isFailing) this.#group.fail(run, order, this.#sim.now);
       process.machine.throwIfFailing();
@@ -360,7 +383,7 @@ class Story implements WorkloadRun {
       this.#sim.count("handled");
     };
     const startWorker = () =>
-      node.streams.work(Orders, "shipping", handle, {
+      node.streams.work(this.#drawDefinition(process), "shipping", handle, {
         concurrency,
         onGap: ({ producer, count = 0 }) => this.#group.countGap(producer, count),
       });
@@ -374,6 +397,18 @@ class Story implements WorkloadRun {
       if (process.isAlive && !life.isClosing) worker = startWorker();
     };
   }
+}
+
+/** Every item must be readable, and arrive as it was sent, in whichever form it has travelled. */
+function checkContent(delivery: Delivery<Order> | InitialState<Order>): string | undefined {
+  if (delivery.kind === "item") return checkOrder(delivery.item);
+  if (delivery.kind === "initial-state") return delivery.items.map(checkOrder).find(Boolean);
+  return isMosaikError(delivery.reason, "INVALID_VALUE") ? "cannot read an item" : undefined;
+}
+
+function checkOrder(order: Order): string | undefined {
+  if (isDeepStrictEqual(order, orderOf(order.run, order.n))) return undefined;
+  return `has got a changed item: ${JSON.stringify(order)}`;
 }
 
 function reportsFailing({ node }: Process, sequence: number): boolean {

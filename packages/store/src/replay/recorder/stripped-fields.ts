@@ -3,9 +3,11 @@ import {
   attachFields,
   copyValue,
   findUnknownFields,
+  isPacked,
   isSameValue,
   looksTheSame,
   onlyChecks,
+  packedFormOf,
   restoreFields,
   traceInput,
   type UnknownField,
@@ -37,6 +39,8 @@ export class StrippedFields<Item> implements Disposable {
   readonly #problems: ProblemReporter;
   /** True if stripping is all that can happen to an item of the present version, and shortens its encoding. */
   readonly #onlyStrips: boolean;
+  /** True if both schemas only strip, and have the same packed form. A packed item has only the fields of its form. */
+  readonly #keepsPackedItemsWhole: boolean;
   /** The problem lasts as long as the recorder, because the events stay without their fields. */
   #hasReported = false;
 
@@ -57,6 +61,8 @@ export class StrippedFields<Item> implements Disposable {
       format.converted.length === 0 &&
       onlyChecks(format.schema) &&
       (schema === undefined || onlyChecks(schema));
+    const form = this.#onlyStrips ? schema && packedFormOf(schema) : undefined;
+    this.#keepsPackedItemsWhole = form !== undefined && form.id === packedFormOf(format.schema)?.id;
   }
 
   /**
@@ -71,7 +77,9 @@ export class StrippedFields<Item> implements Disposable {
     const { unknownFields } = this.#recording;
     if (unknownFields === "drop" || (unknownFields === undefined && this.#hasReported))
       return value;
-    const { item, encoded, version } = delivery;
+    if (this.#keepsPackedItemsWhole && isPacked(delivery.encoded)) return value;
+    const { item, version } = delivery;
+    const encoded = this.#recording.unpack(delivery.encoded);
     const { definition } = this.#recording.consumer;
     const onlyStrips = this.#onlyStrips && version === definition.version;
     // This settles nearly all items, without decoding anything again.

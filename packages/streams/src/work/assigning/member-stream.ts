@@ -58,6 +58,8 @@ export interface JoiningMember {
   readonly windowBytes: number;
   /** True if the producer waits while the member serves other producers. It does unless its lag policy drops items. */
   readonly isAwaited: boolean;
+  /** True if the producer has a packed form that the member cannot read. */
+  readonly lacksForm: boolean;
   /** Limits of the bytes per second. */
   readonly limits: PaceLimits;
   /**
@@ -155,6 +157,10 @@ export class MemberStream implements LinkListener<StreamMessage> {
   /** Name of the group. */
   get group(): string {
     return this.#owner.name;
+  }
+
+  get lacksForm(): boolean {
+    return this.#member.lacksForm;
   }
 
   get rttMs(): number {
