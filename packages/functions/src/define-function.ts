@@ -15,8 +15,10 @@ import {
   checkInteger,
   checkPlainName,
   checkSchemas,
+  isPacked,
   nameWithoutZone,
   type OptionNames,
+  type PackedForm,
   prepareValue,
   readValue,
   validate,
@@ -300,6 +302,7 @@ type ValueErrorCode = "INVALID_VALUE" | "UNREADABLE_VALUE";
 /**
  * Encodes a value after validating it.
  *
+ * @param form - The packed form of the schema, if the receiver reads it.
  * @throws MosaikError with `code` if it does not fit the schema or the codec, or with
  * `TOO_LARGE`.
  */
@@ -308,8 +311,12 @@ export function encodeCallValue(
   schema: Schema | undefined,
   value: unknown,
   code: ValueErrorCode,
+  form?: PackedForm<unknown>,
 ): Uint8Array {
-  return encodeValid(definition, validateValue(definition, schema, value, code), code);
+  return (
+    form?.encodeBorrowed(value, valueBytesMax)?.slice() ??
+    encodeValid(definition, validateValue(definition, schema, value, code), code)
+  );
 }
 
 /**
@@ -355,24 +362,31 @@ function encodeValid(
 /**
  * Encodes the input of a call. Streamed items are sent later, when a handler has accepted the call.
  *
+ * @param form - The packed form of the input, if the handler is likely to read it.
  * @throws `INVALID_VALUE` or `TOO_LARGE`.
  */
 export function encodeInput(
   definition: AnyFunction,
   input: unknown,
+  form: PackedForm<unknown> | undefined,
 ): {
   readonly value: Uint8Array;
   readonly items: AsyncIterable<unknown> | undefined;
-  /** The input as the handler will get it. */
+  /** The input as the handler will get it, if the function has `shardBy`. */
   readonly valid: unknown;
 } {
   const code = "INVALID_VALUE";
-  if (itemSchemaOf(definition.input) === undefined) {
-    const valid = validateValue(definition, definition.input, input, code);
-    return { value: encodeValid(definition, valid, code), items: undefined, valid };
+  if (itemSchemaOf(definition.input) !== undefined) {
+    const items = itemsIn(definition, definition.input, input, code);
+    return { value: new Uint8Array(0), items, valid: items };
   }
-  const items = itemsIn(definition, definition.input, input, code);
-  return { value: new Uint8Array(0), items, valid: items };
+  if (definition.shardBy === undefined) {
+    const value = encodeCallValue(definition, definition.input, input, code, form);
+    return { value, items: undefined, valid: undefined };
+  }
+  const valid = validateValue(definition, definition.input, input, code);
+  const packed = form?.encodeOutputBorrowed(valid, valueBytesMax)?.slice();
+  return { value: packed ?? encodeValid(definition, valid, code), items: undefined, valid };
 }
 
 /**
@@ -394,6 +408,7 @@ export function itemsIn(
 /**
  * Decodes a value and validates it.
  *
+ * @param form - The packed form of the schema, if the sender may have used it.
  * @throws MosaikError with `code` if it does not fit the schema or the codec.
  */
 export function decodeCallValue(
@@ -401,7 +416,13 @@ export function decodeCallValue(
   schema: Schema | undefined,
   bytes: Uint8Array,
   code: ValueErrorCode,
+  form?: PackedForm<unknown>,
 ): unknown {
+  if (form !== undefined && isPacked(bytes)) {
+    const unpacked = form.decode(bytes);
+    if (!unpacked.ok) throw invalid(name, code, unpacked.error);
+    return unpacked.value;
+  }
   const decoded = codec.decode(bytes);
   if (!decoded.ok) throw invalid(name, code, decoded.error);
   const read = readValue(schema, decoded.value);

@@ -15,6 +15,8 @@ const bytes = (min: number, max: number) =>
 /** First message from caller to handler: the caller's signed catalog entry, which `allow` needs. */
 const Hello = v.object({ kind: v.literal("hello"), entry: bytes(1, 32 * 1024) });
 
+const formName = v.pipe(v.string(), v.maxLength(64));
+
 /**
  * Assigns a number to a function on this link, counting from 0. Calls refer to the function by that
  * number, until it is assigned to another function.
@@ -24,7 +26,17 @@ const Use = v.object({
   slot: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(functionsPerLinkMax - 1)),
   function: bytes(32, 32),
   codec: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
+  /** The packed form in which the caller can send the input, once the handler has answered with `reads`. */
+  inputForm: v.optional(formName),
+  /** The packed form in which the handler may send the output of these calls. */
+  outputForm: v.optional(formName),
 });
+
+/**
+ * From handler to caller, only after a `use` with this `inputForm`: the handler reads inputs of this function in this
+ * form for as long as the link lives, even if it comes to serve the function with another schema.
+ */
+const Reads = v.object({ kind: v.literal("reads"), function: bytes(32, 32), form: formName });
 
 /**
  * Tells the caller that the handler's node is closing. The handler answers the calls that it has,
@@ -44,7 +56,7 @@ const ReadClock = v.object({ kind: v.literal("read-clock"), askedAt: time });
  */
 const Clock = v.object({ kind: v.literal("clock"), now: time, askedAt: v.optional(time) });
 
-const FunctionMessage = v.variant("kind", [Hello, Use, Leaving, ReadClock, Clock]);
+const FunctionMessage = v.variant("kind", [Hello, Use, Reads, Leaving, ReadClock, Clock]);
 
 /** A message between a caller and a handler. Calls and answers travel beside them, as data frames. */
 export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;

@@ -8,6 +8,9 @@ import type { Gates } from "./compatibility.ts";
  *     "message mosaik/streams > <pause>": { announcedBy: "message mosaik/streams > <subscribe> > canPause" },
  */
 export const gates: Gates = {
+  "message mosaik/functions > <reads>": {
+    announcedBy: "message mosaik/functions > <use> > inputForm",
+  },
   "message mosaik/streams > <confirm>": {
     announcedBy: "message mosaik/streams > <accepted> > keeps",
   },

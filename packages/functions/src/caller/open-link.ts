@@ -1,4 +1,5 @@
-import { encodeId, type TraceContext } from "@mosaik/primitives";
+import { decodeId, encodeId, type TraceContext } from "@mosaik/primitives";
+import { isPacked } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
   clockDelayMaxMs,
@@ -9,6 +10,7 @@ import {
   silenceMaxMs,
 } from "../config.ts";
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
+import { type FunctionForms, inputKey } from "../forms.ts";
 import { FrameWriter } from "../frame-writer.ts";
 import { type CallFrame, isLastFrame } from "../frames.ts";
 import { type FunctionLink, type FunctionMessage, readCallFrames } from "../wire.ts";
@@ -17,7 +19,8 @@ import { HandlerClock } from "./handler-clock.ts";
 /** The content of a call: what its handler gets. */
 export interface CallContent {
   readonly definition: FunctionIdentity;
-  /** The encoded input. */
+  readonly forms: FunctionForms;
+  /** The encoded input, which may be packed if `forms` has a form for it. */
   readonly value: Uint8Array;
 }
 
@@ -76,7 +79,10 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   /** The number of streaming calls, for each function that has any, and in total. */
   readonly #streaming = new Map<FunctionId, number>();
   #streamingTotal = 0;
-  readonly #slots = new Map<FunctionId, number>();
+  /** The numbers of functions, by `slotKey`. */
+  readonly #slots = new Map<string, number>();
+  /** The inputs that the handler reads in their packed form, by `inputKey`. */
+  readonly #packedInputs = new Set<string>();
   /**
    * In `greeting`, the link waits for the handler's clock. In `leaving`, it takes no more calls,
    * and closes after the last call.
@@ -139,15 +145,22 @@ export class OpenLink implements LinkListener<FunctionMessage> {
     this.#link.send({ kind: "hello", entry: this.#environment.discovery.signedEntry });
   }
 
+  /** True if the handler has said that it reads this input in its packed form. */
+  readsPacked(forms: FunctionForms): boolean {
+    return forms.inputKey !== undefined && this.#packedInputs.has(forms.inputKey);
+  }
+
   /** Starts a call whose deadline is after `now`. Returns its number. */
   start(
     call: OutgoingCall,
-    { definition, value }: CallContent,
+    { definition, forms, value: input }: CallContent,
     trace: TraceContext | undefined,
     now: number,
   ): number {
     const number = this.#nextNumber();
-    const slot = this.#slotOf(definition);
+    const slot = this.#slotOf(definition, forms);
+    const isUnreadable = forms.input !== undefined && isPacked(input) && !this.readsPacked(forms);
+    const value = isUnreadable ? forms.input.packed.toSuperjson(input) : input;
     const timeoutMs = call.deadline - now;
     const deadline = this.#handlerClock.translate(call.deadline, now);
     const frame = { kind: "call", call: number, slot, timeoutMs, deadline, trace, value } as const;
@@ -198,6 +211,11 @@ export class OpenLink implements LinkListener<FunctionMessage> {
 
   message(message: FunctionMessage): void {
     if (message.kind === "clock") return this.#readClock(message.now, message.askedAt);
+    if (message.kind === "reads") {
+      if (this.#packedInputs.size < functionsPerLinkMax)
+        this.#packedInputs.add(inputKey(decodeId<FunctionId>(message.function), message.form));
+      return;
+    }
     if (message.kind !== "leaving") return this.#link.close("protocol-violation");
     this.#state = "leaving";
     this.#isHandlerLeaving = true;
@@ -301,16 +319,20 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   }
 
   /** Returns the number of a function on this link. Once the numbers are used up, the oldest is assigned again. */
-  #slotOf({ id, codec }: FunctionIdentity): number {
-    const known = this.#slots.get(id);
+  #slotOf({ id, codec }: FunctionIdentity, { slotKey, input, output }: FunctionForms): number {
+    const known = this.#slots.get(slotKey);
     if (known !== undefined) return known;
     const [oldest] = this.#slots.size === functionsPerLinkMax ? this.#slots : [];
     const slot = oldest?.[1] ?? this.#slots.size;
     if (oldest) this.#slots.delete(oldest[0]);
-    this.#slots.set(id, slot);
+    this.#slots.set(slotKey, slot);
+    const forms = {
+      ...(input && { inputForm: input.name }),
+      ...(output && { outputForm: output.name }),
+    };
     // Calls that still wait in the writer mean the function that had this number before.
     this.#writer.afterWaiting(() =>
-      this.#link.send({ kind: "use", slot, function: encodeId(id), codec: codec.id }),
+      this.#link.send({ kind: "use", slot, function: encodeId(id), codec: codec.id, ...forms }),
     );
     return slot;
   }

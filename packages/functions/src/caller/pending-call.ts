@@ -41,6 +41,8 @@ export interface CallerContext {
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
+  /** Called for each attempt of a call whose input has a packed form. */
+  attempted(call: PendingCall, readsPacked: boolean): void;
   /** Called when a handler has failed too often and is avoided for a while. */
   circuitOpened(call: PendingCall, handler: PeerId): void;
   /** Called once, when the call is settled. `outcome` is `ok` or the code of the error. */
@@ -175,6 +177,8 @@ export class PendingCall implements OutgoingCall {
     const link = choice.link.current;
     choice.start(now, this.request.key);
     this.#span?.set(peerAttribute, choice.peer);
+    const { forms } = this.request;
+    if (forms.input !== undefined) this.#context.attempted(this, link.readsPacked(forms));
     const number = link.start(this, this.request, this.#span?.context, now);
     this.#current = { handler: choice, link, number, startedAt: now };
   }
@@ -374,12 +378,13 @@ export class PendingCall implements OutgoingCall {
   }
 
   #beginOutput({ handler, link, number: call }: CallAttempt): void {
-    const { definition } = this.request;
+    const { definition, forms } = this.request;
     const items = itemSchemaOf(definition.output);
     if (items === undefined || this.#output !== undefined) return this.#failAsDifferent(handler);
     this.#beginStreaming();
     const output = new ItemReceiver(
-      (bytes) => decodeCallValue(definition, items.item, bytes, "UNREADABLE_VALUE"),
+      (bytes) =>
+        decodeCallValue(definition, items.item, bytes, "UNREADABLE_VALUE", forms.output?.packed),
       (bytes) => link.send({ kind: "credit", call, bytes }),
       () => this.#abort(undefined),
     );
@@ -389,10 +394,11 @@ export class PendingCall implements OutgoingCall {
   }
 
   #createInput(items: AsyncIterable<unknown>): ItemSender {
-    const { definition } = this.request;
+    const { definition, forms } = this.request;
     const schema = itemSchemaOf(definition.input);
     const send = (item: unknown): number => {
-      const value = encodeCallValue(definition, schema?.item, item, "INVALID_VALUE");
+      const form = this.#current?.link.readsPacked(forms) ? forms.input?.packed : undefined;
+      const value = encodeCallValue(definition, schema?.item, item, "INVALID_VALUE", form);
       this.#current?.link.send({ kind: "item", call: this.#current.number, value });
       const bytes = value.byteLength;
       freeValue(definition, value); // the frame has a copy
@@ -466,10 +472,12 @@ export class PendingCall implements OutgoingCall {
   }
 
   #answer(value: Uint8Array): void {
-    const { definition } = this.request;
+    const { definition, forms } = this.request;
+    // The form of a streamed output is that of its items, and must not make a single answer valid.
+    const form = itemSchemaOf(definition.output) === undefined ? forms.output?.packed : undefined;
     let output: unknown;
     try {
-      output = decodeCallValue(definition, definition.output, value, "UNREADABLE_VALUE");
+      output = decodeCallValue(definition, definition.output, value, "UNREADABLE_VALUE", form);
     } catch (error) {
       return this.#fail(error);
     }

@@ -1,14 +1,15 @@
 import type { Discovery, PeerEntry, PeerInfo } from "@mosaik/discovery";
-import { decodeId, type PeerId } from "@mosaik/primitives";
-import { invariant } from "@mosaik/primitives/internal";
+import { decodeId, encodeId, type PeerId } from "@mosaik/primitives";
+import { invariant, type PackedForm } from "@mosaik/primitives/internal";
 import type { LinkListener, ServiceContext } from "@mosaik/transport";
 import type { Caller } from "../caller/caller.ts";
-import { answersBytesMax, silenceMaxMs } from "../config.ts";
+import { answersBytesMax, functionsPerLinkMax, silenceMaxMs } from "../config.ts";
 import type { FunctionId } from "../define-function.ts";
+import { type FunctionForms, inputKey } from "../forms.ts";
 import { FrameWriter } from "../frame-writer.ts";
 import { type CallFrame, type CallRefusal, type HandlerFrame, isLastFrame } from "../frames.ts";
 import { type FunctionLink, type FunctionMessage, readCallFrames } from "../wire.ts";
-import { RunningCall } from "./running-call.ts";
+import { RunningCall, type UsedFunction } from "./running-call.ts";
 import type { FunctionServer } from "./served-function.ts";
 
 /** The parts of a serving node that its links use. */
@@ -20,12 +21,6 @@ export interface ServingNode {
   find(id: FunctionId): FunctionServer | undefined;
 }
 
-/** A function that a caller has named on its link. */
-interface UsedFunction {
-  readonly id: FunctionId;
-  readonly codec: string;
-}
-
 /** A link from a node that calls this node's functions, together with its running calls. */
 export class CallerLink implements LinkListener<FunctionMessage> {
   readonly link: FunctionLink;
@@ -33,6 +28,8 @@ export class CallerLink implements LinkListener<FunctionMessage> {
   readonly #onClose: () => void;
   readonly #writer: FrameWriter;
   readonly #slots = new Map<number, UsedFunction>();
+  /** The forms that this node has said it reads, by `inputKey`. They outlive the handlers that had them. */
+  readonly #promised = new Map<string, PackedForm<unknown>>();
   readonly #running = new Map<number, RunningCall>();
   /** The last catalog entry of the caller. */
   #entry: PeerEntry | undefined;
@@ -73,6 +70,10 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     this.#tellClock();
   }
 
+  promisedForm({ id, inputForm }: UsedFunction): PackedForm<unknown> | undefined {
+    return inputForm === undefined ? undefined : this.#promised.get(inputKey(id, inputForm));
+  }
+
   /** Tells the caller to close the link when it has all answers. */
   leave(): void {
     this.link.send({ kind: "leaving" });
@@ -82,8 +83,9 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     if (message.kind === "hello" && this.#slots.size === 0) this.#greet(message.entry);
     else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
     else if (message.kind === "use") {
-      const { slot, codec } = message;
-      this.#slots.set(slot, { id: decodeId<FunctionId>(message.function), codec });
+      const { slot, codec, inputForm, outputForm } = message;
+      const id = decodeId<FunctionId>(message.function);
+      this.#slots.set(slot, { id, codec, inputForm, outputForm });
     } else this.link.close("protocol-violation");
   }
 
@@ -153,6 +155,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     const { context, caller: nested } = this.#node;
     const call = new RunningCall({
       link: this,
+      used,
       trace,
       timeoutMs,
       deadline,
@@ -163,12 +166,13 @@ export class CallerLink implements LinkListener<FunctionMessage> {
       this.#latestDeadline = Math.max(this.#latestDeadline, call.latestEnd);
     }
     this.#running.set(number, call);
-    this.#run(number, call, used, value);
+    this.#run(number, call, value);
     return true;
   }
 
   /** Runs a call or refuses it, once it is decided whether its caller may make it. */
-  #run(number: number, call: RunningCall, used: UsedFunction, value: Uint8Array): void {
+  #run(number: number, call: RunningCall, value: Uint8Array): void {
+    const { used } = call;
     const served = this.#node.find(used.id);
     const refusal =
       this.#refusalOf(served, used.codec) ??
@@ -176,14 +180,22 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     if (refusal instanceof Promise) {
       const kept = new Uint8Array(value); // a view would keep all that was read with it
       void refusal.then(() => {
-        if (this.#running.get(number) === call) this.#run(number, call, used, kept);
+        if (this.#running.get(number) === call) this.#run(number, call, kept);
       });
     } else if (refusal !== undefined) {
       this.#running.delete(number);
       // The caller may have misjudged this node's clock. One reading serves all calls that expired together.
       if (refusal === "expired" && call.startedAt - this.#clockToldAt >= 1) this.#tellClock();
       this.#write({ kind: "refused", call: number, reason: refusal });
-    }
+    } else if (served !== undefined) this.#promiseToRead(used, served.forms);
+  }
+
+  /** Tells the caller once that it may pack the inputs of a function, if both nodes have the same form. */
+  #promiseToRead({ id, inputForm }: UsedFunction, { input, inputKey: key }: FunctionForms): void {
+    if (input === undefined || key === undefined || input.name !== inputForm) return;
+    if (this.#promised.has(key) || this.#promised.size >= functionsPerLinkMax) return;
+    this.#promised.set(key, input.packed);
+    this.link.send({ kind: "reads", function: encodeId(id), form: input.name });
   }
 
   #refusalOf(served: FunctionServer | undefined, codec: string): CallRefusal | undefined {

@@ -7,14 +7,14 @@ import {
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
-import { catchStreamErrors, interrupt } from "@mosaik/primitives/internal";
+import { catchStreamErrors, interrupt, type PackedForm } from "@mosaik/primitives/internal";
 import {
   type Caller,
   type CallFunction,
   type CallOptions,
   defaultTimeoutMs,
 } from "../caller/caller.ts";
-import type { AnyFunction } from "../define-function.ts";
+import type { AnyFunction, FunctionId } from "../define-function.ts";
 import type { ItemReceiver, ItemSender } from "../items.ts";
 import type { HandlerHealth } from "./handler-health.ts";
 
@@ -48,11 +48,21 @@ export interface CallContext {
   readonly call: CallFunction;
 }
 
+/** A function that a caller has named on its link, with the names of the caller's packed forms. */
+export interface UsedFunction {
+  readonly id: FunctionId;
+  readonly codec: string;
+  readonly inputForm: string | undefined;
+  readonly outputForm: string | undefined;
+}
+
 /** The link on which a call has arrived. */
 export interface CallOrigin {
   readonly peer: PeerId;
   readonly caller: PeerInfo;
   readonly isClosed: boolean;
+  /** The form in which this node has promised to read the inputs of a function, if any. */
+  promisedForm(used: UsedFunction): PackedForm<unknown> | undefined;
 }
 
 /** A call that runs on this node. */
@@ -84,6 +94,7 @@ export class RunningCall implements CallContext {
    */
   health: HandlerHealth | undefined;
   readonly link: CallOrigin;
+  readonly used: UsedFunction;
   readonly #clock: Clock;
   readonly #nested: Caller;
   /**
@@ -101,6 +112,7 @@ export class RunningCall implements CallContext {
   constructor(init: {
     /** The link that it came from. */
     readonly link: CallOrigin;
+    readonly used: UsedFunction;
     readonly trace: TraceContext | undefined;
     /** The time that was left when it was sent, and its deadline on this node's clock. */
     readonly timeoutMs: number;
@@ -110,6 +122,7 @@ export class RunningCall implements CallContext {
     readonly nested: Caller;
   }) {
     this.link = init.link;
+    this.used = init.used;
     this.trace = init.trace;
     this.#clock = init.clock;
     this.#nested = init.nested;

@@ -7,12 +7,14 @@ import {
   type Meter,
   type MeterScope,
   type PeerId,
+  type Schema,
   type SpanDescription,
 } from "@mosaik/primitives";
 import {
   checkInteger,
   detached,
   inspectable,
+  isPacked,
   isPromise,
   type OptionNames,
   TokenBucket,
@@ -43,6 +45,7 @@ import {
 } from "../define-function.ts";
 import { functionMetrics, type ServedFunctionInfo } from "../diagnostics.ts";
 import { isDeclaredError } from "../errors.ts";
+import { type FunctionForms, formsOf } from "../forms.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
@@ -125,6 +128,7 @@ type Send = (frame: HandlerFrame) => void;
 /** The handler of a function with the calls that it runs. */
 export class FunctionServer implements ServedFunction {
   readonly definition: AnyFunction;
+  readonly forms: FunctionForms;
   readonly #environment: FunctionsEnvironment;
   readonly #handler: FunctionHandler<unknown, unknown>;
   /** The right that a caller must have. */
@@ -169,6 +173,7 @@ export class FunctionServer implements ServedFunction {
     checkInteger("maxConcurrent", maxConcurrent, 1);
     checkInteger("maxConcurrentPerPeer", maxConcurrentPerPeer, 1);
     this.definition = definition;
+    this.forms = formsOf(definition);
     this.#environment = environment;
     this.#handler = handler;
     this.#shedder = new LoadShedder(environment.context.clock);
@@ -437,16 +442,26 @@ export class FunctionServer implements ServedFunction {
   /** The input of a call: the value, or the items that the caller sends from now on. */
   #input(call: RunningCall, value: Uint8Array, send: Send): unknown {
     const { definition } = this;
-    const code = "INVALID_VALUE";
     const items = itemSchemaOf(definition.input);
-    if (items === undefined) return decodeCallValue(definition, definition.input, value, code);
+    if (items === undefined) return this.#decode(call, definition.input, value);
     const returnCredit = (bytes: number) => send({ kind: "credit", bytes });
-    const decode = (bytes: Uint8Array) => decodeCallValue(definition, items.item, bytes, code);
+    const decode = (bytes: Uint8Array) => this.#decode(call, items.item, bytes);
     const bytes = call.inputBytes;
     const onUnread = (unread: number) => this.#countInput(call, Math.max(bytes, unread), send);
     call.input = new ItemReceiver(decode, returnCredit, () => {}, { bytes, onUnread });
     returnCredit(bytes);
     return call.input;
+  }
+
+  /** Decodes the input of a call, or one of its items. */
+  #decode({ used, link }: RunningCall, schema: Schema | undefined, bytes: Uint8Array): unknown {
+    const { definition, forms } = this;
+    const code = "INVALID_VALUE";
+    if (forms.input?.name === used.inputForm)
+      return decodeCallValue(definition, schema, bytes, code, forms.input?.packed);
+    // The caller may have packed it for a handler with another schema, which this one has replaced.
+    const earlier = isPacked(bytes) ? link.promisedForm(used) : undefined;
+    return decodeCallValue(definition, schema, earlier?.toSuperjson(bytes) ?? bytes, code);
   }
 
   /** The window that the next call gets, or `undefined` if the input is not streamed. */
@@ -474,13 +489,15 @@ export class FunctionServer implements ServedFunction {
     const { definition } = this;
     const code = "UNREADABLE_VALUE";
     const items = itemSchemaOf(definition.output);
+    const own = this.forms.output;
+    const form = own?.name === call.used.outputForm ? own?.packed : undefined;
     if (call.isAborted) {
       void discardItems(output);
       return this.#end(call, send, lastFrameOfAborted(call));
     }
     try {
       if (items === undefined) {
-        const value = encodeCallValue(definition, definition.output, output, code);
+        const value = encodeCallValue(definition, definition.output, output, code, form);
         this.#end(call, send, { kind: "answer", value });
         return freeValue(definition, value); // the frame has a copy
       }
@@ -491,7 +508,7 @@ export class FunctionServer implements ServedFunction {
       const sendItem = (item: unknown): number => {
         let value: Uint8Array;
         try {
-          value = encodeCallValue(definition, items.item, item, code);
+          value = encodeCallValue(definition, items.item, item, code, form);
         } catch (error) {
           isItemAtFault = true;
           throw error;
