@@ -14,6 +14,8 @@ import {
   checkSchemas,
   encodeBorrowed,
   type OptionNames,
+  type PackedForm,
+  packedFormOf,
   prepareValue,
   readValue,
 } from "@mosaik/primitives/internal";
@@ -93,6 +95,15 @@ export function identify(kind: TopicIdentity["kind"], name: string): TopicIdenti
   throw new RangeError(
     `invalid ${kind} name "${name}": expected 1 to 128 characters without "/" and "*", which have a meaning in grants`,
   );
+}
+
+/** The packed form of a topic's values, if they have one. Presence keeps the bytes of its entries, so it has none. */
+export function packedFormOfTopic<Value>(
+  topic: Pick<TopicIdentity, "kind" | "codec"> & { readonly schema?: Schema<Value> | undefined },
+): PackedForm<Value> | undefined {
+  // Compared by identity: a codec that wraps the default one, for example to encrypt, must not be bypassed.
+  if (topic.kind !== "topic" || topic.codec !== superjsonCodec) return undefined;
+  return topic.schema && packedFormOf(topic.schema);
 }
 
 /**

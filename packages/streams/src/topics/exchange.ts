@@ -1,8 +1,9 @@
 import type { Discovery } from "@mosaik/discovery";
 import { type Digest, decodeId, MosaikError } from "@mosaik/primitives";
-import { invariant } from "@mosaik/primitives/internal";
+import { invariant, type PackedForm } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { openWithinMs } from "./config.ts";
+import { packedFormOfTopic, type TopicDefinition } from "./define-topic.ts";
 import { TopicsSection } from "./diagnostics.ts";
 import type { TopicsEnvironment } from "./environment.ts";
 import { LateSubscribers } from "./late-subscribers.ts";
@@ -69,6 +70,12 @@ export class Exchange {
   subscriber(topic: TopicIdentity, listener?: SubscriberListener): Subscriber {
     this.#use(topic);
     return this.#subscribers.get(topic.id) ?? this.#startSubscriber(topic, listener);
+  }
+
+  /** The packed form of a topic, if some subscriber can be sent it now. It starts no publisher. */
+  wantedForm<Value, Input>(topic: TopicDefinition<Value, Input>): PackedForm<Value> | undefined {
+    const form = packedFormOfTopic(topic);
+    return form && this.#publishers.get(topic.id)?.wants(form.id) ? form : undefined;
   }
 
   /** The subscribers that are in use, by the ids of their topics. */
@@ -206,7 +213,7 @@ export class Exchange {
     const given = added.ok && added.value.peer === link.peer ? added.value : undefined;
     const info = discovery.info(link.peer) ?? (given && { ...given, rttMs: link.rttMs });
     if (info === undefined) return void link.close("cancelled", "the catalog entry was refused");
-    return publisher.accept(link, info);
+    return publisher.accept(link, info, message.form);
   }
 }
 

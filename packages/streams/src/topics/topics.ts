@@ -9,6 +9,7 @@ import {
   waitUnlessAborted,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext, ServiceFactory } from "@mosaik/transport";
+import { itemBytesMax } from "../config.ts";
 import { version } from "../version.ts";
 import { type TopicsOptions, topicsDefaults } from "./config.ts";
 import { encodeTopicValue, type TopicDefinition } from "./define-topic.ts";
@@ -121,14 +122,17 @@ export class Topics {
     try {
       checkTopic(definition);
       checkSubject(subject);
-      const bytes = encodeTopicValue(definition, value);
+      const wanted = this[exchange].wantedForm(definition);
+      const packed = wanted?.encodeBorrowed(value, itemBytesMax);
+      const bytes = packed ?? encodeTopicValue(definition, value);
+      const form = packed && wanted;
       if (this.#isTerminated) return this.context.lifecycle.untilExit();
       const publisher = this[exchange].publisher(definition);
       // This node's own loops cannot read before the caller yields, so their buffers hold a whole burst until then.
       const { burstBytes } = publisher.environment.tuning;
       if (this.#buffers.bytesInTurn >= burstBytes) throw burstTooLarge(definition.name, burstBytes);
-      const wait = publisher.publish(subject, bytes);
-      this[exchange].subscribers.get(definition.id)?.dispatchOwn(subject, bytes);
+      const wait = publisher.publish(subject, bytes, form);
+      this[exchange].subscribers.get(definition.id)?.dispatchOwn(subject, bytes, form);
       return wait ?? queued;
     } catch (error) {
       return Promise.reject(error);

@@ -24,6 +24,8 @@ const LinkMessage = v.variant("kind", [
     topic: v.pipe(bytes(32), v.length(32)),
     codec: v.pipe(v.string(), v.maxLength(64)),
     entry: bytes(32 * 1024),
+    /** The id of a packed form in which the publisher may send any value on this link. */
+    form: v.optional(v.pipe(v.string(), v.maxLength(64))),
   }),
   /** From the subscriber: changes of its patterns. `more` is set if the next message continues these changes. */
   v.object({ kind: v.literal("interest"), add: patterns, remove: patterns, more: v.boolean() }),

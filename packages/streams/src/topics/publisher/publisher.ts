@@ -7,7 +7,7 @@ import {
   type PeerId,
   type Timer,
 } from "@mosaik/primitives";
-import { detached, OncePerTurn, waitAtMost } from "@mosaik/primitives/internal";
+import { detached, OncePerTurn, type PackedForm, waitAtMost } from "@mosaik/primitives/internal";
 import type { CloseReason } from "@mosaik/transport";
 import { afterIdle, itemCost } from "@mosaik/transport/internal";
 import { backlogBytes, blockedMs, drainMs, registrarCount, turnBytes } from "../config.ts";
@@ -62,6 +62,8 @@ export class Publisher {
   readonly overflow: Overflow;
   readonly warnings: Warnings;
   readonly #links = new Map<PeerId, SubscriberLink>();
+  /** The ids of the packed forms that the links read. It is worked out again after they have changed. */
+  #forms: ReadonlySet<string | undefined> | undefined;
   readonly #interests = new PatternMap<PatternLinks>();
   readonly #init: PublisherInit;
   readonly #offer: Disposable;
@@ -120,18 +122,32 @@ export class Publisher {
     this.ready = detached(() => this.#awaitSubscribers());
   }
 
+  /** True if a link reads this packed form, and messages are no longer held back. */
+  wants(formId: string): boolean {
+    if (this.#held !== undefined) return false;
+    this.#forms ??= new Set([...this.#links.values()].map((link) => link.formId));
+    return this.#forms.has(formId);
+  }
+
   /**
    * Copies a message into the queue of each link that wants it. Returns a promise if the caller should wait.
    *
+   * @param form - The form of the bytes, if they are packed.
    * @throws `OVERLOADED` if the message would have to wait and there is no room for that. No link gets it then.
    */
-  publish(subject: string, bytes: Uint8Array): Promise<void> | undefined {
+  publish(
+    subject: string,
+    bytes: Uint8Array,
+    form?: PackedForm<unknown>,
+  ): Promise<void> | undefined {
     const { overflowing, tuning } = this.environment;
     if (overflowing.bytes >= tuning.burstBytes && this.#mustWait(subject)) {
       throw burstTooLarge(this.topic.name, tuning.burstBytes);
     }
     this.#counters.published.add();
-    const wait = this.#held ? this.#hold(subject, bytes) : this.#send(subject, bytes);
+    const wait = this.#held
+      ? this.#hold(subject, form?.toSuperjson(bytes) ?? bytes)
+      : this.#send(subject, bytes, form);
     this.#turnEnd.schedule();
     this.#bytesInTurn += itemCost(subject.length + bytes.byteLength);
     if (this.#bytesInTurn < turnBytes) return wait;
@@ -142,10 +158,11 @@ export class Publisher {
   }
 
   /** Takes the link of a subscriber, in place of an earlier link of the same peer. */
-  accept(link: TopicLink, info: PeerInfo): SubscriberLink {
+  accept(link: TopicLink, info: PeerInfo, formId: string | undefined): SubscriberLink {
     const earlier = this.#links.get(link.peer);
-    const accepted = new SubscriberLink(this, link, info);
+    const accepted = new SubscriberLink(this, link, info, formId);
     this.#links.set(link.peer, accepted);
+    this.#forms = undefined;
     this.#isAlone = false;
     earlier?.close("cancelled");
     if (this.#isEnding) accepted.end();
@@ -162,6 +179,7 @@ export class Publisher {
   detach(link: SubscriberLink, reason: CloseReason): void {
     if (this.#links.get(link.peer) !== link) return;
     this.#links.delete(link.peer);
+    this.#forms = undefined;
     this.#usedAt = this.environment.context.clock.monotonic();
     if (reason.name === "not-allowed") this.warnRefused(link.peer, ">");
     if (reason.by === "remote") this.#answered?.add(link.peer);
@@ -294,9 +312,16 @@ export class Publisher {
   }
 
   /** `held` is the same message, if it is in the overflow already. */
-  #send(subject: string, bytes: Uint8Array, held?: WaitingMessage): Promise<void> | undefined {
+  #send(
+    subject: string,
+    bytes: Uint8Array,
+    form: PackedForm<unknown> | undefined,
+    held?: WaitingMessage,
+  ): Promise<void> | undefined {
     const number = ++this.#published;
     let waiting = held;
+    // A packed value is converted at most once. The overflow, which all links share, holds only converted values.
+    let unpacked: Uint8Array | undefined;
     let waits: Promise<void>[] | undefined;
     for (const { links } of this.#interests.match(subject)) {
       for (const link of links) {
@@ -305,10 +330,15 @@ export class Publisher {
         let wait: Promise<void> | undefined;
         switch (link.admission) {
           case "send":
-            wait = link.send(subject, bytes);
+            if (form === undefined || form.id === link.formId) wait = link.send(subject, bytes);
+            else {
+              unpacked ??= form.toSuperjson(bytes);
+              wait = link.send(subject, unpacked);
+            }
             break;
           case "defer":
-            waiting ??= this.overflow.add(subject, bytes);
+            unpacked ??= form?.toSuperjson(bytes);
+            waiting ??= this.overflow.add(subject, unpacked ?? bytes);
             wait = link.defer(waiting);
             break;
           case "drop":
@@ -344,7 +374,7 @@ export class Publisher {
     this.#held = undefined;
     const waits = new Set<Promise<void>>();
     for (const message of held) {
-      const wait = this.#send(message.subject, message.bytes, message);
+      const wait = this.#send(message.subject, message.bytes, undefined, message);
       if (wait !== undefined) waits.add(wait);
       this.overflow.release(message);
     }

@@ -42,6 +42,8 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   lastMessage = 0;
   /** The list of links for all patterns that only this link has. Sharing it saves memory and cache misses. */
   readonly alone: readonly SubscriberLink[] = [this];
+  /** The id of the packed form that the subscriber reads, if it has named one. */
+  readonly formId: string | undefined;
   readonly #publisher: SubscriberLinkHost;
   readonly #link: TopicLink;
   readonly #outbox: LinkOutbox;
@@ -65,8 +67,14 @@ export class SubscriberLink implements LinkListener<LinkMessage> {
   /** `ending`: the notice that nothing follows still waits behind deferred messages. */
   #state: "open" | "ending" | "ended" = "open";
 
-  constructor(publisher: SubscriberLinkHost, link: TopicLink, info: PeerInfo) {
+  constructor(
+    publisher: SubscriberLinkHost,
+    link: TopicLink,
+    info: PeerInfo,
+    formId: string | undefined,
+  ) {
     const { context, queued } = publisher.environment;
+    this.formId = formId;
     this.#publisher = publisher;
     this.#link = link;
     this.#info = info;

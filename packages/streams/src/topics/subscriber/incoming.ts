@@ -1,5 +1,6 @@
-import type { PeerId } from "@mosaik/primitives";
-import { decodeTopicValue, type TopicFormat } from "../define-topic.ts";
+import { MosaikError, type PeerId } from "@mosaik/primitives";
+import type { PackedForm } from "@mosaik/primitives/internal";
+import { decodeTopicValue, packedFormOfTopic, type TopicFormat } from "../define-topic.ts";
 
 /** Why a subscription has missed messages. */
 export type TopicGapReason =
@@ -40,8 +41,11 @@ export class Incoming {
   bytes: Uint8Array;
   /** True if it has several receivers. */
   isShared = false;
+  /** The form of the bytes, if they are packed. */
+  readonly #form: PackedForm<unknown> | undefined;
 
-  constructor(publisher: PeerId, subject: string, bytes: Uint8Array) {
+  constructor(publisher: PeerId, subject: string, bytes: Uint8Array, form?: PackedForm<unknown>) {
+    this.#form = form;
     this.publisher = publisher;
     this.subject = subject;
     this.bytes = bytes;
@@ -49,6 +53,7 @@ export class Incoming {
 
   /** @throws `INVALID_VALUE`. */
   decode<Value>(format: TopicFormat<Value>): Value {
+    if (this.#form !== undefined) return this.#unpack(this.#form, format);
     // A codec may return a view of the bytes, through which one receiver could change the message for the others.
     return decodeTopicValue(format, this.isShared ? new Uint8Array(this.bytes) : this.bytes);
   }
@@ -57,5 +62,23 @@ export class Incoming {
   compact(): void {
     const { bytes } = this;
     if (bytes.byteLength < bytes.buffer.byteLength) this.bytes = new Uint8Array(bytes);
+  }
+
+  /** The subscriptions of a node share its links, so a receiver's schema may have another form than the bytes. */
+  #unpack<Value>(form: PackedForm<unknown>, format: TopicFormat<Value>): Value {
+    const own = packedFormOfTopic(format);
+    if (own?.id !== form.id) return decodeTopicValue(format, convert(form, this.bytes));
+    const result = own.decode(this.bytes);
+    if (!result.ok) throw result.error;
+    return result.value;
+  }
+}
+
+/** @throws `INVALID_VALUE` if a peer's bytes are not in this form. */
+function convert(form: PackedForm<unknown>, bytes: Uint8Array): Uint8Array {
+  try {
+    return form.toSuperjson(bytes);
+  } catch (cause) {
+    throw new MosaikError("INVALID_VALUE", "the bytes are not a packed value", { cause });
   }
 }

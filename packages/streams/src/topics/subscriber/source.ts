@@ -1,10 +1,11 @@
 import type { PeerEntry, PeerInfo } from "@mosaik/discovery";
 import { LimitReached, LinkSupervisor } from "@mosaik/discovery/internal";
 import { encodeId, type PeerId, type Timer } from "@mosaik/primitives";
-import { inBatches } from "@mosaik/primitives/internal";
+import { inBatches, isPacked, type PackedForm } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener, ProblemReporter } from "@mosaik/transport";
 import { framesCost, ReceiveCredit } from "@mosaik/transport/internal";
 import { deniedSubjectsMax, relinkBackoff, transferBytes, windowBytes } from "../config.ts";
+import { packedFormOfTopic } from "../define-topic.ts";
 import type { SubscribedTopic } from "../diagnostics.ts";
 import type { TopicsEnvironment } from "../environment.ts";
 import { readMessageFrames } from "../frames.ts";
@@ -44,7 +45,7 @@ interface SourceOwner {
   readonly warnings: Warnings;
   has(pattern: string): boolean;
   currentPatterns(): { readonly patterns: string[]; readonly change: number };
-  dispatch(publisher: PeerId, subject: string, bytes: Uint8Array): void;
+  dispatch(publisher: PeerId, subject: string, bytes: Uint8Array, form?: PackedForm<unknown>): void;
   countReceived(messages: number): void;
   tell(pattern: string, loss: TopicGap, until?: number): void;
   tellDisconnected(publisher: PeerId, after?: number, until?: number): void;
@@ -72,6 +73,8 @@ export class Source implements LinkListener<LinkMessage> {
   #isOffering = true;
   /** The link, once the publisher's right has been decided. */
   #link: TopicLink | undefined;
+  /** The packed form that this node has named on that link. Later subscriptions may have other schemas. */
+  #form: PackedForm<unknown> | undefined;
   /** Runs while the publisher has not answered on a link. */
   #silence: Timer | undefined;
   /** While that lasts: the subscriptions that had begun by this monotonic time have been told of it. */
@@ -291,7 +294,10 @@ export class Source implements LinkListener<LinkMessage> {
   }
 
   readonly #receive = (subject: string, bytes: Uint8Array): void => {
-    if (this.mayPublish(subject)) return this.#subscriber.dispatch(this.#peer, subject, bytes);
+    if (this.mayPublish(subject)) {
+      const form = isPacked(bytes) ? this.#form : undefined;
+      return this.#subscriber.dispatch(this.#peer, subject, bytes, form);
+    }
     if (!this.#hasDiscarded) this.#link?.send({ kind: "discarded", subject });
     this.#hasDiscarded = true;
   };
@@ -336,7 +342,9 @@ export class Source implements LinkListener<LinkMessage> {
     this.#link = link;
     this.#credit = new ReceiveCredit(windowBytes, payloadBytesMax);
     this.#hasDiscarded = false;
-    link.send({ kind: "open", topic: encodeId(topic.id), codec: topic.codec.id, entry });
+    this.#form = packedFormOfTopic(topic);
+    const form = this.#form && { form: this.#form.id };
+    link.send({ kind: "open", topic: encodeId(topic.id), codec: topic.codec.id, entry, ...form });
     link.listen(this);
     // Patterns can name users and rooms, so a node that may not publish does not get them.
     if (!isAllowed) return this.#refuse(link);
