@@ -1,12 +1,18 @@
 // What the hand-written encoders of wire formats give for fixed samples. All numbers of a sample differ, so that two
 // fields cannot swap unnoticed. Never change a sample: its line would change.
+import { z } from "zod";
 import { encodeServerMessage } from "../../../packages/adapters/src/socket.io/wire.ts";
 import { encodeEntryIds } from "../../../packages/discovery/src/catalog/entry.ts";
 import { encodeCallFrame } from "../../../packages/functions/src/frames.ts";
 import { encodeFrame } from "../../../packages/groups/src/peers/frames.ts";
 import { rangeDigest } from "../../../packages/groups/src/raft/log.ts";
 import { digest, MosaikError } from "../../../packages/primitives/src/index.ts";
-import { layout, sha256, writeBytes } from "../../../packages/primitives/src/internal.ts";
+import {
+  layout,
+  packedFormOf,
+  sha256,
+  writeBytes,
+} from "../../../packages/primitives/src/internal.ts";
 import type { Call } from "../../../packages/store/src/engine/operation.ts";
 import * as requests from "../../../packages/store/src/engine/requests.ts";
 import { withTrace } from "../../../packages/streams/src/item-trace.ts";
@@ -144,6 +150,7 @@ export function wireSamples(sources: Sources): [string, Shape][] {
       hex(encodeAnnouncement({ kind, entry } as never)),
     ),
     "stream item": only(withTrace(bytes, undefined), withTrace(bytes, Uint8Array.of(0xb1))),
+    "packed value": { text: samplePackedValue() },
     "topic message": only(topicFrame),
     "store request": only(
       requests.encodeWrite([call]),
@@ -166,6 +173,39 @@ export function wireSamples(sources: Sources): [string, Shape][] {
     ),
   };
   return Object.entries(samples).map(([name, shape]) => [`wire ${name}`, shape]);
+}
+
+/** Ends with the same id read each other's bytes, so other bytes need another id. The schema has every kind of part. */
+function samplePackedValue(): string {
+  const schema = z.object({
+    text: z.string(),
+    numbers: z.array(z.number()).max(9),
+    bigints: z.set(z.bigint()),
+    scalars: z.tuple([z.boolean(), z.date(), z.enum(["a", "b"]), z.instanceof(Uint8Array)]),
+    missing: z.string().optional(),
+    empty: z.string().nullable(),
+    defaulted: z.string().default("default"),
+    map: z.map(z.string(), z.union([z.string(), z.number()])),
+    record: z.record(z.string(), z.unknown()),
+    choice: z.discriminatedUnion("is", [
+      z.object({ is: z.literal("a") }),
+      z.object({ is: z.literal("b") }),
+    ]),
+  });
+  const value = {
+    text: "é",
+    numbers: [1, -2.5],
+    bigints: new Set([3n, 2n ** 64n]),
+    scalars: [true, new Date(4), "b", bytes],
+    empty: null,
+    map: new Map([["key", 5]]),
+    record: { json: [6], date: new Date(7) },
+    choice: { is: "b" },
+  };
+  const form = packedFormOf(schema);
+  const packed = form?.encodeBorrowed(value, Number.POSITIVE_INFINITY);
+  if (form === undefined || packed === undefined) throw new Error("the sample is not packed");
+  return `${form.id} ${hex(packed)}`;
 }
 
 /** Flags have only two values, so the sample also says which byte each of them changes. */
