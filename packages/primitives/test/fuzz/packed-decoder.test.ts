@@ -1,5 +1,5 @@
 import { superjsonCodec } from "@mosaik/primitives";
-import { encodeUtf8, packedFormOf } from "@mosaik/primitives/internal";
+import { decodeUtf8, encodeUtf8, packedFormOf } from "@mosaik/primitives/internal";
 import "@mosaik/primitives/system";
 import fc from "fast-check";
 import { describe, expect, inject, it } from "vitest";
@@ -14,9 +14,10 @@ const damage = fc.record({
   bytes: fc.array(byte, { minLength: 1, maxLength: 4 }),
 });
 
+const word = (value: number) => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255);
+
 /** A packed value with these numbers, and with one segment of text if there is any. */
 function message(numbers: readonly number[], text = ""): Uint8Array {
-  const word = (value: number) => [24, 16, 8, 0].map((shift) => (value >>> shift) & 255);
   const segment = text === "" ? [] : [...word(encodeUtf8(text).length), ...encodeUtf8(text)];
   return Uint8Array.from([1, ...word(numbers.length), ...numbers, ...segment]);
 }
@@ -87,6 +88,34 @@ describe("the decoder of packed values", () => {
       message([...varint(count), ...new Array<number>(count).fill(0)]);
     expect(accepts(schema, items(1_000))).toBe(true);
     expect(accepts(schema, items(100_000))).toBe(false);
+  });
+
+  describe("refuses an unknown part that would multiply as superjson", () => {
+    const part = (isJson: 0 | 1, text: string) => [
+      isJson,
+      ...word(text.length),
+      ...encodeUtf8(text),
+    ];
+
+    it.each(["-0", "1e999"])("by repeating its own key for each %s", (number) => {
+      const json = (item: string) => `{"${"k".repeat(1_000)}":[${Array(300).fill(item)}]}`;
+      for (const [item, isAccepted] of [
+        ["0", true],
+        [number, false],
+      ] as const) {
+        expect(accepts(z.unknown(), message(part(1, json(item))))).toBe(isAccepted);
+        expect(accepts(z.unknown(), message(part(0, `{"json":${json(item)}}`)))).toBe(isAccepted);
+      }
+    });
+
+    it("by repeating the key of a record around it", () => {
+      const entry = (count: number) => {
+        const text = decodeUtf8(superjsonCodec.encode(Array(count).fill(undefined)));
+        return message([1, ...varint(128), ...part(0, text)], "\0".repeat(128));
+      };
+      const schema = z.record(z.string(), z.unknown());
+      expect([1_000, 6_000].map((count) => accepts(schema, entry(count)))).toEqual([true, false]);
+    });
   });
 
   it("refuses a short string that would keep a long text in memory", () => {

@@ -1,7 +1,7 @@
 // The parts of a packed form that contain no other parts.
 
 import { binaryTypeOf, createBinary, viewBytes } from "../../codec/binary.ts";
-import { isPlainJson, throwIfBadShape } from "../../codec/codec.ts";
+import { isPlainJson, isPlainObject } from "../../codec/codec.ts";
 import { parseJson } from "../../codec/parse-json.ts";
 import { superjsonCodec } from "../../codec/superjson.ts";
 import { isBigintText } from "../../codec/superjson-annotations.ts";
@@ -120,6 +120,7 @@ const annotationBytesMin = 8;
  * @param pathBytes - What each annotation grows by if superjson encodes the whole value.
  */
 export function anything(depthLeft: number, pathBytes: number): Part {
+  const growth = 2 + pathBytes / annotationBytesMin;
   return {
     write(writer, value) {
       if (value === undefined) throw misfit;
@@ -132,18 +133,35 @@ export function anything(depthLeft: number, pathBytes: number): Part {
       if (isJson) bytes.utf8(JSON.stringify(data));
       else bytes.raw(superjsonCodec.encode(data));
       const length = bytes.endBytes(mark).length - mark;
-      writer.spend(isJson ? length : length * (2 + pathBytes / annotationBytesMin));
+      writer.spend(isJson ? length : length * growth);
     },
-    read({ bytes }) {
+    read(reader) {
+      const { bytes } = reader;
       if (bytes.flag()) {
         const json = parseJson(bytes.utf8(bytes.u32()));
-        throwIfBadShape(json, depthLeft);
-        return json;
+        return isPlainJson(json, depthLeft) ? json : bytes.refuse();
       }
-      const decoded = superjsonCodec.decode(bytes.bytes());
+      const encoded = bytes.bytes();
+      reader.spend(encoded.length * growth);
+      const decoded = superjsonCodec.decode(encoded);
       if (!decoded.ok) throw decoded.error;
       const { value } = decoded;
-      return value !== undefined && isPlainData(value, depthLeft) ? value : bytes.refuse();
+      if (value === undefined || !isPlainData(value, depthLeft)) bytes.refuse();
+      return pathLengthOfNumbers(value, 0) <= encoded.length ? value : bytes.refuse();
     },
   };
+}
+
+/**
+ * Adds up the keys that superjson repeats to annotate the numbers in some plain data. A peer can write `-0` and `1e999`
+ * without annotations, so that a long key around many of them would take gigabytes when the value is encoded again.
+ */
+function pathLengthOfNumbers(data: unknown, prefixLength: number): number {
+  if (typeof data === "number") return isPlainJson(data) ? 0 : prefixLength;
+  let sum = 0;
+  if (Array.isArray(data)) for (const item of data) sum += pathLengthOfNumbers(item, prefixLength);
+  else if (data instanceof Map || data instanceof Set) return pathLengthOfNumbers([...data], 0);
+  else if (isPlainObject(data))
+    for (const key in data) sum += pathLengthOfNumbers(data[key], prefixLength + key.length);
+  return sum;
 }
