@@ -45,6 +45,24 @@ describe("the messages of a topic", () => {
       expect([decode.mock.calls.length, convert.mock.calls.length]).toEqual([2, 1]);
     }));
 
+  it("reach a node without the form in a burst, beside one that has it", { tags: "slow" }, () =>
+    inCluster(async (cluster) => {
+      const publisher = await cluster.node();
+      const schema = z.array(Row);
+      const Lists = defineTopic("rows", { schema });
+      const seen = [
+        await collect(await cluster.node(), schema),
+        await collect(await cluster.node()),
+      ];
+      await publisher.topics.publish(Lists, "a", []);
+      await cluster.sleep(5_000);
+      const list = range(20).map((n) => row(n));
+      for (const _ of range(15_000)) await publisher.topics.publish(Lists, "a", list);
+      await cluster.sleep(5_000);
+      expect(seen.map((one) => one.filter(Array.isArray).length)).toEqual([15_001, 15_001]);
+    }),
+  );
+
   it("are read by each subscription of a node with its own schema", () =>
     inCluster(async (cluster) => {
       const [publisher, subscriber] = [await cluster.node(), await cluster.node()];
