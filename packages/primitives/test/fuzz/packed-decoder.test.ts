@@ -91,11 +91,7 @@ describe("the decoder of packed values", () => {
   });
 
   describe("refuses an unknown part that would multiply as superjson", () => {
-    const part = (isJson: 0 | 1, text: string) => [
-      isJson,
-      ...word(text.length),
-      ...encodeUtf8(text),
-    ];
+    const superjson = (text: string) => [0, ...word(text.length), ...encodeUtf8(text)];
 
     it.each(["-0", "1e999"])("by repeating its own key for each %s", (number) => {
       const json = (item: string) => `{"${"k".repeat(1_000)}":[${Array(300).fill(item)}]}`;
@@ -103,15 +99,17 @@ describe("the decoder of packed values", () => {
         ["0", true],
         [number, false],
       ] as const) {
-        expect(accepts(z.unknown(), message(part(1, json(item))))).toBe(isAccepted);
-        expect(accepts(z.unknown(), message(part(0, `{"json":${json(item)}}`)))).toBe(isAccepted);
+        expect(accepts(z.unknown(), message(varint(json(item).length), json(item)))).toBe(
+          isAccepted,
+        );
+        expect(accepts(z.unknown(), message(superjson(`{"json":${json(item)}}`)))).toBe(isAccepted);
       }
     });
 
     it("by repeating the key of a record around it", () => {
       const entry = (count: number) => {
         const text = decodeUtf8(superjsonCodec.encode(Array(count).fill(undefined)));
-        return message([1, ...varint(128), ...part(0, text)], "\0".repeat(128));
+        return message([1, ...varint(128), ...superjson(text)], "\0".repeat(128));
       };
       const schema = z.record(z.string(), z.unknown());
       expect([1_000, 6_000].map((count) => accepts(schema, entry(count)))).toEqual([true, false]);
@@ -128,7 +126,7 @@ describe("the decoder of packed values", () => {
     const schema = z.record(z.string(), z.null());
     expect(accepts(schema, message([1, 1, 0], "a"))).toBe(true);
     expect(accepts(schema, message([1, key.length, 0], key))).toBe(false);
-    const json = (text: string) => message([1, 0, 0, 0, text.length, ...encodeUtf8(text)]);
+    const json = (text: string) => message([text.length], text);
     expect(accepts(z.unknown(), json('{"a":1}'))).toBe(true);
     expect(accepts(z.unknown(), json(`{"${key}":1}`))).toBe(false);
   });

@@ -9,7 +9,7 @@ import { array, map, record, recordKeyLengthMax, set, tuple } from "./containers
 import { object } from "./object.ts";
 import type { Part } from "./part.ts";
 import { anything, bigint, binary, boolean, date, number, oneOf, string } from "./scalars.ts";
-import { choice, defaulted, orEmpty, restricted, sized, validated } from "./wrappers.ts";
+import { choice, defaulted, inOrder, orEmpty, restricted, sized, validated } from "./wrappers.ts";
 
 /** How the values of a schema are packed. */
 export interface Plan {
@@ -43,6 +43,8 @@ interface Place {
   readonly isValidated: boolean;
   /** True if `prepareValue` gives the schema a copy of its input, which lacks the fields that are not enumerable. */
   readonly seesCopy: boolean;
+  /** True if the value here may be a part of a default. */
+  readonly isInDefault?: boolean;
 }
 
 /** Ends the search in a recursive schema. Even if each level is a map, which counts twice, the default codec allows it. */
@@ -129,7 +131,7 @@ function planType(node: ZodNode, place: Place): Plan {
     case "nonoptional":
       return plan(def.innerType, place);
     case "default": {
-      const inner = plan(def.innerType, place);
+      const inner = plan(def.innerType, { ...place, isInDefault: true });
       // Zod does not parse a default. If parsing could strip, add or reorder its fields, `prepareValue` must decide.
       const mayChange = /(object|default|keys)\(/.test(inner.text);
       const generate = mayChange ? undefined : () => def.defaultValue;
@@ -216,6 +218,7 @@ function planObject({ _zod: { def } }: ZodNode, place: Place): Plan {
     return { name, part: inner.part, mayBeMissing };
   });
   let part = object(fields);
+  if (place.isInDefault) part = inOrder(part, Object.keys(def.shape));
   if (place.seesCopy) part = restricted(part, hidesNoField);
   if (def.catchall && !place.isValidated) {
     const names = new Set(fields.map(({ name }) => name));

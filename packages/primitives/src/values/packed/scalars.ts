@@ -27,16 +27,34 @@ export const boolean: Part = {
   read: (reader) => reader.bytes.flag(),
 };
 
-/** A finite number. Small counts are common, and take fewer bytes. */
+/** The short form of a number has its digits, its sign and its count of decimals in one varint. */
+const digitsMax = 9_999_999;
+const decimalsMax = 5;
+const scales = [1, 10, 100, 1_000, 10_000, 100_000] as const;
+
+/**
+ * A finite number. One whose text is short takes no more bytes than that text. In eight bytes each, a list of them
+ * would fill queues and the recent items sooner than as superjson, and consumers would lose items.
+ */
 export const number: Part = {
   write({ bytes }, value) {
     if (typeof value !== "number" || !Number.isFinite(value)) throw misfit;
-    if (Object.is(value & 0x1fffff, value)) bytes.varint(value + 1);
-    else bytes.u8(0).f64(value);
+    const size = Math.abs(value);
+    let [digits, decimals] = [size, 0];
+    if (!Number.isInteger(size)) {
+      digits = Math.round(size * scales[decimalsMax]);
+      if (digits / scales[decimalsMax] !== size) digits = Number.POSITIVE_INFINITY;
+      else for (decimals = decimalsMax; digits % 10 === 0; decimals--) digits /= 10;
+    }
+    if (digits > digitsMax || Object.is(value, -0)) bytes.u8(0).f64(value);
+    else bytes.varint(1 + ((digits << 4) | (decimals << 1) | (value < 0 ? 1 : 0)));
   },
   read({ bytes }) {
-    const count = bytes.varint();
-    if (count > 0) return count - 1;
+    const short = bytes.varint() - 1;
+    if (short >= 0) {
+      const size = (short >>> 4) / (scales[(short >>> 1) & 7] ?? bytes.refuse());
+      return short & 1 ? -size : size;
+    }
     const value = bytes.f64();
     return Number.isFinite(value) ? value : bytes.refuse();
   },
@@ -124,21 +142,22 @@ export function anything(depthLeft: number, pathBytes: number): Part {
   return {
     write(writer, value) {
       if (value === undefined) throw misfit;
-      const { bytes } = writer;
       // The schema would get a copy, which has no subclasses of arrays and no objects of another realm.
       const data = writer.walk === "output" ? value : copyForSchema(value);
       const isJson = isPlainJson(data, depthLeft);
       if (!isJson && !isPlainData(data, depthLeft)) throw misfit;
-      const mark = bytes.u8(isJson ? 1 : 0).beginBytes();
-      if (isJson) bytes.utf8(JSON.stringify(data));
-      else bytes.raw(superjsonCodec.encode(data));
-      const length = bytes.endBytes(mark).length - mark;
-      writer.spend(isJson ? length : length * growth);
+      // JSON is never empty, so an empty text says that superjson follows.
+      writer.string(isJson ? JSON.stringify(data) : "");
+      if (isJson) return;
+      const encoded = superjsonCodec.encode(data);
+      writer.bytes.bytes(encoded);
+      writer.spend(encoded.length * growth);
     },
     read(reader) {
       const { bytes } = reader;
-      if (bytes.flag()) {
-        const json = parseJson(bytes.utf8(bytes.u32()));
+      const text = reader.string();
+      if (text !== "") {
+        const json = parseJson(text);
         return isPlainJson(json, depthLeft) ? json : bytes.refuse();
       }
       const encoded = bytes.bytes();

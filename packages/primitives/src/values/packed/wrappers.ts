@@ -87,6 +87,21 @@ export function restricted(part: Part, accepts: (input: object) => boolean): Par
   };
 }
 
+/** An object within a default. Zod does not parse a default, so its fields may be others, or stand in another order. */
+export function inOrder(part: Part, names: readonly string[]): Part {
+  return {
+    write(writer, value) {
+      let at = 0;
+      for (const name of writer.walk === "output" ? Object.keys(Object(value)) : []) {
+        at = names.indexOf(name, at) + 1;
+        if (at === 0) throw misfit;
+      }
+      part.write(writer, value);
+    },
+    read: (reader) => part.read(reader),
+  };
+}
+
 /**
  * A part that Zod validates at both ends, because we do not restate its rules.
  *
