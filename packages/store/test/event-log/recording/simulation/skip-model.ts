@@ -95,7 +95,8 @@ function excuseOf(history: History, reading: Reading, skip: Skip): string | unde
       (silence) => silence.from <= at && at <= silence.to && from <= silence.to,
     );
   const wasHeldUp =
-    suspects.some(wasSpared) ||
+    // A recorder that has got only a gap at the end of a run has read no item that would make it a suspect.
+    (suspects.length > 0 ? suspects : history.recorders).some(wasSpared) ||
     history.outages.some((outage) => outage.from >= from && outage.from <= to) ||
     overlaps(recorder.pauses, from, to);
   return wasHeldUp && to - from - gapLeadMs >= waitMsMin ? "the wait was over" : undefined;
