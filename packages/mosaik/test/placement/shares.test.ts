@@ -3,7 +3,7 @@
 import { moveData } from "@mosaik/store/internal";
 import { defineMap, type SharedMap, silentLogger } from "mosaik";
 import { watchNetwork } from "mosaik/operations";
-import { createTestCluster } from "mosaik/testing";
+import { createTestCluster, type TestCluster } from "mosaik/testing";
 import { assert, expect, test } from "vitest";
 import { z } from "zod";
 
@@ -16,10 +16,13 @@ const start = (quotaBytes: number) =>
     log: silentLogger,
   });
 
-/** Writes entries of 19 kB without a pause until one is refused, and returns their number. */
-async function fill(map: SharedMap<string, string>): Promise<number> {
+/** Writes entries of 19 kB until one is refused, and returns their number. A burst can outrun its share, so it waits for that. */
+async function fill(cluster: TestCluster, map: SharedMap<string, string>): Promise<number> {
   const write = async () => {
-    for (let at = 0; ; at++) await map.set(`${at}`, "x".repeat(19_000));
+    for (let at = 0; ; at++) {
+      await map.set(`${at}`, "x".repeat(19_000));
+      await cluster.advance(50);
+    }
   };
   await expect(write()).rejects.toMatchObject({
     code: "QUOTA_EXCEEDED",
@@ -32,10 +35,10 @@ test("a space takes all but a quarter of the others' shares, and gives the room 
   await using cluster = await start(600_000);
   const client = await cluster.addNode();
   const [events, jobs] = [await client.open(mapIn("events")), await client.open(mapIn("jobs"))];
-  expect([await fill(events), await fill(jobs)]).toEqual([26, 2]);
+  expect([await fill(cluster, events), await fill(cluster, jobs)]).toEqual([26, 2]);
   await events.clear();
   await cluster.advance(100); // the lower share is committed first, and then the higher one
-  expect([await fill(jobs), await fill(events)]).toEqual([26, 2]);
+  expect([await fill(cluster, jobs), await fill(cluster, events)]).toEqual([26, 2]);
 });
 
 test("a voter that is down leaves a space its part of the free room, and is named when that is used up", async () => {
@@ -48,7 +51,7 @@ test("a voter that is down leaves a space its part of the free room, and is name
   assert(voter);
   cluster.crash(voter);
   await cluster.advance(5_000);
-  expect(await fill(jobs)).toBe(5);
+  expect(await fill(cluster, jobs)).toBe(5);
   await expect(jobs.set("more", "x".repeat(19_000))).rejects.toThrow(
     new RegExp(`${voter.peer} holds the quota down.* start or replace it`),
   );
