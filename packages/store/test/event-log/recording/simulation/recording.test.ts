@@ -4,7 +4,7 @@ import { simulate } from "@mosaik/simulator";
 import { expect, it } from "vitest";
 import { recording } from "./workload.ts";
 
-it.each([1, 6, 14])(
+it.each([1, 6, 17])(
   "a log has what its recorders had, and counts the rest (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([recording], seed);
