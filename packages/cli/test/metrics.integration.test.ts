@@ -7,6 +7,7 @@ import {
   defineFunction,
   defineQueue,
   defineStream,
+  defineView,
   type Node,
 } from "mosaik";
 import { metricsByArea } from "mosaik/internal";
@@ -144,7 +145,9 @@ test("processes at work declare exactly the metrics of the dashboard, and have v
   const mails = await client.open(defineQueue("mails", { schema: z.string() }));
   mails.work(() => {});
   await mails.add("ann");
-  const orders = await client.open(defineEventLog("orders", { schema: z.string() }));
+  const Orders = defineEventLog("orders", { schema: z.string() });
+  const orders = await client.open(Orders);
+  client.views.fold(defineView("count", { from: Orders, initial: () => 0, reduce: (n) => n + 1 }));
   orders.work("shipping", () => {});
   await orders.append("nail");
   const Parcels = defineStream<string>("parcels");
