@@ -56,6 +56,7 @@ export const nodeTests: string[] = [
   "**/{node,libp2p}/**", // what only a process has
   "packages/primitives/src/system/*.test.ts", // both platforms side by side
   "packages/primitives/src/values/checking-schema.test.ts", // node:vm
+  "packages/primitives/src/values/packed/packed-form.test.ts", // node:util and generated code
   "packages/primitives/src/codec/superjson-bytes.test.ts", // Buffer and node:vm
   "packages/primitives/src/async/on-abort.test.ts", // counts the listeners of a signal
   "packages/primitives/src/time/deadline.test.ts", // counts the listeners of a signal
