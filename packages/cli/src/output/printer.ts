@@ -36,6 +36,16 @@ export interface Column<Row> {
   readonly of: (row: Row) => string;
   /** The full text, if the cell has a shortened one. */
   readonly full?: (row: Row) => string;
+  /**
+   * Lets a table that does not fit leave this column out. It leaves out the lowest importance first, and among equals
+   * the rightmost column. A column without an importance is essential.
+   */
+  readonly importance?: 1 | 2 | 3;
+  /**
+   * What the cells hold if it is neither a number nor a name, which are never broken or cut. `prose`, such as a reason,
+   * wraps between words. A `preview` of a stored value may be cut, because another command prints the whole value.
+   */
+  readonly holds?: "prose" | "preview";
   readonly align?: "left" | "right";
   readonly style?: (row: Row) => Style | undefined;
 }
