@@ -18,7 +18,7 @@ export {
 } from "./operations/health/format.ts";
 export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
-export { assessNetwork } from "./operations/health/verdict.ts";
+export { assessNetwork, isChecking } from "./operations/health/verdict.ts";
 export { PeerWatcher, type WatchingNode } from "./operations/peer-watcher.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
 export { type ReportField, reportSections, type SectionRequest } from "./operations/report.ts";

@@ -58,6 +58,8 @@ export interface FoundProblem extends Omit<Problem, "since" | "endedAt"> {
   readonly since: number | undefined;
   readonly endedAt: number | undefined;
   readonly graceMs: number;
+  /** True if a node is missing or data is unavailable, so that the verdict gives no all-clear during the grace period. */
+  readonly isOutage: boolean;
   /** The reports of nodes that this problem describes better, and which are therefore not listed. */
   readonly explains: readonly Symptom[];
 }
@@ -71,7 +73,15 @@ type Required = "id" | "severity" | "title" | "evidence" | "remedy" | "subject";
 export function found(
   init: Pick<FoundProblem, Required> & Partial<Omit<FoundProblem, Required>>,
 ): FoundProblem {
-  return { since: undefined, endedAt: undefined, causedBy: [], graceMs: 0, explains: [], ...init };
+  return {
+    since: undefined,
+    endedAt: undefined,
+    causedBy: [],
+    graceMs: 0,
+    isOutage: false,
+    explains: [],
+    ...init,
+  };
 }
 
 /** The remedy of a problem with its command, for tools that have no links. */

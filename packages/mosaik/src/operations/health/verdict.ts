@@ -25,7 +25,10 @@ export interface NetworkHealth {
    * `healthy`, even if there are notices.
    */
   readonly state: "healthy" | "degraded" | "failing";
-  /** A one-line summary, such as `9 nodes, 2 groups healthy, no problems; survives 1 more loss`. */
+  /**
+   * A one-line summary, such as `9 nodes, 2 groups healthy, no problems; survives 1 more loss`. It says `checking` instead
+   * of `no problems` while a node or data is missing, but not yet for long enough to be reported.
+   */
   readonly summary: string;
   /** The current problems, the most severe first. */
   readonly problems: readonly Problem[];
@@ -120,7 +123,7 @@ export function assessNetwork(
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : states[worst.severity],
-    summary: summaryOf(snapshot, problems),
+    summary: summaryOf(snapshot, problems, isChecking({ problems, history })),
     problems,
     past: past.map(problemOf),
     groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
@@ -133,6 +136,19 @@ export function assessNetwork(
     inDoubt: history.seen.some((one) => !hasLasted(one)),
     history,
   };
+}
+
+/**
+ * True while a node is missing or data is unavailable, and that problem is still in its grace period. Screens then show
+ * no green. Other doubts do not count, because a busy network nearly always has some.
+ */
+export function isChecking({
+  problems,
+  history,
+}: Pick<NetworkHealth, "problems" | "history">): boolean {
+  return history.seen.some(
+    (one) => one.isOutage && isCurrent(one) && !problems.some(({ id }) => id === one.id),
+  );
 }
 
 function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealth {
@@ -152,7 +168,14 @@ function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealt
   };
 }
 
-function problemOf({ firstAt, lastAt, graceMs, explains, ...problem }: SeenProblem): Problem {
+function problemOf({
+  firstAt,
+  lastAt,
+  graceMs,
+  isOutage,
+  explains,
+  ...problem
+}: SeenProblem): Problem {
   const { since, endedAt } = problem;
   return {
     ...problem,
@@ -214,7 +237,7 @@ function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
     .sort((a, b) => (a.role < b.role ? -1 : 1));
 }
 
-function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
+function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[], isUnsure: boolean): string {
   const { nodes, groups, streams } = snapshot;
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
@@ -235,6 +258,7 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
   const active = streams.filter(({ subscriptions }) => subscriptions.length > 0).length;
   const notices = all.filter(({ severity }) => severity === "notice").length;
   const problems = all.length - notices;
+  const calm = isUnsure ? "checking" : "no problems";
   const parts = [
     countOf(nodes.length, "node"),
     ...(namesSpaces ? [countOf(spaces.length, "space")] : []),
@@ -249,7 +273,7 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[]): string {
     // Keeping data in memory is a deliberate choice. As a problem, it would raise an alert that
     // never ends.
     ...(inMemory.length > 0 ? [`${dataOf(inMemory)} in memory only`] : []),
-    problems === 0 ? "no problems" : countOf(problems, "problem"),
+    problems === 0 ? calm : countOf(problems, "problem"),
     ...(notices > 0 ? [countOf(notices, "notice")] : []),
   ];
   const weakest = weakestOf(groups);

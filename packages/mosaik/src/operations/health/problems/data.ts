@@ -103,6 +103,7 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
     remedy: `start ${holders} again; if all their disks are lost: mosaik data recreate ${space}, and restore a backup${retire}`,
     causedBy: gone.map(({ peer }) => peer),
     graceMs: disagreeMs,
+    isOutage: true,
   });
 }
 
@@ -162,6 +163,7 @@ function withoutDataNode(snapshot: NetworkSnapshot): FoundProblem[] {
         gone.length > 0 ? `start ${namesOf(snapshot, gone)} again` : howToStart(snapshot, space),
       causedBy: gone.map(({ peer }) => peer),
       graceMs: startMs,
+      isOutage: true,
     });
   });
 }
@@ -256,6 +258,7 @@ function unserved(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace)
       evidence: leader.problem,
       remedy: "read the warnings in the logs of the data nodes",
       graceMs: startMs,
+      isOutage: true,
     }),
   ];
 }

@@ -317,6 +317,7 @@ function notStarted(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): Fou
       ? "its files were damaged or removed: start the nodes that have a copy, or restore a backup if there are none"
       : startOthers,
     graceMs: bootstrapMs,
+    isOutage: true,
   });
 }
 
@@ -331,6 +332,7 @@ function withoutLeader(groups: GroupsWithSamePeers): FoundProblem {
     remedy: "check the connections between them",
     command: `mosaik groups status ${first.id.slice(0, 8)}`,
     graceMs: electionMs,
+    isOutage: true,
   });
 }
 

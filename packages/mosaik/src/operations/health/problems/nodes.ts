@@ -36,6 +36,7 @@ export function lostReader({ nodes, gone }: NetworkSnapshot): FoundProblem | und
     severity: "error",
     subject: { kind: "node", id: "" },
     graceMs: reconnectMs,
+    isOutage: true,
     title: "No node can be reached from here",
     evidence: `no answer from ${countOf(lost, "node")}: either this machine is cut off, or every node is down`,
     remedy: "check the network of this machine, then check that the nodes are running",
@@ -191,6 +192,7 @@ function unanswering({ nameOf }: NetworkSnapshot, silent: readonly ObservedNode[
       id: `node ${first.peer}`,
       severity: "warning",
       graceMs: reconnectMs,
+      isOutage: true,
       subject: { kind: "node", id: first.peer },
       title: `${names} ${isOne ? "does" : "do"} not answer`,
       evidence: `no other node is connected to ${isOne ? "it: it" : "them: they"} crashed, froze or ${isOne ? "was" : "were"} cut off`,
@@ -226,6 +228,7 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
       : remedy,
     causedBy: [peer],
     graceMs: reconnectMs,
+    isOutage: true,
   });
 }
 
