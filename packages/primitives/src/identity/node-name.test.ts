@@ -15,3 +15,8 @@ test("a given name wins, and a node without either tag has none", () => {
   expect(nodeName(["process=api@web-1", "name=db-1"], "3fa9c2e0")).toBe("db-1");
   expect(nodeName(["api", "name="], "3fa9c2e0")).toBeUndefined();
 });
+
+test("a given name keeps all that fits into its tag", () => {
+  const name = "n".repeat(123);
+  expect(nodeName([`name=${name}`], "3fa9c2e0")).toBe(name);
+});

@@ -3,8 +3,8 @@
 const namePrefix = "name=";
 const processPrefix = "process=";
 
-/** The longest name that is shown, in characters. Peers choose their tags. */
-const nameLengthMax = 40;
+/** The longest default name without its digits, in characters. A given name is only limited by its tag. */
+const processLengthMax = 40;
 /** The longest script in a default name, in characters. The rest is left for the host. */
 const scriptLengthMax = 16;
 
@@ -22,8 +22,8 @@ export function givenName(tags: Iterable<string>): string | undefined {
  */
 export function nodeName(tags: Iterable<string>, peer: string): string | undefined {
   const all = [...tags];
-  const process = tagValue(all, processPrefix)?.slice(0, nameLengthMax);
-  return givenName(all)?.slice(0, nameLengthMax) ?? (process && `${process}/${peer.slice(0, 4)}`);
+  const process = tagValue(all, processPrefix)?.slice(0, processLengthMax);
+  return givenName(all) ?? (process && `${process}/${peer.slice(0, 4)}`);
 }
 
 /**
@@ -50,7 +50,7 @@ export function processTag({ script, host }: ProcessFacts): string {
   const machine = /^[\d.]+$/.test(host) ? host : host.replace(/\..*/, "");
   const plain = (text: string): string => text.replaceAll(/[^\w.-]/g, "-");
   const name = `${plain(program).slice(0, scriptLengthMax)}@${plain(machine) || "unknown"}`;
-  return `${processPrefix}${name.slice(0, nameLengthMax)}`;
+  return `${processPrefix}${name.slice(0, processLengthMax)}`;
 }
 
 /** Returns a tag without the host of a default name, since a node's replacement may run elsewhere. */
