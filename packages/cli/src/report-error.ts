@@ -5,6 +5,7 @@ import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { hintFor } from "./error-pages.ts";
 import { CliError, Exit, exitCodes, Interrupted, messageOf } from "./errors.ts";
+import { wrapFor } from "./output/wrap.ts";
 
 const exitCodeByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
   USAGE: exitCodes.usage,
@@ -55,9 +56,8 @@ export function reportError(
     environment.stderr.write(`${sanitizeJson(JSON.stringify(output))}\n`);
     return;
   }
-  environment.stderr.write(`error[${code}]: ${sanitizeText(message)}\n`);
-  environment.stderr.write(`try: ${sanitizeText(hint)}\n`);
-  environment.stderr.write(`docs: mosaik explain ${code}\n`);
+  const lines = [`error[${code}]: ${message}`, `try: ${hint}`, `docs: mosaik explain ${code}`];
+  environment.stderr.write(`${wrapFor(environment.stderr, lines.map(sanitizeText).join("\n"))}\n`);
 }
 
 /** How the command was called. It has no `options` if they could not be parsed. */

@@ -1,7 +1,7 @@
 import { createInterface } from "node:readline/promises";
-import { sanitizeText } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, Interrupted } from "../errors.ts";
+import { wrapText } from "./wrap.ts";
 
 /**
  * Asks for a confirmation on the terminal.
@@ -24,8 +24,11 @@ export async function confirm(
   const signal = AbortSignal.any([environment.signal, interrupt.signal]);
   // While the prompt is open, Ctrl-C arrives as a key instead of a signal.
   terminal.once("SIGINT", () => interrupt.abort(new Interrupted("SIGINT", 130)));
+  // The answer needs room on the last line.
+  const columns = (environment.stderr.columns || Number.POSITIVE_INFINITY) - " yes".length;
+  const prompt = wrapText(`${question} [y/N]`, columns).join("\n");
   try {
-    const answer = await terminal.question(`${sanitizeText(question)} [y/N] `, { signal });
+    const answer = await terminal.question(`${prompt} `, { signal });
     if (/^y(es)?$/i.test(answer.trim())) return;
   } catch (error) {
     signal.throwIfAborted();

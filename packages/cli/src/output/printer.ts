@@ -7,7 +7,11 @@ import {
 } from "@mosaik/primitives/internal";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { cell, type Line, paint, type Style, type TextSpan, widthOf } from "./text.ts";
+import { type Column, gap, layOutTable, leftOutLines } from "./table.ts";
+import { cell, type Line, paint, widthOf } from "./text.ts";
+import { wrapFor, wrapLine } from "./wrap.ts";
+
+export type { Column };
 
 /** The first eight digits of an id with an ellipsis. */
 export function shortenId(id: string): string {
@@ -29,70 +33,16 @@ export function formatCount(count: number | undefined): string {
   return count === undefined ? "" : String(count);
 }
 
-/** A column of a table. */
-export interface Column<Row> {
-  readonly title: string;
-  /** The text of a cell. */
-  readonly of: (row: Row) => string;
-  /** The full text, if the cell has a shortened one. */
-  readonly full?: (row: Row) => string;
-  /**
-   * Lets a table that does not fit leave this column out. It leaves out the lowest importance first, and among equals
-   * the rightmost column. A column without an importance is essential.
-   */
-  readonly importance?: 1 | 2 | 3;
-  /**
-   * What the cells hold if it is neither a number nor a name, which are never broken or cut. `prose`, such as a reason,
-   * wraps between words. A `preview` of a stored value may be cut, because another command prints the whole value.
-   */
-  readonly holds?: "prose" | "preview";
-  readonly align?: "left" | "right";
-  readonly style?: (row: Row) => Style | undefined;
-}
+const howToSeeAll = "Widen the terminal, or add --json.";
 
-const gap = "  ";
-/** Smallest width of a shortened column. */
-const columnMin = 8;
-
-/** Lays out a table. Columns are as wide as their content, and shortened on narrow terminals. */
+/** The lines of a table, and a note on the columns that it leaves out. Commands use {@link Printer.table}. */
 export function layOut<Row>(
   rows: readonly Row[],
   columns: readonly Column<Row>[],
   terminal: number,
 ): Line[] {
-  const texts = rows.map((row) => columns.map(({ of }) => sanitizeText(of(row)) || "-"));
-  const widths = columns.map(({ title }, at) =>
-    texts.reduce((most, row) => Math.max(most, widthOf(row[at] ?? "")), widthOf(title)),
-  );
-  shrink(widths, terminal - gap.length * (columns.length - 1));
-  const lineOf = (cells: readonly string[], style: (at: number) => Style | undefined): Line =>
-    cells.flatMap((text, at): TextSpan[] => {
-      const shown = style(at);
-      const span = { text: cell(text, widths[at] ?? 0, columns[at]?.align) };
-      return [
-        ...(at > 0 ? [{ text: gap }] : []),
-        shown === undefined ? span : { ...span, style: shown },
-      ];
-    });
-  const title = lineOf(
-    columns.map((column) => column.title),
-    () => "bold",
-  );
-  return [
-    title,
-    ...rows.map((row, index) => lineOf(texts[index] ?? [], (at) => columns[at]?.style?.(row))),
-  ];
-}
-
-/** Narrows the widest columns until the table fits. */
-function shrink(widths: number[], room: number): void {
-  let excess = widths.reduce((sum, width) => sum + width, 0) - room;
-  while (excess > 0) {
-    const widest = Math.max(...widths);
-    if (widest <= columnMin) return;
-    widths[widths.indexOf(widest)] = widest - 1;
-    excess -= 1;
-  }
+  const { lines, leftOut } = layOutTable(rows, columns, terminal);
+  return [...lines, ...leftOutLines(leftOut, howToSeeAll)];
 }
 
 /** Lays out names and values, one pair per line. */
@@ -138,7 +88,7 @@ export class Printer {
 
   /** The width of the terminal in columns. */
   get columns(): number {
-    return this.#environment.stdout.columns ?? Number.POSITIVE_INFINITY;
+    return this.#environment.stdout.columns || Number.POSITIVE_INFINITY;
   }
 
   /** Prints a list of items as a table or JSON. */
@@ -150,7 +100,12 @@ export class Printer {
     if (this.format === "json") this.#json({ v: 1, [name]: rows });
     else if (this.format === "ndjson") for (const row of rows) this.#json({ v: 1, ...row });
     else if (this.format === "value") for (const row of rows) this.#valueOf(row, columns);
-    else this.lines(layOut(rows, columns, this.columns));
+    else this.lines(this.table(rows, columns));
+  }
+
+  /** Lays out a table that is a part of a larger output, for {@link one} or {@link lines}. */
+  table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): Line[] {
+    return layOut(rows, columns, this.columns);
   }
 
   /** Like {@link list}, for a list that may not fit into memory. A table repeats its titles for each page. */
@@ -159,6 +114,7 @@ export class Printer {
     pages: AsyncIterable<readonly Row[]>,
     columns: readonly Column<Row>[],
   ): Promise<void> {
+    if (this.format === "table") return this.#tablePages(pages, columns);
     if (this.format !== "json") {
       for await (const rows of pages) this.list(name, rows, columns);
       return;
@@ -180,7 +136,7 @@ export class Printer {
     else this.#json({ v: 1, ...facts });
   }
 
-  /** Prints a text for copying, which is never cut to the width of the terminal. */
+  /** Prints a text for copying, which is never wrapped to the width of the terminal. */
   whole(facts: Facts, text: string): void {
     if (this.format === "table" || this.format === "value") this.value(text);
     else this.#json({ v: 1, ...facts });
@@ -206,11 +162,13 @@ export class Printer {
     await this.#draining;
   }
 
-  /** Prints formatted lines. */
+  /** Prints formatted lines. On a terminal, long ones wrap between words. */
   lines(lines: readonly Line[]): void {
     const { TERM } = this.#environment.env;
     const ellipsis = TERM === "dumb" ? "~" : "…";
-    const text = lines.map((line) => `${paint(line, this.columns, this.#color).trimEnd()}\n`);
+    const text = lines
+      .flatMap((line) => wrapLine(line, this.columns))
+      .map((line) => `${paint(line, Number.POSITIVE_INFINITY, this.#color).trimEnd()}\n`);
     this.#write(text.join("").replaceAll("…", ellipsis));
   }
 
@@ -223,6 +181,22 @@ export class Printer {
     }
     const text = typeof value === "string" ? value : new TextDecoder().decode(value);
     this.#write(`${text.split("\n").map(sanitizeText).join("\n")}\n`);
+  }
+
+  async #tablePages<Row>(
+    pages: AsyncIterable<readonly Row[]>,
+    columns: readonly Column<Row>[],
+  ): Promise<void> {
+    const missing = new Set<string>();
+    let isFirst = true;
+    for await (const rows of pages) {
+      if (rows.length === 0) continue;
+      const { lines, leftOut } = layOutTable(rows, columns, this.columns);
+      this.lines(isFirst ? lines : [[], ...lines]);
+      for (const title of leftOut) missing.add(title);
+      isFirst = false;
+    }
+    this.lines(isFirst ? this.table([], columns) : leftOutLines([...missing], howToSeeAll));
   }
 
   #valueOf<Row extends Facts>(row: Row, [first]: readonly Column<Row>[]): void {
@@ -262,6 +236,5 @@ export function notice(
   options: { readonly quiet?: true | undefined },
   text: string,
 ): void {
-  if (options.quiet !== true)
-    environment.stderr.write(`${text.split("\n").map(sanitizeText).join("\n")}\n`);
+  if (options.quiet !== true) environment.stderr.write(`${wrapFor(environment.stderr, text)}\n`);
 }

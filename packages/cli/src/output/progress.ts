@@ -1,11 +1,14 @@
 import { formatBytes } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { notice } from "./printer.ts";
+import { widthOf } from "./text.ts";
+import { wrapText } from "./wrap.ts";
 
 /** How often progress is reported, in milliseconds: on a terminal, and in a log. */
 export const progressEveryMs = { terminal: 200, log: 5_000 };
 /** Moves the cursor to the start of its line, and clears that line. */
 const clearLine = "\r\u001b[2K";
+const clearLineAbove = "\u001b[A\u001b[2K";
 
 type QuietFlag = Parameters<typeof notice>[1];
 
@@ -16,7 +19,8 @@ export class ProgressLine implements Disposable {
   readonly #environment: Environment;
   readonly #options: QuietFlag;
   readonly #isRedrawn: boolean;
-  #isDrawn = false;
+  /** Clears what was drawn last. */
+  #clear: string | undefined;
 
   constructor(environment: Environment, options: QuietFlag) {
     this.#environment = environment;
@@ -29,13 +33,16 @@ export class ProgressLine implements Disposable {
   show(text: string): void {
     if (!this.#isRedrawn) return notice(this.#environment, this.#options, text);
     const { stderr } = this.#environment;
-    // A line that wraps could not be cleared.
-    stderr.write(clearLine + text.slice(0, (stderr.columns || 80) - 1));
-    this.#isDrawn = true;
+    const columns = stderr.columns || 80;
+    const lines = wrapText(text, columns - 1);
+    stderr.write((this.#clear ?? clearLine) + lines.join("\n"));
+    // The terminal itself breaks a word that is longer than a line.
+    const rows = lines.reduce((sum, line) => sum + (Math.ceil(widthOf(line) / columns) || 1), 0);
+    this.#clear = clearLine + clearLineAbove.repeat(rows - 1);
   }
 
   [Symbol.dispose](): void {
-    if (this.#isDrawn) this.#environment.stderr.write(clearLine);
+    if (this.#clear !== undefined) this.#environment.stderr.write(this.#clear);
   }
 }
 

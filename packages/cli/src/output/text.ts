@@ -4,6 +4,8 @@ import { sanitizeText } from "@mosaik/primitives/internal";
 export interface TextSpan {
   readonly text: string;
   readonly style?: Style;
+  /** Keeps a name or a value with spaces on one line. */
+  readonly isWhole?: boolean;
 }
 
 /** A line of the screen. */
@@ -23,13 +25,14 @@ const codes: Readonly<Record<Style, number>> = {
 };
 
 const wide =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6]|\p{Emoji_Presentation}/u;
+  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]|\p{Emoji_Presentation}/u;
 const zeroWidth = /\p{Mn}|\p{Me}/u;
 
 /** The width of a text in terminal columns. */
 export function widthOf(text: string): number {
+  if (/^[ -~]*$/.test(text)) return text.length;
   let width = 0;
-  for (const letter of text) width += wide.test(letter) ? 2 : zeroWidth.test(letter) ? 0 : 1;
+  for (const letter of text) width += widthOfLetter(letter);
   return width;
 }
 
@@ -37,22 +40,20 @@ export function widthOf(text: string): number {
  * Fits a text into a number of columns, by cutting it with an ellipsis or padding it with spaces.
  */
 export function cell(text: string, columns: number, align: "left" | "right" = "left"): string {
-  const clean = sanitizeText(text);
-  const width = widthOf(clean);
-  if (width > columns) return cut(clean, columns);
-  const fill = " ".repeat(columns - width);
+  const clean = cut(sanitizeText(text), columns);
+  const fill = " ".repeat(Math.max(0, columns - widthOf(clean)));
   return align === "left" ? clean + fill : fill + clean;
 }
 
-/** Formats a line for a terminal, cut to a number of columns. */
+/** Formats a line for a terminal. It is cut at `columns`, which only a screen of a fixed size needs. */
 export function paint(line: Line, columns: number, color: boolean): string {
   let left = columns;
   let painted = "";
   for (const { text, style } of line) {
     const clean = sanitizeText(text);
-    const shown = widthOf(clean) > left ? cut(clean, left) : clean;
+    const shown = cut(clean, left);
     left -= widthOf(shown);
-    const plain = style === undefined || !color;
+    const plain = style === undefined || !color || shown === "";
     painted += plain ? shown : `\u001b[${codes[style]}m${shown}\u001b[0m`;
     if (left <= 0) break;
   }
@@ -78,12 +79,21 @@ export function firstLineOf(text: string | undefined): string {
   return text?.split("\n", 1)[0] ?? "";
 }
 
-function cut(text: string, columns: number): string {
+/** Shortens a text that is wider than `columns`, and ends it with an ellipsis. */
+export function cut(text: string, columns: number): string {
+  if (widthOf(text) <= columns) return text;
   if (columns <= 0) return "";
   let kept = "";
+  let width = 0;
   for (const letter of text) {
-    if (widthOf(kept + letter) > columns - 1) break;
+    width += widthOfLetter(letter);
+    if (width >= columns) break;
     kept += letter;
   }
-  return `${kept}…`.padEnd(kept.length + columns - widthOf(kept));
+  return `${kept}…`;
+}
+
+function widthOfLetter(letter: string): number {
+  if (letter <= "~") return 1;
+  return wide.test(letter) ? 2 : zeroWidth.test(letter) ? 0 : 1;
 }

@@ -36,6 +36,6 @@ export function printPayload(
   if (printer.format === "value") return printer.value(isRaw ? payload : printedValue(payload));
   printer.item({ ...facts, ...(isRaw ? { [field]: payload } : valueField(field, payload)) }, () => [
     { text: `${label}  `, style: "dim" },
-    { text: isRaw ? jsonOf(payload) : printedValue(payload) },
+    { text: isRaw ? jsonOf(payload) : printedValue(payload), isWhole: true },
   ]);
 }
