@@ -165,12 +165,29 @@ test("an operator takes a lock from its holder by force", async () => {
   await lock.release();
 });
 
+test("a holder is chosen by its name, also among namesakes, or by the id that a table prints", async () => {
+  const name = `${"worker-".repeat(8)}eu-west`;
+  const start = () => createNode({ ...common, seeds: seed.addresses, tags: [`name=${name}`] });
+  await using holder = await start();
+  await using namesake = await start();
+  const end = (text: string) =>
+    mosaik("data", "end-lease", "index", "--holder", text, "--force", ...writing);
+  for (const text of [name, `${holder.peer.slice(0, 8)}…`]) {
+    await using _lock = await holder.lock("index", { leaseMs: 600_000 });
+    expect(await end(namesake.peer)).toMatchObject({ exitCode: 3 });
+    expect(JSON.parse((await end(text)).out)).toMatchObject({ peer: holder.peer, ended: 1 });
+  }
+  const err = expect.stringContaining("no node has the name or id prefix 'wroker'");
+  expect(await end("wroker")).toMatchObject({ exitCode: 3, err });
+});
+
 test("a restore that is refused changes nothing, and leaves no file", async () => {
   const whole = readFileSync(join(folder, "bank.backup"));
   writeFileSync(join(folder, "cut.backup"), whole.subarray(0, -10));
   const files = readdirSync(folder);
   const cut = await mosaik("data", "restore", "cut.backup", ...writing);
   expect(cut.err).toContain("cannot be restored");
+  expect(cut.err).toContain("mosaik data backup FILE");
   expect((await mosaik("data", "restore", "bank.backup", "--yes")).exitCode).toBe(6);
   expect((await mosaik("data", "restore", "bank.backup", ...asAuthority)).exitCode).toBe(2);
   expect(readdirSync(folder)).toEqual(files);

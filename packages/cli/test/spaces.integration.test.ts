@@ -270,7 +270,7 @@ test.each([
       text.includes("waiting for running jobs") && stop.abort(new Interrupted(name, code)),
   });
   expect([exitCode, JSON.parse(out).outcome]).toEqual([code, "called-off"]);
-  expect((await mosaik("data move --cancel --yes")).err).toContain("no such move is under way");
+  expect((await mosaik("data move --cancel --yes")).err).toContain("no move is under way");
   expect(await places()).toContain("emails in default");
 });
 
@@ -396,7 +396,7 @@ test("while a space is down, the others are listed and used, and no backup leave
   expect((await json("queues jobs reports --state waiting")).jobs).toHaveLength(2);
   expect((await mosaik("data status --check")).exitCode).toBe(7);
 
-  expect((await mosaik("data backup partial.backup")).err).toContain("add --space events,jobs");
+  expect((await mosaik("data backup partial.backup")).err).toContain("with --space events,jobs");
   await json("data backup partial.backup --space events,jobs");
   await json("data backup folder.backup --from-dir default");
   start("default");

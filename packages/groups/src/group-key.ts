@@ -170,7 +170,7 @@ export function groupIdentity(agreement: GroupAgreement): GroupIdentity {
   if (first === undefined) throw new RangeError("key is an empty list: expected the group's key");
   const origin = GroupKey.originOf(first);
   if (!others.every((other) => equalBytes(GroupKey.originOf(other), origin))) {
-    const remedy = "create the next key with renewGroupKey, or mosaik keygen --renew";
+    const remedy = "create the next key with renewGroupKey, or mosaik keygen --renew FILE";
     throw new RangeError(`key is a list of keys of different groups: ${remedy}`);
   }
   const bondKeyOf = (key: GroupKey): Uint8Array =>

@@ -13,7 +13,7 @@ export const GroupHalted = defineProblem<{ group: string; machine: string }>("gr
 export const GroupSplit = defineProblem<{ group: string; machine: string }>("group.split", {
   severity: "warning",
   title: ({ machine }, node) => `${node} has met another instance of ${machine}`,
-  remedy: "choose the part to keep with `mosaik groups keep`",
+  remedy: "choose the part to keep with `mosaik groups keep GROUP INSTANCE`",
   logLevel: "info", // After a recovery, a former member meets the new instance and follows it within seconds.
 });
 
@@ -58,7 +58,7 @@ export const GroupMixedStorage = defineProblem<{ group: string; machine: string 
     title: ({ machine }, node) =>
       `${node} has met a member of ${machine} with another kind of storage`,
     remedy:
-      "to keep the group on disks, save its state with `mosaik groups backup`, stop all members in memory, and run `mosaik groups restore`; if the state may be lost, choose memory on all members",
+      "to keep the group on disks, save its state with `mosaik groups backup GROUP FILE`, stop all members in memory, and run `mosaik groups restore GROUP FILE`; if the state may be lost, choose memory on all members",
   },
 );
 
@@ -69,7 +69,7 @@ export const GroupDiverged = defineProblem<{ group: string; machine: string; sub
     severity: "error",
     title: ({ machine }) => `The members of ${machine} disagree`,
     remedy:
-      "fix the machine, and give all members one member's state with `mosaik groups backup` and `mosaik groups restore`",
+      "fix the machine, and give all members one member's state with `mosaik groups backup GROUP FILE` and `mosaik groups restore GROUP FILE`",
   },
 );
 

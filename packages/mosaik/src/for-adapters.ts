@@ -65,6 +65,7 @@ export {
   parseIsoTime,
   parseJson,
   pollerHostOf,
+  quoteForShell,
   sha256,
   sleep,
   TokenBucket,

@@ -111,7 +111,7 @@ export const problemKinds: Readonly<Record<ProblemCode, ProblemKind>> = {
   INEXACT_NUMBER: { status: 422, detail: "A number is too large for JavaScript to keep exactly." },
   JOB_FAILED: {
     status: 424,
-    detail: "All attempts of the job have failed. `mosaik queues` shows its errors.",
+    detail: "All attempts of the job have failed. `mosaik queues show QUEUE JOB` shows its errors.",
   },
   STEP_FAILED: { status: 424, detail: "All attempts of a step of the job have failed." },
   OVERLOADED: {

@@ -11,14 +11,15 @@ export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", 
 export const OutboxRefused = defineProblem<{ table: string; space: string }>("outbox.refused", {
   severity: "error",
   title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
-  remedy: "give each application its own table, or run `mosaik outbox bind`",
+  remedy: "give each application its own table, or run `mosaik outbox bind --table TABLE`",
   logLevel: "warn", // The rows are safe in the table.
 });
 
 export const OutboxCopied = defineProblem<{ table: string }>("outbox.copied", {
   severity: "error",
   title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
-  remedy: "its database is a copy; to use it, run `mosaik outbox bind` with --waiting-rows",
+  remedy:
+    "its database is a copy; to use it, run `mosaik outbox bind --table TABLE --waiting-rows ACTION`, where the action is run or discard",
   logLevel: "warn", // The rows are safe in the table.
 });
 

@@ -5,6 +5,7 @@ import {
   type LogFacts,
   type MeterScope,
   type ProblemReporter,
+  quoteForShell,
 } from "mosaik/internal/adapters";
 import { OutboxCopied, OutboxHeld, OutboxRefused, OutboxStalled } from "./problems.ts";
 
@@ -89,7 +90,7 @@ export class RelayReport implements Disposable {
     if (reason === undefined) return this.#problems.clear(OutboxRefused, { space });
     const message =
       `the relay leaves the rows of ${this.#table} in the table, because ${reason}. Give each application its own table, ` +
-      "or restore the table's data. To give the table and its rows to this network, run `mosaik outbox bind`, " +
+      `or restore the table's data. To give the table and its rows to this network, run \`mosaik outbox bind --table ${quoteForShell(this.#table)}\`, ` +
       "or in development pass { takeOver: true } to relay()";
     this.#problems.set(OutboxRefused, { table: this.#table, space }, message);
   }
@@ -100,7 +101,7 @@ export class RelayReport implements Disposable {
     const message =
       `the relay delivers nothing from ${this.#table}, because its database was restored from a dump, logically replicated, ` +
       "upgraded or renamed, so its rows may have been delivered from the original. To use this database from now on, " +
-      "run `mosaik outbox bind` with `--waiting-rows run` or `--waiting-rows discard`";
+      `run \`mosaik outbox bind --table ${quoteForShell(this.#table)}\` with \`--waiting-rows run\` or \`--waiting-rows discard\``;
     this.#problems.set(OutboxCopied, { table: this.#table }, message);
   }
 

@@ -1,4 +1,4 @@
-import { checkType, encodeHex, encodeUtf8 } from "mosaik/internal/adapters";
+import { checkType, encodeHex, encodeUtf8, quoteForShell } from "mosaik/internal/adapters";
 import { errorLengthMax, tableDefault, tableNameLengthMax } from "./config.ts";
 import type { Statement } from "./drivers.ts";
 
@@ -208,6 +208,7 @@ END $fail$;
  */
 function addFunction(name: TableName): string {
   const { sql, text, ownerTable } = name;
+  const bind = `mosaik outbox bind${text === tableDefault ? "" : ` --table ${quoteForShell(text)}`}`;
   return `CREATE OR REPLACE FUNCTION ${inSchema(name, "_add")}(text, text, text, text, text, bytea, boolean) RETURNS text LANGUAGE plpgsql AS $add$
 DECLARE bound text := (SELECT network FROM ${ownerTable});
 BEGIN
@@ -217,7 +218,7 @@ BEGIN
   END IF;
   IF bound IS DISTINCT FROM $1 THEN
     RETURN ${inSchema(name, "_fail")}(format('${text} belongs to the network "%s", so nothing was added for "%s". '
-      'Give each application its own table with the option "table", or hand this one over with: mosaik outbox bind', bound, $1));
+      'Give each application its own table with the option "table", or hand this one over with: ${bind}', bound, $1));
   END IF;
   ${deferGuard(name)};
   PERFORM set_config('${addingStatement}', current_query(), true);

@@ -484,7 +484,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
             "worker",
           ]),
         )
-        .option("--holder <peer-id>", "end only this node's leases, even if it is still waiting")
+        .option(
+          "--holder <node>",
+          "end only the leases of the node with this name or id, even if it is still waiting",
+        )
         .option("--force", "pass the lease on before its holder has been told")
         .addHelpText("after", examples("mosaik data end-lease deploy"))
         .option("--space <name>", "the key space of the lock, if several have one with this name")

@@ -7,3 +7,12 @@ export function quoteForShell(text: string): string {
   // fish reads a backslash within single quotes as an escape, so that stands outside them, as a quote does.
   return `'${text.replaceAll(/['\\]/g, "'\\$&'")}'`;
 }
+
+/**
+ * Returns the positional arguments that end a command line. If one begins with a dash, it would be taken for an option,
+ * so they get `--` before them. The options of the command therefore have to come first.
+ */
+export function quoteArguments(...texts: readonly string[]): string {
+  const words = texts.map(quoteForShell).join(" ");
+  return texts.some((text) => text.startsWith("-")) ? `-- ${words}` : words;
+}

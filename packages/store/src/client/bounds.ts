@@ -9,6 +9,7 @@ import {
   checkInteger,
   checkOptions,
   checkType,
+  quoteArguments,
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { configureBounds, getBounds, raiseBounds } from "../engine/bound-operations.ts";
@@ -186,8 +187,6 @@ export async function followDefinition(
       continue;
     }
     const reason = (setting in raised && refusal) || reasonToStay(stored, setting, value);
-    // A shell would take a name with a space or a `#` apart.
-    const argument = /^[\w.:/-]+$/.test(name) ? name : `'${name}'`;
     const difference =
       setting in stated
         ? `has ${setting} ${wanted}, but the stored value ${has} stays in force, because ${reason}`
@@ -197,7 +196,7 @@ export async function followDefinition(
       changes.push(["duplicateWindowMs", String(stated.duplicateWindowMs)]);
     const message =
       `the definition of "${name}" ${difference}. To follow the definition, call ${configureCall(changes)} on the handle, or run ` +
-      `\`mosaik collections configure ${argument} ${changes.map((change) => change.join("=")).join(" ")}\``;
+      `\`mosaik collections configure ${quoteArguments(name, ...changes.map((change) => change.join("=")))}\``;
     if (remember(client, message)) log.warn(message, facts);
   }
   if (collection.bounds !== undefined) remember(client, identityOf(collection));

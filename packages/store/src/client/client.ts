@@ -607,7 +607,7 @@ function acrossSpaces(
   const message =
     `${describeSubject(a)} is in the space "${spaces[0]}", and ${describeSubject(b)} is in the space "${spaces[1]}", but a ` +
     "transaction, its lock, and a job with its children must stay within one space, so nothing was written. Give both " +
-    "the same `space`, and bring what exists there with `mosaik data move`";
+    "the same `space`, and bring what exists there with `mosaik data move NAME --to SPACE`";
   const data = { names: [a.name, b.name], spaces };
   return new MosaikError("REJECTED", message, { detail: "across-spaces", data });
 }

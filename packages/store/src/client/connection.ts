@@ -330,7 +330,7 @@ export class DataNodeConnection {
     if (dataNodesOffering(this.#context, this.#discovery, placementOffer).length > 0)
       return "data nodes run, but none holds the data; `mosaik status` says what to do";
     const start =
-      'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir`';
+      'pass `dir` or `data: "memory"` to createNode in at least one process, or run `mosaik node --dir FOLDER`';
     if (whyAlone === undefined) return `the network has no data node: ${start}`;
     // Starting a data node here would found a second network if the first was only not found.
     return `this node knows no data node, because ${whyAlone}. To join a running network, pass its \`seeds\` and its \`secret\`. To start a new network, ${start}`;

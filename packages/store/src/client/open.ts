@@ -1,6 +1,11 @@
 // biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
 import { isMosaikError, MosaikError } from "@mosaik/primitives";
-import { checkOptions, waitOptions } from "@mosaik/primitives/internal";
+import {
+  checkOptions,
+  quoteArguments,
+  quoteForShell,
+  waitOptions,
+} from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { getBounds } from "../engine/bound-operations.ts";
 import { createCollection } from "../engine/common-operations.ts";
@@ -70,7 +75,7 @@ export function openService(): ServiceFactory<Open, { data: Keyspace }> {
         const space = client.spaceOf(definition);
         if (space !== named && !reported.has(name)) {
           reported.add(name);
-          const message = `"${name}" is in the space "${space}" and is used there, but its definition names "${named}". Put the right space into the definition, or move it with \`mosaik data move\``;
+          const message = `"${name}" is in the space "${space}" and is used there, but its definition names "${named}". Put the right space into the definition, or move it with \`mosaik data move --to ${quoteForShell(named)} ${quoteArguments(name)}\``;
           log.warn(message, { name, space });
         }
         return definition.createHandle(client);

@@ -344,6 +344,6 @@ function spaceIn(answer: SubjectLocation, asked: string): string {
 function unknownOwner(subject: Subject, spaces: readonly string[]): MosaikError {
   const message =
     `${describeSubject(subject)} was not found or created, because the default space was restored, and has not yet ` +
-    `read the names in "${spaces.join('", "')}"; check that those data nodes run. If they are lost, see \`mosaik data recreate\` and \`mosaik data retire\``;
+    `read the names in "${spaces.join('", "')}"; check that those data nodes run. If they are lost, see \`mosaik data recreate SPACE\` and \`mosaik data retire SPACE\``;
   return new MosaikError("UNAVAILABLE", message, { data: { name: subject.name, spaces } });
 }

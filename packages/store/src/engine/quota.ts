@@ -161,8 +161,8 @@ export class Quota {
     const [smallest, largest] = [capacities[0], capacities.at(-1)];
     const shared =
       "That quota is its share of a data node's quotaBytes, of which any other spaces there keep their data and some room to grow";
-    const deletion = "data that you no longer need (mosaik collections ls shows the sizes)";
-    const higher = "with a higher quotaBytes (mosaik node --quota)";
+    const deletion = "data that you no longer need (for the sizes, run mosaik collections ls)";
+    const higher = "with a higher quotaBytes (mosaik node --quota SIZE)";
     if (!smallest || !largest || largest.bytes < sharing.heldDownRatio * smallest.bytes)
       return `${shared}. Delete ${deletion}, or, while all data nodes are up, restart them one by one ${higher}`;
     return (

@@ -104,5 +104,5 @@ function nested(wanted: ReadonlyMap<string, number | string>): object {
 const columns: readonly Column<Setting & Facts>[] = [
   { title: "SETTING", of: ({ name }) => name, style: () => "cyan" },
   { title: "VALUE", of: ({ value }) => value, align: "right" },
-  { title: "CONFIGURED", of: ({ isConfigured }) => (isConfigured ? "yes" : "no") },
+  { title: "CONFIGURED", importance: 1, of: ({ isConfigured }) => (isConfigured ? "yes" : "no") },
 ];

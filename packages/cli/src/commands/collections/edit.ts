@@ -1,4 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import {
   type CollectionReport,
   describeCollection,
@@ -58,6 +59,7 @@ export async function setEntry(
       throw new CliError(
         "ALREADY_EXISTS",
         `'${name}' can be set only once, and already has a value`,
+        { hint: `see that value: mosaik collections get ${quoteArguments(name)}` },
       );
     printer.one({ collection: name }, () => [[{ text: "set" }]]);
   });
@@ -80,6 +82,7 @@ export async function deleteCollectionEntry(
       throw new CliError(
         "NOT_FOUND",
         `'${name}' ${key === undefined ? "is empty" : `has no entry ${what}`}`,
+        { hint: `mosaik collections keys ${quoteArguments(name)}` },
       );
     printer.one({ collection: name }, () => [[{ text: "deleted" }]]);
   });
@@ -149,6 +152,12 @@ export async function importEntries(
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
     await openCollection(session, name); // A wrong name is refused before any input arrives.
+    if (environment.stdin.isTTY === true)
+      notice(
+        environment,
+        options,
+        "waiting for entries on standard input, one per line (Ctrl-D to end)",
+      );
     let written = 0;
     let expired = 0;
     try {

@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, quoteArguments } from "@mosaik/primitives/internal";
 import {
   type CollectionReport,
   listCollections,
@@ -52,10 +52,15 @@ export async function openCollection(
   });
   const refuse = (what: string, hint: string) =>
     new CliError("USAGE", `'${name}' is ${what}`, { hint });
-  if (opened.kind === "event-log") throw refuse("an event log", `mosaik event-logs read ${name}`);
-  if (opened.kind === "queue") throw refuse("a job queue", `mosaik queues jobs ${name}`);
+  if (opened.kind === "event-log")
+    throw refuse("an event log", `mosaik event-logs read ${quoteArguments(name)}`);
+  if (opened.kind === "queue")
+    throw refuse("a job queue", `mosaik queues jobs ${quoteArguments(name)}`);
   if (opened.kind === "consumer-group")
-    throw refuse("a consumer group", `mosaik event-logs show ${name.split("#")[0]}`);
+    throw refuse(
+      "a consumer group",
+      `mosaik event-logs show ${quoteArguments(name.split("#")[0] ?? name)}`,
+    );
   return opened;
 }
 
@@ -86,9 +91,9 @@ function limitOf({ limit }: CollectionReport): string {
 
 const columns: readonly Column<CollectionReport>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "KIND", of: ({ kind }) => kind },
-  { title: "CODEC", of: ({ codec }) => codec },
+  { title: "KIND", importance: 3, of: ({ kind }) => kind },
+  { title: "CODEC", importance: 1, of: ({ codec }) => codec },
   { title: "ENTRIES", of: ({ size }) => String(size), align: "right" },
-  { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
-  { title: "LIMIT", of: limitOf },
+  { title: "SIZE", importance: 2, of: ({ bytes }) => formatBytes(bytes), align: "right" },
+  { title: "LIMIT", importance: 1, holds: "prose", of: limitOf },
 ];

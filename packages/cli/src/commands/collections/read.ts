@@ -1,6 +1,6 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { isMosaikError } from "@mosaik/primitives";
-import { onAbort } from "@mosaik/primitives/internal";
+import { onAbort, quoteArguments } from "@mosaik/primitives/internal";
 import { type EntryReport, readEntries, valueText } from "@mosaik/store/internal";
 import { refuseEmpty } from "../../config/empty-arguments.ts";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
@@ -45,7 +45,7 @@ export async function printEntry(
     if (entry === undefined) {
       const what = key === undefined ? "is empty" : `has no entry '${key}'`;
       throw new CliError("NOT_FOUND", `'${name}' ${what}`, {
-        hint: `mosaik collections keys ${name}`,
+        hint: `mosaik collections keys ${quoteArguments(name)}`,
       });
     }
     const { version, expiresAt } = entry;
@@ -92,6 +92,7 @@ async function printEntries(
   const texts = new WeakMap<Facts, EntryReport>();
   const column = (field: "key" | "value"): Column<Facts> => ({
     title: field.toUpperCase(),
+    ...(field === "value" && { holds: "preview" }),
     of: (facts) =>
       (field === "key" ? texts.get(facts)?.key : valueText(texts.get(facts)?.value).value) ?? "",
   });
@@ -132,7 +133,7 @@ function incomplete(count: number): CliError {
   const values = count === 1 ? "1 value was" : `${count} values were`;
   const message = `${values} not printed, because of a custom codec or malformed bytes`;
   return new CliError("UNREADABLE_VALUE", message, {
-    hint: "read them in a program; mosaik data backup saves all values",
+    hint: "read them in a program, or save all values with mosaik data backup FILE",
   });
 }
 
@@ -158,6 +159,8 @@ export async function watchCollection(
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "read");
     const opened = await openCollection(session, name);
+    if (printer.format === "table")
+      notice(environment, options, `watching '${name}' for changes (Ctrl-C to stop)`);
     const { signal } = session;
     const handle = async (change: ChangeKind, entry: EntryReport): Promise<void> => {
       if (command.length === 0) return print(printer, change, entry);
@@ -176,7 +179,8 @@ export async function watchCollection(
       // An entry that no longer fits into the page would look as if it had been deleted.
       if (page.next !== undefined) {
         const message = `cannot watch more than ${pageEntries} entries, or very large values`;
-        throw new CliError("TOO_LARGE", message, { hint: "watch a single key, or use --prefix" });
+        const narrower = options.prefix === undefined ? "use --prefix" : "use a longer prefix";
+        throw new CliError("TOO_LARGE", message, { hint: `watch a single key, or ${narrower}` });
       }
       const now = new Map(page.entries.map((entry) => [entry.key, entry]));
       for (const entry of now.values()) {
@@ -215,6 +219,6 @@ function print(printer: Printer, change: ChangeKind, entry: EntryReport): void {
   const facts = isSet ? { version, ...factsOf(entry) } : factsOf(keyOnly(entry));
   printer.item({ change, ...facts }, () => [
     { text: change.padEnd(8), style: isSet ? "green" : "red" },
-    { text: isSet ? `${key ?? ""}  ${value}` : (key ?? "") },
+    { text: isSet ? `${key ?? ""}  ${value}` : (key ?? ""), isWhole: true },
   ]);
 }

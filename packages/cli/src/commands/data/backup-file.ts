@@ -6,8 +6,10 @@
  * @module
  */
 
+import { existsSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { MosaikError } from "@mosaik/primitives";
+import { CliError } from "../../errors.ts";
 import type { ByteProgress } from "../../output/progress.ts";
 
 const formatVersion = 1;
@@ -23,6 +25,14 @@ const readBytes = 1_024 * 1_024;
 export interface ByteRange {
   readonly start?: number;
   readonly end?: number;
+}
+
+/** A backup never replaces a file, which may be the only good copy of the data. @throws `FILE_ERROR`. */
+export function refuseExisting(file: string): void {
+  if (!existsSync(file)) return;
+  throw new CliError("FILE_ERROR", `${file} cannot be written: the file already exists`, {
+    hint: "choose another name, or move that file away",
+  });
 }
 
 /** Reads a file through one buffer, so each part is valid only until the next is requested. */

@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { fileStorage, snapshotFromFiles } from "@mosaik/groups/node";
 import { networkId, type PeerId } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, quoteForShell } from "@mosaik/primitives/internal";
 import { openIdentity } from "@mosaik/primitives/storage/node";
 import { ed25519 } from "@mosaik/primitives/system";
 import {
@@ -17,13 +17,13 @@ import { keyspaceMachine, readBackedUpSpace } from "@mosaik/store/internal/machi
 import { sqliteEngine } from "@mosaik/store/node";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, unwritable } from "../../errors.ts";
+import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { saveFile, saveSnapshot } from "../groups/snapshot.ts";
 import { findSpaceGroup, type GroupView, instancesOf, readGroupViews } from "../groups/views.ts";
-import { joinSnapshots, readParts } from "./backup-file.ts";
+import { joinSnapshots, readParts, refuseExisting } from "./backup-file.ts";
 import {
   chooseSpaces,
   describeSilent,
@@ -52,6 +52,7 @@ export async function backUp(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const file = resolve(environment.cwd, name);
+  refuseExisting(file);
   if (options.fromDir !== undefined)
     return saveFolder(environment, options, resolve(environment.cwd, options.fromDir), file);
   await withNode(environment, options, async (session) => {
@@ -59,7 +60,8 @@ export async function backUp(
       readSpaces(environment, options, session),
       readGroupViews(environment, options, session),
     ]);
-    const sources = chooseSpaces(all, options).map((space) => sourceOf(space, all, groups));
+    const chosen = chooseSpaces(all, options);
+    const sources = chosen.map((space) => sourceOf(space, { all, chosen }, groups));
     const names = all.map((space) => space.name);
     const partners = sources
       .flatMap(({ report }) => report.lastMoves ?? [])
@@ -93,18 +95,18 @@ export async function backUp(
 
 function sourceOf(
   space: InspectedSpace,
-  all: readonly InspectedSpace[],
+  { all, chosen }: Readonly<Record<"all" | "chosen", readonly InspectedSpace[]>>,
   groups: readonly GroupView[],
 ): BackupSource {
   const { name, dataNodes } = space;
   const [report] = dataNodes;
-  const others = all
+  const others = chosen
     .filter((other) => other !== space && other.dataNodes.length > 0)
     .map((other) => other.name);
   const hint =
     others.length === 0
       ? "mosaik data status"
-      : `to save only the others, add --space ${others.join(",")}`;
+      : `to save only the others, choose them with --space ${quoteForShell(others.join(","))}`;
   if (report === undefined)
     throw new CliError("UNAVAILABLE", `nothing was saved, because ${describeSilent(space)}`, {
       hint,
@@ -128,7 +130,7 @@ function sourceOf(
 function movedMeanwhile(space: string): CliError {
   const message = `the space '${space}' takes part in a move, or did during the backup, so nothing was saved: the data that moves could be missing from the file`;
   return new CliError("CONFLICT", message, {
-    hint: "run this again when the move has ended; mosaik data status shows it",
+    hint: "run this again when the move has ended; see mosaik data status",
   });
 }
 
@@ -143,7 +145,6 @@ async function saveSpaces(
   sources: readonly BackupSource[],
   file: string,
 ) {
-  if (existsSync(file)) throw unwritable(file, "the file already exists");
   const run = randomBytes(4).toString("hex"); // as in `saveFile`
   const partOf = ({ name }: BackupSource): string => `${file}.${name}.${run}.part`;
   const saved: { space: string; bytes: number; peer: PeerId; isOnline: boolean }[] = [];

@@ -4,7 +4,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
-import { Printer } from "../../output/printer.ts";
+import { notice, Printer } from "../../output/printer.ts";
 
 /** Waits until writes would go on without a data node; exits with 7 if `--timeout` expires first. */
 export async function canStop(
@@ -16,10 +16,12 @@ export async function canStop(
   await withNode(environment, options, async ({ node, signal }) => {
     using watch = watchNetwork(node, { readKey: await readKeyOf(environment, options) });
     const timeoutMs = options.timeout ?? timeoutDefaultMs;
+    if (printer.format === "table")
+      notice(environment, options, `waiting until the data nodes can do without ${name}`);
     const obstacle = await watch.whyNotStop(name, { timeoutMs, signal });
     if (obstacle !== undefined) {
       throw new CliError("UNHEALTHY", `do not stop ${name}: ${obstacle}`, {
-        hint: "mosaik doctor",
+        hint: "see the data nodes with mosaik data status, and their problems with mosaik doctor",
       });
     }
     printer.one({ name, canStop: true }, () => [[{ text: `${name} can be stopped now` }]]);

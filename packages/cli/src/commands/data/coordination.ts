@@ -47,12 +47,22 @@ function holderOf({ sinceMs, ...holder }: NonNullable<LockReport["holder"]>) {
 
 const lockColumns: readonly Column<LockRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "KIND", of: ({ kind }) => kind },
+  { title: "KIND", importance: 3, of: ({ kind }) => kind },
   { title: "HOLDER", of: ({ holder }) => (holder ? peerLabel(holder.peer) : "") },
-  { title: "TOKEN", of: ({ holder }) => formatCount(holder?.token), align: "right" },
-  { title: "LEASE", of: ({ holder }) => formatDuration(holder?.leaseMs), align: "right" },
-  { title: "WAITING", of: ({ waiting }) => String(waiting), align: "right" },
-  { title: "NEXT", of: ({ waiters }) => waiters.map(peerLabel).join(" ") },
+  { title: "TOKEN", importance: 2, of: ({ holder }) => formatCount(holder?.token), align: "right" },
+  {
+    title: "LEASE",
+    importance: 1,
+    of: ({ holder }) => formatDuration(holder?.leaseMs),
+    align: "right",
+  },
+  { title: "WAITING", importance: 3, of: ({ waiting }) => String(waiting), align: "right" },
+  {
+    title: "NEXT",
+    importance: 2,
+    holds: "prose",
+    of: ({ waiters }) => waiters.map(peerLabel).join(" "),
+  },
 ];
 
 /** Lists the schedules of `node.schedule` and of job queues. */
@@ -85,10 +95,10 @@ const timeOf = (at: Date | undefined): string => at?.toISOString() ?? "";
 
 const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "QUEUE", of: ({ queue = "" }) => queue },
-  { title: "TIMES", of: ({ times }) => times },
-  { title: "TIME ZONE", of: ({ timeZone }) => timeZone },
-  { title: "LAST RUN", of: ({ lastAt }) => timeOf(lastAt) },
+  { title: "QUEUE", importance: 3, of: ({ queue = "" }) => queue },
+  { title: "TIMES", importance: 3, of: ({ times }) => times },
+  { title: "TIME ZONE", importance: 1, of: ({ timeZone }) => timeZone },
+  { title: "LAST RUN", importance: 2, of: ({ lastAt }) => timeOf(lastAt) },
   { title: "NEXT RUN", of: ({ nextAt }) => timeOf(nextAt) },
-  { title: "AUTHOR", of: ({ author }) => peerLabel(author) },
+  { title: "AUTHOR", importance: 1, of: ({ author }) => peerLabel(author) },
 ];

@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import { DrainAction } from "@mosaik/store/internal";
 import { formatCatchUp, isPlaced, type ObservedPlacement } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
@@ -9,7 +10,7 @@ import { choosePeer, readDisappeared } from "../../network/names.ts";
 import { learnNames, peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
-import { readGroupViews } from "../groups/views.ts";
+import { memberLabel, readGroupViews } from "../groups/views.ts";
 import { quoted, readDataNodes } from "./data-nodes.ts";
 import { askPlanner } from "./planner.ts";
 
@@ -70,6 +71,10 @@ async function findDataNode(
   const drained = Object.keys(placement.planner?.drains ?? {});
   // A new machine may have the name of one that was drained long ago.
   const lists = (options.undo ? [drained, present] : [present, drained]) as PeerId[][]; // the sections have peer ids
+  // The table of `data status` marks a member that has been replaced, because its successor may have the same name.
+  const former = members.filter((member) => member.isReplaced && memberLabel(member) === name);
+  const [formerPeer, ...namesakes] = new Set(former.map(({ peer }) => peer as PeerId));
+  if (formerPeer !== undefined && namesakes.length === 0) return formerPeer;
   const describe = (peer: PeerId): string =>
     `${peer}, which ${placement.machines.some((one) => one.peer === peer) ? "is running" : "does not answer"}`;
   for (const peers of lists) {
@@ -97,14 +102,13 @@ async function awaitEmpty(
       patience ??= session.deadline;
       if (patience.aborted) {
         throw new CliError("UNHEALTHY", `${peerLabel(peer)} is not empty yet: ${step.text}`, {
-          hint: "do not remove it; the drain goes on by itself once it can, and --undo calls it off",
+          hint: `do not remove it; the drain goes on by itself once it can; to call it off, run mosaik data drain --undo ${quoteArguments(peerLabel(peer))}`,
         });
       }
-    } else {
-      patience = undefined;
-      if (step.text !== shown) notice(environment, options, step.text);
-      shown = step.text;
-    }
+    } else patience = undefined;
+    const text = step.state === "blocked" ? `waiting, because ${step.text}` : step.text;
+    if (text !== shown) notice(environment, options, text);
+    shown = text;
     await pause(followEveryMs, session.signal);
   }
 }

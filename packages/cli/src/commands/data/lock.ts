@@ -34,7 +34,7 @@ export async function runLocked(
       .lock(name, { waitMs, leaseMs, space, signal })
       .catch((cause: unknown) => {
         if (!isMosaikError(cause, "TIMEOUT")) throw cause;
-        const hint = "raise --wait, or see who holds it: mosaik data locks";
+        const hint = "see who holds it: mosaik data locks";
         throw new CliError("TIMEOUT", `the lock '${name}' is held by another process`, {
           cause,
           hint,

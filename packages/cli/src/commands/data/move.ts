@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
 import {
   cancelMove,
   defaultSpace,
@@ -53,7 +53,7 @@ export async function move(
   } = options;
   if (to === undefined || [collections, locks, elections, schedules].flat().length === 0) {
     const message = "a move needs --to, and a name, --lock, --election or --schedule";
-    throw new CliError("USAGE", message, { hint: "mosaik data move emails --to jobs" });
+    throw new CliError("USAGE", message, { hint: completedMove(collections, options) });
   }
   const request = { to, ...(from && { from }), collections, locks, elections, schedules };
   const printer = new Printer(environment, options);
@@ -98,10 +98,21 @@ export async function move(
       notice(environment, options, state);
       if (!isMosaikError(error, "REJECTED") || !Object.hasOwn(error.data, "busy")) throw error;
       throw new CliError("REJECTED", error.message, {
-        hint: "wait longer with --drain 1m, or add --force",
+        hint: `wait longer with --drain ${Math.max(1, Math.ceil((2 * (drainMs ?? 0)) / 60_000))}m, or add --force`,
       });
     }
   });
+}
+
+/** The command with all that was given, and capitals for the part that is missing. */
+function completedMove(collections: readonly string[], options: MoveFlags): string {
+  const { to = "SPACE", from, lock = [], election = [], schedule = [] } = options;
+  const flags = Object.entries({ from: from ? [from] : [], lock, election, schedule });
+  const given = flags.flatMap(([flag, names]) => names.flatMap((name) => [`--${flag}`, name]));
+  const hasSubject = [collections, lock, election, schedule].flat().length > 0;
+  const words = ["--to", to, ...given].map(quoteForShell).join(" ");
+  const names = quoteArguments(...(hasSubject ? collections : ["NAME"]));
+  return `mosaik data move ${words} ${names}`.trimEnd();
 }
 
 /** After Ctrl-C, nobody has to wait for the data nodes: the move is called off, or finished if it is too late for that. */
@@ -159,12 +170,16 @@ async function callOff(environment: Environment, options: MoveFlags): Promise<vo
       ({ from, to }) => from === (options.from ?? from) && to === (options.to ?? to),
     );
     const [chosen] = moves;
-    if (chosen === undefined)
-      throw new CliError("NOT_FOUND", "no such move is under way", { hint: "mosaik data status" });
+    if (chosen === undefined) {
+      const { from, to } = options;
+      const message = `no move${from ? ` from '${from}'` : ""}${to ? ` to '${to}'` : ""} is under way`;
+      throw new CliError("NOT_FOUND", message, { hint: "mosaik data status" });
+    }
     const routes = moves.map(({ from, to }) => `from '${from}' to '${to}'`).join(", and ");
     if (moves.length > 1) {
       const message = `${moves.length} moves are under way: ${routes}`;
-      throw new CliError("USAGE", message, { hint: "choose one with --to" });
+      const hint = `choose one with ${options.to === undefined ? "--to" : "--from"}`;
+      throw new CliError("USAGE", message, { hint });
     }
     if (options.dryRun) {
       const times = {
@@ -274,16 +289,16 @@ function printMoved(
   const pause =
     result.pausedMs === undefined ? "" : `; writes waited for ${formatDuration(result.pausedMs)}`;
   const edit = to === defaultSpace ? "remove `space` from" : `put \`space: "${to}"\` into`;
-  const text = [
+  const lines = [
     result.outcome === "moved"
       ? `moved to the space '${to}'${pause}`
       : `all of it is in the space '${to}' already`,
     `running programs follow by themselves; with your next deploy, ${edit} the code that defines ${namesIn(set)}`,
-  ].join("\n");
-  printer.whole({ from, to, set, ...result }, text);
+  ];
+  printer.one({ from, to, set, ...result }, () => lines.map((text) => [{ text }]));
 }
 
 function printCalledOff(printer: Printer, { from, to, set }: MoveRoute): void {
   const text = `the move was called off, and everything stays in the space '${from}'`;
-  printer.whole({ from, to, set, outcome: "called-off" }, text);
+  printer.one({ from, to, set, outcome: "called-off" }, () => [[{ text }]]);
 }

@@ -9,6 +9,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
+import { notice } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { electionWait, quoted, readDataNodes } from "./data-nodes.ts";
 
@@ -39,6 +40,7 @@ export async function askPlanner(
       hint: "mosaik data status",
     },
   );
+  let hasToldOfElection = false;
   do {
     const { placement } = await readDataNodes(environment, options, session);
     if (placement.planner !== undefined) {
@@ -59,6 +61,9 @@ export async function askPlanner(
         const message = `the change may or may not have been made: ${messageOf(cause)}`;
         failure = new CliError("UNKNOWN_OUTCOME", message, { cause, hint });
       }
+    } else if (!hasToldOfElection) {
+      notice(environment, options, "waiting for the default space to elect a leader");
+      hasToldOfElection = true;
     }
     await pause(electionWait.everyMs, session.signal);
   } while (!deadline.aborted);

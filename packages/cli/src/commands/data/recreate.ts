@@ -1,3 +1,4 @@
+import { quoteForShell } from "@mosaik/primitives/internal";
 import { defaultSpace, RecreateAction } from "@mosaik/store/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import type { ActFlags } from "../../config/options.ts";
@@ -40,7 +41,7 @@ export async function recreate(
           text: `the space '${space}' starts again without data, once it has its founders${space === defaultSpace ? ", which must run without --join-only" : ""}`,
         },
       ],
-      [{ text: "wait until mosaik data status shows it as ready, and then restore a backup" }],
+      [{ text: "watch it with mosaik data status, and restore a backup when it is ready" }],
     ]);
   });
 }
@@ -52,7 +53,7 @@ function checkIsLost({ placement, silent }: DataNodeAnswers, space: string): voi
   );
   if (holder !== undefined) {
     const message = `${peerLabel(holder.peer)} still has data of the space '${space}', so nothing was changed`;
-    const hint = `if its majority is lost, go on with that data: mosaik data recover --space ${space}`;
+    const hint = `if its majority is lost, go on with that data: mosaik data recover --space ${quoteForShell(space)}`;
     throw new CliError("REJECTED", message, { hint });
   }
   if (silent.length > 0) {

@@ -1,4 +1,6 @@
 import { resolve } from "node:path";
+import { isMosaikError } from "@mosaik/primitives";
+import { quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
 import { addRecords, defaultSpace, keyspaceMachineName } from "@mosaik/store/internal";
 import { readBackedUpSpace } from "@mosaik/store/internal/machine";
 import type { ActFlags } from "../../config/options.ts";
@@ -9,7 +11,7 @@ import { notice, Printer } from "../../output/printer.ts";
 import type { ByteProgress } from "../../output/progress.ts";
 import { type RestoreFlags, recoverIn, restoreSnapshots, verifyFile } from "../groups/recover.ts";
 import { findSpaceGroup, readGroupViews } from "../groups/views.ts";
-import { findSnapshots, readParts } from "./backup-file.ts";
+import { findSnapshots, readParts, refuseExisting } from "./backup-file.ts";
 import { chooseSpaces, quoted, readSpaces, type SpacesFlag } from "./data-nodes.ts";
 import { findSplitMoves, undoesMove } from "./split-moves.ts";
 
@@ -27,9 +29,14 @@ export async function restore(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const path = resolve(environment.cwd, file);
+  if (options.save !== undefined) refuseExisting(resolve(environment.cwd, options.save));
   const inFile = await verifyFile(environment, options, path, (progress) =>
     readBackup(path, progress),
-  );
+  ).catch((cause: unknown) => {
+    if (!isMosaikError(cause, "CORRUPT_DATA")) throw cause;
+    const hint = "use a complete copy of the file, or another file from mosaik data backup FILE";
+    throw new CliError("CORRUPT_DATA", cause.message, { cause, hint });
+  });
   const chosen = chooseSpaces(inFile, options, path);
   await withNode(environment, options, async (session) => {
     const [live, groups] = await Promise.all([
@@ -49,9 +56,13 @@ export async function restore(
             : "no data node holds it";
         const message = `${path} has the space '${name}', but ${which}, so nothing was restored`;
         const remedy = live.some((space) => space.name === name)
-          ? `start its data nodes, or if their disks are lost, first run mosaik data recreate ${name}`
-          : `start data nodes with --space ${name}`;
-        const hint = `${remedy}${chosen.length > 1 ? ", or choose the other spaces with --space" : ""}`;
+          ? `start its data nodes, or if their disks are lost, first run mosaik data recreate ${quoteArguments(name)}`
+          : `start data nodes with --space ${quoteForShell(name)}`;
+        const others = chosen.map((one) => one.name).filter((one) => serving.includes(one));
+        const hint =
+          others.length === 0
+            ? remedy
+            : `${remedy}, or restore only the others with --space ${quoteForShell(others.join(","))}`;
         throw new CliError("UNAVAILABLE", message, { hint });
       }
       const group = findSpaceGroup(groups, report.group);
@@ -123,7 +134,7 @@ async function recordNames(
     for (const space of spaces)
       if (space !== defaultSpace) await addRecords(node.data.client, space);
   } catch (error) {
-    const message = `the data was restored, but the default space has not recorded its names yet (${messageOf(error)}); the data nodes keep trying, and mosaik doctor reports a name that is created twice meanwhile`;
+    const message = `the data was restored, but the default space has not recorded its names yet (${messageOf(error)}); the data nodes keep trying, and a name that is created twice meanwhile is reported by mosaik doctor`;
     notice(environment, options, message);
   }
 }
@@ -135,7 +146,8 @@ async function readBackup(path: string, progress: ByteProgress) {
     const found = await readBackedUpSpace(readParts(path, range, progress));
     if (found.space === undefined) {
       const message = `${path} is a snapshot of the group '${found.machine}', not a backup of the shared data`;
-      throw new CliError("USAGE", message, { hint: "mosaik groups restore GROUP FILE" });
+      const hint = `mosaik groups restore ${quoteArguments(found.machine, path)}`;
+      throw new CliError("USAGE", message, { hint });
     }
     spaces.push({ ...found, name: found.space, range });
   }
@@ -152,7 +164,7 @@ export async function recover(
     const [only] = spaces;
     if (spaces.length === 1 && only?.dataNodes.length === 0) {
       const message = `no data node that answers has a copy of the space '${only.name}', so there is nothing to recover from`;
-      const hint = `start its data nodes; if all their disks are lost, run mosaik data recreate ${only.name}, and restore a backup`;
+      const hint = `start its data nodes; if all their disks are lost, run mosaik data recreate ${quoteArguments(only.name)}, and restore a backup`;
       throw new CliError("UNAVAILABLE", message, { hint });
     }
     const stuck = spaces.filter(({ dataNodes, problem }) => dataNodes.length > 0 && problem);

@@ -5,7 +5,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { showListing } from "../../network/listing.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatCount, layOut, notice } from "../../output/printer.ts";
+import { type Column, formatCount, notice } from "../../output/printer.ts";
 import { type CatchingUp, catchUpColumns } from "../groups/catch-up.ts";
 import { type GroupView, memberLabel, readGroupViews } from "../groups/views.ts";
 import {
@@ -73,7 +73,7 @@ export async function dataStatus(
     const shown = areSeveral ? columns.toSpliced(1, 0, spaceColumn) : columns;
     printer.list("dataNodes", rows, [...shown, ...drainColumns(rows), ...catchUpColumns(rows)]);
     if (printer.format === "table" && areSeveral && isWhole)
-      printer.lines([[], ...layOut(machines, machineColumns, printer.columns)]);
+      printer.lines([[], ...printer.table(machines, machineColumns)]);
 
     const lineOf = ({ name, text }: (typeof spaces)[number]) =>
       areSeveral ? `${name}: ${text}` : text;
@@ -173,23 +173,25 @@ const machineColumns: readonly Column<ObservedMachine>[] = [
   { title: "DATA NODE", of: ({ peer }) => peerLabel(peer), style: () => "cyan" },
   {
     title: "USED",
+    importance: 3,
     of: ({ usedBytes, quotaBytes }) => `${formatBytes(usedBytes)} of ${formatBytes(quotaBytes)}`,
     align: "right",
   },
-  { title: "HOLDS", of: formatHeld },
+  { title: "HOLDS", holds: "prose", of: formatHeld },
 ];
 
 const countColumn = (
   field: "collections" | "entries" | "clients" | "watches",
 ): Column<DataNodeRow> => ({
   title: field.toUpperCase(),
+  importance: 1,
   of: (row) => formatCount(row[field]),
   align: "right",
 });
 
 const columns: readonly Column<DataNodeRow>[] = [
   { title: "DATA NODE", of: ({ name }) => name, full: ({ peer }) => peer, style: () => "cyan" },
-  { title: "ROLE", of: ({ role = "" }) => role },
+  { title: "ROLE", importance: 3, of: ({ role = "" }) => role },
   {
     title: "STATE",
     of: ({ state }) => state,
@@ -200,17 +202,20 @@ const columns: readonly Column<DataNodeRow>[] = [
   },
   {
     title: "STORAGE",
+    importance: 2,
     of: ({ durable }) => (durable === undefined ? "" : durable ? "disk" : "memory"),
   },
   countColumn("collections"),
   countColumn("entries"),
   {
     title: "SIZE",
+    importance: 2,
     of: ({ bytes }) => (bytes === undefined ? "" : formatBytes(bytes)),
     align: "right",
   },
   {
     title: "QUOTA",
+    importance: 3,
     of: ({ quota }) =>
       quota === undefined
         ? ""

@@ -1,3 +1,4 @@
+import { quoteArguments } from "@mosaik/primitives/internal";
 import {
   type ConsumerGroupReport,
   describeCollection,
@@ -104,6 +105,6 @@ async function getGroup(
   });
   if (report?.group !== undefined) return report.group;
   throw new CliError("NOT_FOUND", `'${log}' has no consumer group '${name}'`, {
-    hint: `mosaik event-logs show ${log}`,
+    hint: `mosaik event-logs show ${quoteArguments(log)}`,
   });
 }

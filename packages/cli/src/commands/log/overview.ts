@@ -30,7 +30,6 @@ import {
   factLines,
   formatCount,
   formatDuration,
-  layOut,
   notice,
   Printer,
 } from "../../output/printer.ts";
@@ -66,7 +65,7 @@ export async function showLog(
 
     const { recorders, views, unreported } = logUseOf({ name, nextOffset }, users.nodes);
     const tableOf = <Row>(rows: readonly Row[], columns: readonly Column<Row>[]): Line[] =>
-      rows.length === 0 ? [] : [[], ...layOut(rows, columns, printer.columns)];
+      rows.length === 0 ? [] : [[], ...printer.table(rows, columns)];
     printer.one({ firstOffset, nextOffset, missingItems, groups, recorders, views }, () => [
       ...factLines([
         ["events", String(nextOffset - firstOffset)],
@@ -74,7 +73,12 @@ export async function showLog(
         ["missing items", String(missingItems)],
       ]),
       ...tableOf(recorders, recorderColumns),
-      ...tableOf(groups, groupColumns),
+      ...tableOf(
+        groups,
+        groups.some(({ isPaused }) => isPaused)
+          ? groupColumns.toSpliced(1, 0, modeColumn)
+          : groupColumns,
+      ),
       ...tableOf(
         views.toSorted((a, b) => order(a.name, b.name)),
         viewColumns,
@@ -123,39 +127,50 @@ const recorderColumns: readonly Column<ObservedRecorder>[] = [
     of: ({ state }) => state,
     style: ({ state }) => (state === "refused" ? "red" : undefined),
   },
-  countColumn("PRODUCERS", ({ producers }) => producers),
-  { title: "BACKLOG", of: ({ backlogBytes }) => formatBytes(backlogBytes), align: "right" },
+  countColumn("PRODUCERS", ({ producers }) => producers, { importance: 1 }),
+  {
+    title: "BACKLOG",
+    importance: 2,
+    of: ({ backlogBytes }) => formatBytes(backlogBytes),
+    align: "right",
+  },
 ];
 
 const groupColumns: readonly Column<ConsumerGroupRow>[] = [
-  {
-    title: "GROUP",
-    of: ({ name, isPaused }) => (isPaused ? `${name} (paused)` : name),
-    style: () => "cyan",
-  },
-  countColumn("WORKERS", ({ workers }) => workers),
+  { title: "GROUP", of: ({ name }) => name, style: () => "cyan" },
+  countColumn("WORKERS", ({ workers }) => workers, { importance: 3 }),
   countColumn("LAG", ({ lag }) => lag),
-  { title: "OLDEST", of: ({ lag, oldestMs }) => (lag === 0 ? "" : formatSpan(oldestMs)) },
-  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset),
-  countColumn("RUNNING", ({ running }) => running),
-  countColumn("PENDING", ({ pending }) => pending),
-  countColumn("DEAD LETTERS", ({ deadLetters }) => deadLetters, true),
-  countColumn("MISSED", ({ missed }) => missed, true),
+  {
+    title: "OLDEST",
+    importance: 2,
+    of: ({ lag, oldestMs }) => (lag === 0 ? "" : formatSpan(oldestMs)),
+  },
+  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset, { importance: 1 }),
+  countColumn("RUNNING", ({ running }) => running, { importance: 1 }),
+  countColumn("PENDING", ({ pending }) => pending, { importance: 1 }),
+  countColumn("DEAD LETTERS", ({ deadLetters }) => deadLetters, { isBad: true, importance: 3 }),
+  countColumn("MISSED", ({ missed }) => missed, { isBad: true, importance: 2 }),
 ];
+
+const modeColumn: Column<ConsumerGroupRow> = {
+  title: "MODE",
+  of: ({ isPaused }) => (isPaused ? "paused" : ""),
+  style: () => "yellow",
+};
 
 const viewColumns: readonly Column<ObservedView>[] = [
   { title: "VIEW", of: ({ name }) => name, style: () => "cyan" },
   { title: "NODE", of: ({ peer }) => peerLabel(peer) },
-  { title: "VERSION", of: ({ version }) => formatCount(version), align: "right" },
+  { title: "VERSION", importance: 1, of: ({ version }) => formatCount(version), align: "right" },
   {
     title: "STATE",
-    // With more than the code of the error, the table would not fit into 80 columns.
+    holds: "prose",
     of: (view) => view.error ?? formatViewState(view),
     style: ({ error }) => (error ? "red" : undefined),
   },
-  { title: "LAG", of: ({ lag }) => formatCount(lag), align: "right" },
-  countColumn("MISSED", ({ missed }) => missed, true),
-  { title: "CHECKPOINT", of: formatCheckpoint },
+  { title: "LAG", importance: 3, of: ({ lag }) => formatCount(lag), align: "right" },
+  countColumn("MISSED", ({ missed }) => missed, { isBad: true, importance: 2 }),
+  { title: "CHECKPOINT", importance: 1, of: formatCheckpoint },
 ];
 
 function formatCheckpoint({ checkpoint }: ObservedView): string {

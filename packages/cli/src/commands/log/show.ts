@@ -59,6 +59,12 @@ export async function printLogEvents(
     const { follow = false } = options;
     const status = await log.status({ signal: session.deadline });
     const start = startOf(name, options, status);
+    if (follow && printer.format === "table")
+      notice(
+        environment,
+        options,
+        `following '${name}', and waiting for new events (Ctrl-C to stop)`,
+      );
     const onGap = (gap: EventGap) =>
       notice(
         environment,
@@ -116,7 +122,7 @@ function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
     () => [
       { text: `${offset}  `, style: "cyan" },
       { text: `${at.toISOString()}  ${key === undefined ? "" : `${key}  `}` },
-      { text: shown === undefined ? value : `${value} (${shown})` },
+      { text: shown === undefined ? value : `${value} (${shown})`, isWhole: true },
     ],
     () => value,
   );
@@ -126,21 +132,25 @@ function printEvent(printer: Printer, event: LoggedEvent<unknown>): void {
 export function countColumn<Row>(
   title: string,
   of: (row: Row) => number,
-  isBad = false,
+  { isBad = false, ...rest }: { readonly isBad?: boolean } & Pick<Column<Row>, "importance"> = {},
 ): Column<Row> {
   const style = (row: Row) => (isBad && of(row) > 0 ? "red" : undefined);
-  return { title, of: (row) => String(of(row)), align: "right", style };
+  return { title, of: (row) => String(of(row)), align: "right", style, ...rest };
 }
 
 const logColumns: readonly Column<LogRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   countColumn("EVENTS", ({ events }) => events),
-  { title: "SIZE", of: ({ bytes }) => formatBytes(bytes), align: "right" },
-  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset),
-  countColumn("MISSING ITEMS", ({ missingItems = 0 }) => missingItems, true),
-  countColumn("GROUPS", ({ groups }) => groups),
+  { title: "SIZE", importance: 2, of: ({ bytes }) => formatBytes(bytes), align: "right" },
+  countColumn("NEXT OFFSET", ({ nextOffset }) => nextOffset, { importance: 1 }),
+  countColumn("MISSING ITEMS", ({ missingItems = 0 }) => missingItems, {
+    isBad: true,
+    importance: 3,
+  }),
+  countColumn("GROUPS", ({ groups }) => groups, { importance: 2 }),
   {
     title: "RETAINS",
+    importance: 1,
     of: ({ retain: { forMs, bytes } }) =>
       [forMs && formatSpan(forMs), bytes && formatBytes(bytes)].filter(Boolean).join(", ") ||
       "everything",

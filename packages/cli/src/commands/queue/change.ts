@@ -1,4 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import { type NamedQueue, parseTypedValue, signalsOf } from "@mosaik/store/internal";
 import type { RemovedJob } from "mosaik";
 import { readArgument } from "../../config/input.ts";
@@ -14,12 +15,12 @@ import { reachQueue } from "./show.ts";
 const discardedMax = 256;
 
 const modes = { pause: "paused", drain: "draining", resume: "running" } as const;
-/** What each change does to jobs, and which jobs it applies to. */
+/** What each change does to jobs, which jobs it applies to, and the `--state` that lists them. */
 const jobChanges = {
-  retry: { done: "sent back", jobs: "failed or cancelled jobs" },
-  promote: { done: "promoted", jobs: "delayed or declined jobs" },
-  cancel: { done: "cancelled", jobs: "unfinished jobs" },
-  remove: { done: "removed", jobs: "jobs" },
+  retry: { done: "sent back", jobs: "failed or cancelled jobs", state: "failed" },
+  promote: { done: "promoted", jobs: "delayed or declined jobs", state: "delayed" },
+  cancel: { done: "cancelled", jobs: "unfinished jobs", state: "STATE" },
+  remove: { done: "removed", jobs: "jobs", state: "STATE" },
 } as const;
 const countOf = (count: number): string => `${count} ${count === 1 ? "job" : "jobs"}`;
 const listOf = (ids: readonly string[]): string =>
@@ -51,7 +52,7 @@ export function changeJobs(change: keyof typeof jobChanges) {
         leftOut = [],
         removed,
       } = await applyChange(queue, change, ids, key, session.signal);
-      const { done, jobs } = jobChanges[change];
+      const { done, jobs, state } = jobChanges[change];
       const undone = `${countOf(leftOut.length)} left out, whose steps were undone or discarded: ${listOf(leftOut)}`;
       const facts = {
         queue: name,
@@ -66,11 +67,15 @@ export function changeJobs(change: keyof typeof jobChanges) {
       ]);
       if (ids.length > 0 && leftOut.length > 0) {
         throw new CliError("REJECTED", undone, {
-          hint: `run all steps of such a job again: mosaik queues restart ${name} JOB`,
+          hint: `run all steps of such a job again: mosaik queues restart ${quoteArguments(name, leftOut[0] ?? "JOB")}`,
         });
       }
-      if (ids.length > 0 && count === 0)
-        throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with these ids`);
+      if (ids.length > 0 && count === 0) {
+        const which = `${ids.length === 1 ? "the id" : "the ids"} ${listOf(ids)}`;
+        throw new CliError("NOT_FOUND", `'${name}' has no ${jobs} with ${which}`, {
+          hint: `mosaik queues jobs --state ${state} ${quoteArguments(name)}`,
+        });
+      }
     });
   };
 }
@@ -170,15 +175,15 @@ export async function restartFailedJob(
       fromStep === undefined ? "all steps" : `the step '${fromStep}' and the later ones`;
     const question = `discard ${steps} of the job '${id}', and run them again with new idempotency keys?`;
     await confirm(environment, options, question);
-    const hint = `mosaik queues show ${name} ${id}`;
     const restarted = await queue
       .restart(id, { fromStep, signal: session.signal })
       .catch((error: unknown) => {
-        throw refusalOf(error, fromStep, hint) ?? error;
+        throw refusalOf(error, name, id, fromStep) ?? error;
       });
     if (restarted === undefined) {
-      const message = "the queue has no failed or cancelled job with this id";
-      throw new CliError("NOT_FOUND", message, { hint });
+      throw new CliError("NOT_FOUND", `'${name}' has no failed or cancelled job '${id}'`, {
+        hint: `mosaik queues jobs --state failed ${quoteArguments(name)}`,
+      });
     }
     const count = restarted.discarded.length;
     const discarded = restarted.discarded.slice(0, discardedMax);
@@ -186,22 +191,38 @@ export async function restartFailedJob(
     const lines = [
       `restarted the job '${id}'${count > 0 ? ", and discarded these steps and waits:" : ""}`,
       ...discarded.map((step) => `  ${step}`),
-      ...(more > 0 ? [`  and ${more} more; see ${hint} --earlier`] : []),
+      ...(more > 0
+        ? [`  and ${more} more; see mosaik queues show --earlier ${quoteArguments(name, id)}`]
+        : []),
     ];
     printer.one({ queue: name, id, count, discarded }, () => lines.map((text) => [{ text }]));
   });
 }
 
 /** Rewords the refusal of a restart, whose own message names methods and options that the command does not have. */
-function refusalOf(error: unknown, step: string | undefined, hint: string): CliError | undefined {
+function refusalOf(
+  error: unknown,
+  queue: string,
+  id: string,
+  step: string | undefined,
+): CliError | undefined {
+  const job = quoteArguments(queue, id);
   const { data } = isMosaikError(error) ? error : {};
   if (data?.["field"] === "fromStep")
-    return new CliError("NOT_FOUND", `the job has no step or wait "${step}"`, { hint });
-  const reject = (message: string) => new CliError("REJECTED", message, { hint });
+    return new CliError("NOT_FOUND", `the job has no step or wait "${step}"`, {
+      hint: `mosaik queues show ${job}`,
+    });
+  const reject = (message: string, hint: string) => new CliError("REJECTED", message, { hint });
   if (data?.["reason"] === "undone")
-    return reject("the steps of the job were undone, so restart it from the beginning");
+    return reject(
+      "the steps of the job were undone, so restart it from the beginning",
+      `mosaik queues restart ${job}`,
+    );
   if (data?.["reason"] === "compensating")
-    return reject("a compensation has failed, so retry the job before you restart it");
+    return reject(
+      "a compensation has failed, so retry the job before you restart it",
+      `mosaik queues retry ${job}`,
+    );
   return undefined;
 }
 
@@ -256,7 +277,7 @@ export async function sendSignal(
       });
     if (!isSent) {
       throw new CliError("NOT_FOUND", `'${name}' has no unfinished job '${id}'`, {
-        hint: `mosaik queues jobs ${name} --state sleeping`,
+        hint: `mosaik queues jobs --state sleeping ${quoteArguments(name)}`,
       });
     }
     const outcome = `sent the signal '${signal}' to the job '${id}'`;

@@ -1,3 +1,4 @@
+import { quoteArguments } from "@mosaik/primitives/internal";
 import type { JobSignal } from "@mosaik/store/internal";
 import { errorTitles, signalsOf } from "@mosaik/store/internal";
 import type { JobAttempt, JobLog, JobStep } from "@mosaik/store/jobs";
@@ -5,7 +6,7 @@ import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
-import { type Column, factLines, formatDuration, layOut, Printer } from "../../output/printer.ts";
+import { type Column, factLines, formatDuration, Printer } from "../../output/printer.ts";
 import { firstLineOf, type Line, type Style } from "../../output/text.ts";
 import { printedValue, valueField } from "../../output/values.ts";
 import { type AnyJob, jobFacts, reachQueue } from "./show.ts";
@@ -30,7 +31,7 @@ export async function showJob(
     ]);
     if (job === undefined) {
       throw new CliError("NOT_FOUND", `'${name}' has no job '${id}'`, {
-        hint: `mosaik queues jobs ${name} --state sleeping`,
+        hint: `mosaik queues jobs --state STATE ${quoteArguments(name)}`,
       });
     }
     const signals = signalsOf(steps);
@@ -45,13 +46,12 @@ export async function showJob(
       steps: steps.map(({ result, ...step }) => ({ ...step, ...valueField("result", result) })),
       log,
     };
-    const { columns } = printer;
     const parts = () => [
       jobLines(job, signals),
-      attempts.length > 0 ? layOut(attempts, attemptColumns, columns) : [],
-      steps.length > 0 ? layOut(steps, stepColumns, columns) : [],
-      logLines(log, columns),
-      errorLines(job.error, columns),
+      attempts.length > 0 ? printer.table(attempts, attemptColumns) : [],
+      steps.length > 0 ? printer.table(steps, stepColumnsFor(steps)) : [],
+      logLines(log),
+      errorLines(job.error),
     ];
     printer.one(facts, () =>
       parts().flatMap((part, at) => (at === 0 || part.length === 0 ? part : [[], ...part])),
@@ -118,32 +118,23 @@ function readable(value: unknown): string {
   return `${text.slice(0, valueLengthMax).toWellFormed()}… (--json prints all of it)`;
 }
 
-function logLines({ lines, dropped }: JobLog, columns: number): Line[] {
+function logLines({ lines, dropped }: JobLog): Line[] {
   if (lines.length === 0) return [];
   const title = dropped > 0 ? `LOG (${dropped} earlier lines were dropped)` : "LOG";
   const texts = lines.map(({ at, attempt, text }) => `${timeOf(at)}  #${attempt}  ${text}`);
   return [
     [{ text: title, style: "bold" }],
-    ...texts.flatMap((text) => wrap(text, columns)).map((text) => [{ text }]),
+    ...texts.flatMap((text) => text.split("\n")).map((text) => [{ text }]),
   ];
 }
 
 /** It comes last, so that it stays on the screen. */
-function errorLines(error: string | undefined, columns: number): Line[] {
+function errorLines(error: string | undefined): Line[] {
   if (error === undefined) return [];
-  const lines = error.split("\n").flatMap((line) => {
-    const style: Style = /^ +at /.test(line) ? "dim" : "red";
-    return wrap(line, columns).map((text) => [{ text, style }]);
-  });
+  const lines = error
+    .split("\n")
+    .map((text): Line => [{ text, style: /^ +at /.test(text) ? "dim" : "red" }]);
   return [[{ text: "LAST ERROR", style: "bold" }], ...lines];
-}
-
-/** Breaks a text into lines that fit the terminal, because the printer would cut off what does not. */
-function wrap(text: string, columns: number): string[] {
-  const lines = text.split("\n");
-  if (!Number.isFinite(columns) || columns < 1) return lines;
-  const piece = new RegExp(`.{1,${columns}}`, "gsu");
-  return lines.flatMap((line) => line.match(piece) ?? [""]);
 }
 
 /** Returns an error and its root cause on one line. */
@@ -154,14 +145,13 @@ function summaryOf(text: string | undefined): string {
   return first.includes(cause) ? first : `${first}, caused by ${cause}`;
 }
 
-/** Describes what a step is waiting for, or how it ended. */
+/** Describes what a step is waiting for, or why it has failed. */
 function outcomeOf(step: JobStep): string {
-  const { name, child, signals = [], dueAt, result, unreadable, error } = step;
+  const { name, child, signals = [], dueAt, error } = step;
   return [
     child && nameOf(child),
     signals.some((signal) => signal !== name) && `signal '${signals.join("' or '")}'`,
     dueAt !== undefined && `until ${timeOf(dueAt)}`,
-    unreadable === undefined ? readable(result) : "(unreadable)",
     summaryOf(error),
   ]
     .filter(Boolean)
@@ -181,22 +171,46 @@ const styles: Partial<Record<JobStep["state"] | JobAttempt["outcome"], Style>> =
 const attemptColumns: readonly Column<JobAttempt>[] = [
   { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
   { title: "OUTCOME", of: ({ outcome }) => outcome, style: ({ outcome }) => styles[outcome] },
-  { title: "WORKER", of: ({ worker = "" }) => worker, style: () => "cyan" },
-  { title: "STARTED", of: ({ startedAt }) => timeOf(startedAt) },
-  { title: "TOOK", of: (row) => tookOf(row.startedAt, row.endedAt), align: "right" },
-  { title: "ERROR", of: ({ error }) => summaryOf(error), style: () => "red" },
+  { title: "WORKER", importance: 3, of: ({ worker = "" }) => worker, style: () => "cyan" },
+  { title: "STARTED", importance: 1, of: ({ startedAt }) => timeOf(startedAt) },
+  { title: "TOOK", importance: 2, of: (row) => tookOf(row.startedAt, row.endedAt), align: "right" },
+  { title: "ERROR", holds: "prose", of: ({ error }) => summaryOf(error), style: () => "red" },
 ];
 
 const stepColumns: readonly Column<JobStep>[] = [
   { title: "STEP", of: ({ name }) => name, style: () => "cyan" },
-  { title: "KIND", of: ({ kind }) => kind },
+  { title: "KIND", importance: 2, of: ({ kind }) => kind },
   { title: "STATE", of: ({ state }) => state, style: ({ state }) => styles[state] },
-  { title: "STARTED", of: ({ startedAt }) => timeOf(startedAt) },
-  { title: "TOOK", of: ({ startedAt, endedAt }) => tookOf(startedAt, endedAt), align: "right" },
+  { title: "STARTED", importance: 1, of: ({ startedAt }) => timeOf(startedAt) },
+  {
+    title: "TOOK",
+    importance: 2,
+    of: ({ startedAt, endedAt }) => tookOf(startedAt, endedAt),
+    align: "right",
+  },
   {
     title: "ATTEMPTS",
+    importance: 2,
     of: ({ attempts }) => (attempts > 0 ? String(attempts) : ""),
     align: "right",
   },
-  { title: "OUTCOME", of: outcomeOf, style: ({ error }) => (error ? "red" : undefined) },
+  {
+    title: "OUTCOME",
+    holds: "prose",
+    of: outcomeOf,
+    style: ({ error }) => (error ? "red" : undefined),
+  },
 ];
+
+const resultColumn: Column<JobStep> = {
+  title: "RESULT",
+  importance: 2,
+  holds: "preview",
+  of: ({ result, unreadable }) => (unreadable === undefined ? readable(result) : "(unreadable)"),
+};
+
+/** Many workflows return nothing from their steps, and have no use for a column of results. */
+function stepColumnsFor(steps: readonly JobStep[]): readonly Column<JobStep>[] {
+  const hasResults = steps.some((step) => resultColumn.of(step) !== "");
+  return hasResults ? stepColumns.toSpliced(-1, 0, resultColumn) : stepColumns;
+}

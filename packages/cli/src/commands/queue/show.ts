@@ -73,7 +73,9 @@ export async function listQueues(environment: Environment, options: ListFlags): 
 
 const countColumn = (
   state: "workers" | "waiting" | "delayed" | "running" | "sleeping" | "declined" | "completed",
+  importance?: 1 | 2 | 3,
 ): Column<QueueRow> => ({
+  ...(importance && { importance }),
   title: state.toUpperCase(),
   of: (queue) => String(queue[state]),
   align: "right",
@@ -83,14 +85,20 @@ const queueColumns: readonly Column<QueueRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   {
     title: "MODE",
+    importance: 3,
+    holds: "prose",
     of: ({ mode, pausedUntil }) =>
       pausedUntil === undefined ? mode : `${mode}, held until ${pausedUntil.toISOString()}`,
     style: ({ mode, pausedUntil }) =>
       mode === "running" && pausedUntil === undefined ? "green" : "yellow",
   },
-  ...(
-    ["workers", "waiting", "delayed", "running", "sleeping", "declined", "completed"] as const
-  ).map(countColumn),
+  countColumn("workers", 3),
+  countColumn("waiting"),
+  countColumn("delayed", 1),
+  countColumn("running", 3),
+  countColumn("sleeping", 2),
+  countColumn("declined", 2),
+  countColumn("completed", 1),
   {
     title: "FAILED",
     of: ({ failed }) => String(failed),
@@ -120,7 +128,8 @@ export async function listJobs(
       for await (const job of queue.jobs(filter, { limit: limit + 1, signal: session.signal }))
         found.push(jobFacts(job));
       printer.list("jobs", found.slice(0, limit), jobColumns.toSpliced(1, 0, stateColumn));
-      if (found.length > limit) notice(environment, options, "there are more jobs; see --limit");
+      if (found.length > limit)
+        notice(environment, options, "there are more jobs; a higher --limit shows them");
       return;
     }
     const total = (await queue.counts({ signal: session.deadline }))[state];
@@ -129,20 +138,31 @@ export async function listJobs(
       shown.push(jobFacts(job));
     const hasKeys = shown.some(({ key }) => key !== undefined);
     printer.list("jobs", shown, hasKeys ? jobColumns.toSpliced(1, 0, keyColumn) : jobColumns);
-    if (total > limit) notice(environment, options, `${limit} of ${total} are shown; see --limit`);
+    if (total > limit)
+      notice(environment, options, `${limit} of ${total} are shown; for all, use --limit ${total}`);
   });
 }
 
+/** The most characters of a value in the list. `queues show` prints more. */
+const previewLengthMax = 40;
+
+function previewOf(value: unknown): string {
+  const text = jsonOf(value);
+  if (text.length <= previewLengthMax) return text;
+  return `${text.slice(0, previewLengthMax - 1).toWellFormed()}…`;
+}
+
 const stateColumn: Column<JobFacts> = { title: "STATE", of: ({ state }) => state };
-const keyColumn: Column<JobFacts> = { title: "KEY", of: ({ key = "" }) => key };
+const keyColumn: Column<JobFacts> = { title: "KEY", importance: 3, of: ({ key = "" }) => key };
 
 const jobColumns: readonly Column<JobFacts>[] = [
   { title: "JOB", of: ({ id }) => id, style: () => "cyan" },
-  { title: "SINCE", of: ({ at }) => at.toISOString() },
-  { title: "ATTEMPT", of: ({ attempt }) => String(attempt), align: "right" },
-  { title: "VALUE", of: ({ value }) => jsonOf(value).slice(0, 40) },
+  { title: "SINCE", importance: 2, of: ({ at }) => at.toISOString() },
+  { title: "ATTEMPT", importance: 1, of: ({ attempt }) => String(attempt), align: "right" },
+  { title: "VALUE", importance: 2, holds: "preview", of: ({ value }) => previewOf(value) },
   {
     title: "ERROR",
+    holds: "prose",
     of: ({ error, declineReason = error }) => firstLineOf(declineReason),
     full: ({ error = "", declineReason = error }) => declineReason,
     style: () => "red",

@@ -6,13 +6,16 @@ import { offlineText } from "./group-problems.ts";
 function withoutLeader(...answering: boolean[]): string {
   const peer = "voter" as PeerId; // only compared
   const members = answering.map((bonded) => ({ peer, voting: true, bonded }));
-  return offlineText({
-    members,
-    bonds: [],
-    instance: noInstance,
-    reason: undefined,
-    catchUp: undefined,
-  });
+  return offlineText(
+    {
+      members,
+      bonds: [],
+      instance: noInstance,
+      reason: undefined,
+      catchUp: undefined,
+    },
+    "stock",
+  );
 }
 
 it("a member without a leader asks for more voters only where no majority answers", () => {

@@ -1,4 +1,5 @@
 import type { GroupId, Timer, Watch } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { notBegunReportMs, offlineReportMs } from "../../config.ts";
 import type { GroupMember, GroupStatus } from "../../groups.ts";
@@ -48,7 +49,7 @@ export class GroupProblems {
     if (state !== "halted") problems.clear(GroupHalted);
     else problems.set(GroupHalted, facts, `the member of a group has stopped: ${reason}`);
     if (conflicts.length === 0) problems.clear(GroupSplit);
-    else problems.set(GroupSplit, facts, splitText(status.value));
+    else problems.set(GroupSplit, facts, splitText(status.value, facts.machine));
     if (own === undefined) problems.clear(GroupAlarmRaised);
     else problems.set(GroupAlarmRaised, facts, own.reason);
     if (online || state !== "running") {
@@ -91,16 +92,17 @@ export class GroupProblems {
   #reportOffline(status: GroupStatus): void {
     if (this.#problems.has(GroupRefused)) return; // starting other members would not help
     // An observer cannot tell whether the group has begun.
-    const text = (this.#isObserver ? status.reason : undefined) ?? offlineText(status);
+    const text =
+      (this.#isObserver ? status.reason : undefined) ?? offlineText(status, this.#facts.machine);
     this.#problems.set(GroupOffline, this.#facts, this.#context.names.inText(text));
   }
 }
 
-function splitText({ instance, conflicts }: GroupStatus): string {
+function splitText({ instance, conflicts }: GroupStatus, machine: string): string {
   const cause = conflicts.some((other) => areTooFarApart(instance, other))
     ? `, and a member follows at most ${ancestorsMax} restores or recoveries that it has missed`
     : "";
-  return `a group has split in two (split brain)${cause}: ${GroupSplit.remedy}`;
+  return `a group has split in two (split brain)${cause}: choose the part to keep with \`mosaik groups keep ${quoteArguments(machine, "INSTANCE")}\``;
 }
 
 /** The cause and the remedy for an observer that has found no group. */
@@ -118,16 +120,19 @@ export function noGroupText(observer: {
 }
 
 /** The cause and the remedy for a member that stays offline. */
-export function offlineText({
-  members,
-  bonds,
-  instance,
-  reason,
-  catchUp,
-  hasLostData,
-}: {
-  readonly members: readonly Pick<GroupMember, "peer" | "voting" | "bonded">[];
-} & Pick<GroupStatus, "bonds" | "instance" | "reason" | "catchUp" | "hasLostData">): string {
+export function offlineText(
+  {
+    members,
+    bonds,
+    instance,
+    reason,
+    catchUp,
+    hasLostData,
+  }: {
+    readonly members: readonly Pick<GroupMember, "peer" | "voting" | "bonded">[];
+  } & Pick<GroupStatus, "bonds" | "instance" | "reason" | "catchUp" | "hasLostData">,
+  machine: string,
+): string {
   if (hasLostData) {
     return "the data of a group was damaged or removed on this node: start the other members, or restore a backup if there are none";
   }
@@ -135,7 +140,7 @@ export function offlineText({
     return `a group has not begun, so it accepts no writes: ${reason}; start the other members`;
   }
   if (catchUp !== undefined) {
-    return "a member of a group is still catching up, so its reads are outdated; `mosaik groups status` shows its progress";
+    return `a member of a group is still catching up, so its reads are outdated; \`mosaik groups status ${quoteArguments(machine)}\` shows its progress`;
   }
   const voters = members.filter(({ voting }) => voting);
   const present = voters.filter(({ bonded }) => bonded);
@@ -143,7 +148,7 @@ export function offlineText({
   const hasNewNodes = bonds.some((bond) => members.every(({ peer }) => peer !== bond));
   const remedy =
     hasNewNodes && isMemoryInstance(instance)
-      ? `new nodes have appeared, but cannot vote: ${recoveryAdvice()}`
+      ? `new nodes have appeared, but cannot vote: ${recoveryAdvice(`\`mosaik groups recover ${quoteArguments(machine)}\``)}`
       : "start the others";
   const why =
     present.length * 2 > voters.length

@@ -6,7 +6,7 @@ import {
   type Timer,
   type Watch,
 } from "@mosaik/primitives";
-import { Deadline, encodeHex, sleep } from "@mosaik/primitives/internal";
+import { Deadline, encodeHex, quoteArguments, sleep } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { ClientSessions } from "../../client/client-sessions.ts";
 import { requestTimeoutMsOf, retryHeartbeats } from "../../config.ts";
@@ -41,7 +41,7 @@ export interface OperatorActionsInit {
   readonly context: Pick<ServiceContext, "clock" | "random">;
   readonly storage: GroupLog;
   readonly driver: RaftDriver;
-  readonly definition: { readonly latestLevel?: number };
+  readonly definition: { readonly name: string; readonly latestLevel?: number };
   readonly bonds: Pick<PeerLinks, "commonMachineLevel">;
   /** The options of this member, which the settings of the group replace. */
   readonly limits: RaftLimits;
@@ -73,7 +73,7 @@ export class OperatorActions {
       .map((name) => `${name} ${settings?.[name]}, not ${limits[name]}`)
       .join("; ");
     if (text !== "" && text !== this.#otherSettings) {
-      const remedy = "change them with `configure` of the group, or mosaik groups configure";
+      const remedy = `change them with \`configure\` of the group, or mosaik groups configure ${quoteArguments(this.#init.definition.name)}`;
       log.info(`the settings of the group replace options of this member: ${text}`, { remedy });
     }
     this.#otherSettings = text;

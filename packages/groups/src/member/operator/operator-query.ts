@@ -42,7 +42,7 @@ function checkCanAnswer(member: AnyMember, name: string): void {
   const { definition, version, failure } = member;
   if (definition.isBuiltIn) {
     const message =
-      "this group holds the shared data and has no queries: use mosaik collections, queues or event-logs";
+      "this group holds the shared data and has no queries: see mosaik collections ls, mosaik queues ls, or mosaik event-logs ls";
     throw new MosaikError("NOT_FOUND", message);
   }
   if (failure !== undefined)

@@ -413,7 +413,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
     const { leader, term } = this.group.overview.value;
     return {
       problem: this.#problem(),
-      hasFailed: whyFailed(this.group.overview.value, this.#name) !== undefined,
+      hasFailed: whyFailed(this.group.overview.value, this.#name, this.space) !== undefined,
       leader: leader === undefined ? undefined : peerOf(leader),
       term,
       isDurable: this.isDurable,
@@ -578,7 +578,7 @@ class RunningReplica implements RunningSpace, Server, ReportedNode {
   #problem(): string | undefined {
     const status = this.group.overview.value;
     if (status.state === "closed") return "a data node has stopped: it was closed";
-    const failure = whyFailed(status, this.#name);
+    const failure = whyFailed(status, this.#name, this.space);
     if (failure !== undefined) return this.context.names.inText(failure);
     if (!status.online) {
       const remedy = this.#remedy ?? this.#whyNotJoined();

@@ -1,9 +1,11 @@
 import type { GroupStatus } from "@mosaik/groups";
+import { quoteArguments } from "@mosaik/primitives/internal";
 
 /** The cause and the remedy if this data node has failed itself, rather than waiting for others. */
 export function whyFailed(
   { state, reason, haltedBy, hasLostData }: GroupStatus,
   name: string,
+  space: string,
 ): string | undefined {
   if (state === "halted") {
     const stopped = `the data node ${name} has stopped`;
@@ -22,7 +24,7 @@ export function whyFailed(
   return (
     `the files of the data node ${name} were damaged or removed, so it needs the data from the other data ` +
     "nodes: start all of them. If it was the only one, stop it, move the key space's files (`groups/GROUP*`, as " +
-    "its log names them) out of its folder, start it again, run `mosaik data recreate SPACE`, and restore a backup"
+    `its log names them) out of its folder, start it again, run \`mosaik data recreate ${quoteArguments(space)}\`, and restore a backup`
   );
 }
 

@@ -1,6 +1,13 @@
 import type { Discovery } from "@mosaik/discovery";
 import { InvariantError, MosaikError, type PeerId, type Timer } from "@mosaik/primitives";
-import { abortable, Deadline, isSameValue, sleep } from "@mosaik/primitives/internal";
+import {
+  abortable,
+  Deadline,
+  isSameValue,
+  quoteArguments,
+  quoteForShell,
+  sleep,
+} from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
 import { dataNodesOffering } from "../../client/data-nodes.ts";
 import { placementOffer } from "../../client/offers.ts";
@@ -130,7 +137,7 @@ export class Coordinator implements Disposable {
     // A move needs both of its spaces to finish, so the other space would be stuck in it forever.
     if (held.some(({ leads }) => leads?.moving?.includes(space)))
       throw new RangeError(
-        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data recreate ${space}\` first`,
+        `the space "${space}" takes part in a move: finish that, or run \`mosaik data move --cancel\`. If the space is lost, run \`mosaik data recreate ${quoteArguments(space)}\` first`,
       );
     const leads = replicasIn(reports, space).find((replica) => replica.leads)?.leads;
     if (!force && record.state !== "retired" && leads?.isEmpty !== true) {
@@ -292,7 +299,7 @@ export class Coordinator implements Disposable {
   #whyNotDrain(peer: string, round: PollRound, isTemporary = false): string | undefined {
     const { drained } = this.#init.member.machine.head.records;
     if (!isTemporary && drained.length >= drainedNodesMax && !drained.includes(peer))
-      return `at most ${drainedNodesMax} data nodes can be drained; run \`mosaik data drain --undo\` for some that are gone for good`;
+      return `at most ${drainedNodesMax} data nodes can be drained; run \`mosaik data drain --undo NODE\` for some that are gone for good`;
     return this.#planner.whyNotDrain(peer, round);
   }
 
@@ -395,7 +402,7 @@ export function notThePlanner(): MosaikError {
 /** The refusal to recreate a space whose data still exists. */
 export function stillHasData(space: string): RangeError {
   return new RangeError(
-    `a data node still has data of the space "${space}", so nothing was changed: to go on with that data, use \`mosaik data recover\``,
+    `a data node still has data of the space "${space}", so nothing was changed: to go on with that data, use \`mosaik data recover --space ${quoteForShell(space)}\``,
   );
 }
 

@@ -84,7 +84,7 @@ export async function checkHeldSpaces(
     const message =
       `the folder of this data node holds the space "${space}", but the node was started for ` +
       `${spaces.map((one) => `"${one}"`).join(", ")}. Its data is untouched: add "${space}" to \`space\` (--space). ` +
-      `If this machine is to stop serving that space, run \`mosaik data drain\` first, or move groups/${group} out of the folder`;
+      `If this machine is to stop serving that space, run \`mosaik data drain NODE\` first, or move groups/${group} out of the folder`;
     throw new MosaikError("INVALID_CONFIG", message, { data: { space } });
   }
 }

@@ -1,3 +1,4 @@
+import { quoteArguments } from "@mosaik/primitives/internal";
 import { placement } from "../../../config.ts";
 import { defaultSpace } from "../../../engine/spaces/names.ts";
 import { recordIn, type SpaceRecord } from "../../../engine/spaces/records.ts";
@@ -38,7 +39,7 @@ export function planFounding({ cluster, reports, silent, records }: FoundingInpu
     if (isHeld || record?.state === "retired") continue;
     if (record?.state === "founded") {
       addObstacle(
-        `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data recreate ${space}\` and restore a backup, or \`mosaik data retire ${space}\``,
+        `is missing: no data node that answers has its data. Start its data nodes. If they are lost, run \`mosaik data recreate ${quoteArguments(space)}\` and restore a backup, or \`mosaik data retire ${quoteArguments(space)}\``,
       );
     } else if (record?.state === "founding") {
       const absent = record.founders.filter(
@@ -46,7 +47,7 @@ export function planFounding({ cluster, reports, silent, records }: FoundingInpu
       );
       if (absent.length > 0)
         addObstacle(
-          `has not started, because it waits for its founders ${absent.join(", ")}. Start them, or run \`mosaik data recreate ${space}\``,
+          `has not started, because it waits for its founders ${absent.join(", ")}. Start them, or run \`mosaik data recreate ${quoteArguments(space)}\``,
         );
     } else if (listed.includes(space)) {
       const eligible = cluster.eligible(space);
