@@ -10,6 +10,7 @@ import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
 import type { Environment } from "./environment.ts";
 import { exitCodes } from "./exit.ts";
+import { wrapFor } from "./output/wrap.ts";
 import { version } from "./version.ts";
 
 /** The tree of all commands. The code of a command is loaded when it runs. */
@@ -25,20 +26,31 @@ export function createProgram(environment: Environment): AnyCommand {
   program.hook("preAction", (_, command) => fillFromSources(environment, command));
   for (const command of withSubcommands(program)) {
     command
-      .configureHelp({ groupItems: ownFirst })
+      .configureHelp({ groupItems: ownFirst, minWidthToWrap: 20 })
       .exitOverride()
       .helpCommand(false)
       .configureOutput({
-        writeOut: (text) => void environment.stdout.write(text),
-        writeErr: (text) => void environment.stderr.write(text),
+        writeOut: (text) =>
+          void environment.stdout.write(
+            wrapFor({ columns: helpWidthOf(environment.stdout) }, text),
+          ),
+        writeErr: (text) =>
+          void environment.stderr.write(
+            wrapFor({ columns: helpWidthOf(environment.stderr) }, text),
+          ),
         outputError: () => {}, // run() prints errors
-        getOutHelpWidth: () => environment.stdout.columns ?? 80,
-        getErrHelpWidth: () => environment.stderr.columns ?? 80,
+        getOutHelpWidth: () => helpWidthOf(environment.stdout),
+        getErrHelpWidth: () => helpWidthOf(environment.stderr),
         getOutHasColors: () => false,
         getErrHasColors: () => false,
       });
   }
   return program;
+}
+
+/** Help is wrapped in a pipe too, because it is read in a pager. */
+function helpWidthOf({ columns }: Environment["stdout"]): number {
+  return columns || 80;
 }
 
 /** Groups options for help, those of the command itself first. */
@@ -48,13 +60,13 @@ const ownFirst: Help["groupItems"] = (unsorted, visible, groupOf) => {
   return own === undefined ? groups : new Map([[optionGroups.own, own], ...groups]);
 };
 
-const footer = `
-Connection and output options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json
-or a context, in that order of precedence. So can all options of node, relay and gateway. Other
-commands take --listen, --announce, --tag, --key-file and --ticket-file only as flags or from a
-context. 'mosaik config show --sources' shows where each value comes from.
-Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused,
-7 unhealthy, 124 timed out, 130 interrupted, 143 terminated.`;
+const footer =
+  "\nConnection and output options can also come from MOSAIK_<OPTION> variables, ./mosaik.config.json " +
+  "or a context, in that order of precedence. So can all options of node, relay and gateway. Other " +
+  "commands take --listen, --announce, --tag, --key-file and --ticket-file only as flags or from a " +
+  "context. 'mosaik config show --sources' shows where each value comes from.\n" +
+  "Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused, " +
+  "7 unhealthy, 124 timed out, 130 interrupted, 143 terminated.";
 
 /** Runs a command and returns its exit code. It reads and writes only through `environment`. */
 export async function run(args: readonly string[], environment: Environment): Promise<number> {

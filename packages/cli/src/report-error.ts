@@ -1,6 +1,6 @@
 import { CommanderError } from "@commander-js/extra-typings";
 import { type ErrorCode, type ErrorDetail, isMosaikError } from "@mosaik/primitives";
-import { sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
+import { quoteForShell, sanitizeJson, sanitizeText } from "@mosaik/primitives/internal";
 import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { hintFor } from "./error-pages.ts";
@@ -56,7 +56,11 @@ export function reportError(
     environment.stderr.write(`${sanitizeJson(JSON.stringify(output))}\n`);
     return;
   }
-  const lines = [`error[${code}]: ${message}`, `try: ${hint}`, `docs: mosaik explain ${code}`];
+  const lines = [
+    `error[${code}]: ${message}`,
+    `try: ${hint}`,
+    `docs: mosaik explain ${quoteForShell(code)}`,
+  ];
   environment.stderr.write(`${wrapFor(environment.stderr, lines.map(sanitizeText).join("\n"))}\n`);
 }
 

@@ -1,4 +1,11 @@
-import { cell, clockOf, type DashboardPage, type Line, verdictLine } from "@mosaik/cli/internal";
+import {
+  cell,
+  clockOf,
+  type DashboardPage,
+  type Line,
+  verdictLine,
+  wrapLine,
+} from "@mosaik/cli/internal";
 import type { NetworkHealth } from "mosaik/operations";
 import { formatTally } from "../app/tally.ts";
 import type { Cluster } from "../cluster/cluster.ts";
@@ -36,24 +43,29 @@ export class ProcessPage implements DashboardPage {
     this.#init = init;
   }
 
-  lines(health: NetworkHealth, height: number): Line[] {
+  lines(health: NetworkHealth, height: number, columns: number): Line[] {
+    const wrapped = (lines: readonly Line[]): Line[] =>
+      lines.flatMap((line) => wrapLine(line, columns));
     const { cluster, inspector, topCommand, events } = this.#init;
     const ledger =
       cluster.summary === undefined ? "no summary yet" : formatTally(cluster.summary.tally);
     const [problem] = health.problems;
-    const head: Line[] = [
+    const head = wrapped([
       verdictLine(health, Date.now()),
-      problem === undefined ? [] : [{ text: `▌ ${problem.title}  → ${problem.remedy}` }],
+      ...(problem === undefined
+        ? [[]]
+        : [[{ text: `▌ ${problem.title}` }], [{ text: `  → ${problem.remedy}` }]]),
       [{ text: "inspector: ", style: "dim" }, { text: inspector.link }],
       [{ text: "in another terminal: ", style: "dim" }, { text: topCommand }],
       [{ text: "ledger: ", style: "dim" }, { text: ledger }],
       [{ text: `  ${cell("PROCESS", 14)}  ${cell("PID", 7, "right")}  STATE`, style: "bold" }],
-    ];
+    ]);
     const members = this.#members;
     const room = Math.max(1, height - head.length - 1); // the newest event always has a line
     const first = Math.max(0, this.#position - room + 1);
     const table = members.slice(first, first + room).map((member) => this.#row(member, health));
-    return [...head, ...table, ...events.lines.slice(table.length - room - 1)];
+    const left = room + 1 - table.length;
+    return [...head, ...table, ...wrapped(events.lines.slice(-left)).slice(-left)];
   }
 
   press(key: string): boolean {

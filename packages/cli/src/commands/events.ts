@@ -6,6 +6,7 @@ import type { EventFact } from "@mosaik/transport/internal";
 import { inspectPeer } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
+import { hintFor } from "../error-pages.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, withNode } from "../network/join.ts";
 import { peerLabel } from "../output/peer-label.ts";
@@ -37,11 +38,15 @@ export async function followEvents(
       })
         .catch((error: unknown) => {
           if (signal.aborted) return;
-          const reason = isMosaikError(error) ? error.code : String(error);
+          const reason = isMosaikError(error) ? `${error.message} (${error.code})` : String(error);
           notice(environment, options, `cannot read events of ${peerLabel(peer)}: ${reason}`);
+          if (isMosaikError(error) && error.code === "NOT_ALLOWED")
+            notice(environment, options, `hint: ${hintFor(error)}`);
         })
         .finally(() => following.delete(peer));
     };
+    if (environment.stderr.isTTY === true)
+      notice(environment, options, "waiting for events; press Ctrl-C to stop");
     const { catalog } = node.discovery;
     for (const entry of catalog.value.peers.values()) follow(entry);
     using _newcomers = catalog.subscribe(({ peers }) => {
@@ -85,7 +90,7 @@ function print(printer: Printer, peer: PeerId, event: DiagnosticEvent | MissedEv
   }
   const { at, name, facts } = event;
   printer.item({ event: name, peer, at, facts }, () => [
-    { text: `${at.toISOString().slice(11, 23)} `, style: "dim" },
+    { text: `${at.toISOString().slice(11, 23)}  `, style: "dim" },
     { text: `${peerLabel(peer)} `, style: "cyan" },
     { text: name, style: "bold" },
     {

@@ -15,7 +15,7 @@ export function explain(
     const rows = [...errorPages].map(([name, page]) => ({ code: name, ...page })).sort(byCode);
     return printer.list("codes", rows, [
       { title: "CODE", of: (row) => row.code },
-      { title: "MEANING", of: (row) => row.meaning },
+      { title: "MEANING", of: (row) => row.meaning, holds: "prose" },
     ]);
   }
   const page = errorPages.get(code.toUpperCase());

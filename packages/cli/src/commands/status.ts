@@ -6,9 +6,10 @@ import type { Environment } from "../environment.ts";
 import { Exit, exitCodes } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { notice, Printer } from "../output/printer.ts";
+import { formatDuration, notice, Printer } from "../output/printer.ts";
+import { explainWait } from "../output/progress.ts";
 import { whenTerminated } from "../output/repeat.ts";
-import { stateStyles } from "../terminal/overview.ts";
+import { stateSpan } from "../terminal/overview.ts";
 
 /** Assesses the network once, with whatever its nodes have answered within `--timeout`. */
 export async function assessOnce(
@@ -19,6 +20,11 @@ export async function assessOnce(
   const readKey = await readKeyOf(environment, options);
   using watch = watchNetwork(node, { readKey, everyMs: commandVerdict.everyMs });
   const timeoutMs = options.timeout ?? commandVerdict.timeoutMs;
+  using _ = explainWait(
+    environment,
+    options,
+    `waiting up to ${formatDuration(timeoutMs)} for every node to answer, and to see if a problem lasts`,
+  );
   const health = await watch.settle({ timeoutMs, signal });
   return { ...health, reports: watch.reports };
 }
@@ -57,7 +63,7 @@ export async function showStatus(
     const described = problems.map(({ id, endedAt, causedBy, ...problem }) => problem);
     printer.one(
       { state, summary, problems: described, groups, roles },
-      () => [[{ text: state, style: stateStyles[state] }, { text: `: ${text}` }]],
+      () => [[{ text: state, style: stateSpan(health).style }, { text: `: ${text}` }]],
       `${state}: ${text}`,
     );
     // The title does not say that this command lacks a key, and would make people look for a fault in the nodes.

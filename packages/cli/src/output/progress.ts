@@ -46,6 +46,26 @@ export class ProgressLine implements Disposable {
   }
 }
 
+/** A wait that is shorter than this, in milliseconds, needs no explanation. */
+const patienceMs = 1_500;
+
+/** Tells a person at a terminal what a command is waiting for, until the result is disposed. */
+export function explainWait(
+  environment: Environment,
+  options: QuietFlag,
+  text: string,
+): Disposable {
+  const line = new ProgressLine(environment, options);
+  const timer =
+    environment.stderr.isTTY === true ? setTimeout(() => line.show(text), patienceMs) : undefined;
+  return {
+    [Symbol.dispose]: () => {
+      clearTimeout(timer);
+      line[Symbol.dispose]();
+    },
+  };
+}
+
 /** Shows how many bytes a step has handled. A step that ends before the first report is due shows nothing. */
 export class ByteProgress implements Disposable {
   readonly #line: ProgressLine;

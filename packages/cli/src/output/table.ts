@@ -28,6 +28,8 @@ export interface Table {
   readonly lines: Line[];
   /** The titles of the columns that did not fit. */
   readonly leftOut: readonly string[];
+  /** True if each row is a block. */
+  readonly hasBlocks: boolean;
 }
 
 /** A column with its cells. */
@@ -60,7 +62,8 @@ export function layOutTable<Row>(
   const kept = new Set(all.filter(({ column }) => column.importance === undefined));
   let room = terminal + gap.length;
   for (const { width } of kept) room -= width + gap.length;
-  if (room < 0 && rows.length > 0) return { lines: blocksOf(rows, all, terminal), leftOut: [] };
+  if (room < 0 && rows.length > 0)
+    return { lines: blocksOf(rows, all, terminal), leftOut: [], hasBlocks: true };
 
   const optional = all.filter((one) => !kept.has(one));
   optional.sort((a, b) => (b.column.importance ?? 0) - (a.column.importance ?? 0));
@@ -76,6 +79,7 @@ export function layOutTable<Row>(
   return {
     lines: [lineOf(shown, titles), ...rows.flatMap((row, at) => rowLines(shown, row, at))],
     leftOut: leftOut.map(({ column }) => column.title),
+    hasBlocks: false,
   };
 }
 

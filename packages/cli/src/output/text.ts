@@ -60,20 +60,6 @@ export function paint(line: Line, columns: number, color: boolean): string {
   return painted;
 }
 
-/** Wraps a text at spaces into lines of at most `columns` columns. */
-export function wrap(text: string, columns: number): string[] {
-  const lines: string[] = [];
-  let line = "";
-  for (const word of sanitizeText(text).split(" ")) {
-    const longer = line === "" ? word : `${line} ${word}`;
-    if (line !== "" && widthOf(longer) > columns) {
-      lines.push(line);
-      line = word;
-    } else line = longer;
-  }
-  return [...lines, line];
-}
-
 /** The first line of a text, or an empty string if there is no text. */
 export function firstLineOf(text: string | undefined): string {
   return text?.split("\n", 1)[0] ?? "";

@@ -1,7 +1,8 @@
 import { isTool } from "@mosaik/primitives/internal";
-import { type NodeReport, watchNetwork } from "mosaik/operations";
+import { watchNetwork } from "mosaik/operations";
 import { pause } from "../output/repeat.ts";
 import { paint } from "../output/text.ts";
+import { RecentReports } from "./recent-reports.ts";
 import { openScreen, type Screen } from "./screen.ts";
 import { initialState, press, rowsOf, type TopRows, type TopState } from "./state.ts";
 import { type DashboardPage, renderTop } from "./view.ts";
@@ -42,7 +43,7 @@ export async function showDashboard(
   using dashboard = new Dashboard(node.network, options);
   using _ = readKeys(options.input, (pressed) => dashboard.press(pressed));
   const signal = AbortSignal.any([options.signal, dashboard.closed]);
-  let before: readonly NodeReport[] = [];
+  const recent = new RecentReports();
   try {
     for (;;) {
       // As in the verdict, every node counts unless it is a tool, even the dashboard's own node.
@@ -53,13 +54,13 @@ export async function showDashboard(
       const reports = network.reports.filter(
         (report) => !tools.has(report.peer) && !isTool(report.node?.tags ?? []),
       );
+      const before = recent.add(reports);
       const health = network.assess();
       // Nodes that cannot be inspected never answer, and the verdict says why.
       const hasAnswer =
         health.problems.length > 0 || reports.some((report) => report.node !== undefined);
       // Once there are rows, they are updated even if no node answers: the last ones may have died.
       if (hasAnswer || dashboard.hasRows) dashboard.update(rowsOf(health, reports, before));
-      before = reports;
       await pause(everyMs, signal);
     }
   } catch (error) {

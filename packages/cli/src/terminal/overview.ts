@@ -1,39 +1,49 @@
 import { spaceOfMachine } from "@mosaik/store/internal";
-import { earliestStart, formatMargin, formatRemedy, formatSpan, hasMargin } from "mosaik/internal";
+import {
+  earliestStart,
+  formatMargin,
+  formatRemedy,
+  formatSpan,
+  hasMargin,
+  isChecking,
+} from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, Problem } from "mosaik/operations";
-import { cell, type Line, type Style, widthOf, wrap } from "../output/text.ts";
+import type { Line, Style } from "../output/text.ts";
+import { type ScreenColumn, screenTable, type TableRoom } from "./screen-table.ts";
 
-/** The colours of the verdict. */
-export const stateStyles = { healthy: "green", degraded: "yellow", failing: "red" } as const;
+const stateStyles = { healthy: "green", degraded: "yellow", failing: "red" } as const;
 const severityStyles = { error: "red", warning: "yellow", notice: "dim" } as const;
 
+/** The word and the colour of a verdict. A healthy network is "checking" while an outage is in its grace period. */
+export function stateSpan(health: NetworkHealth): { readonly text: string; readonly style: Style } {
+  const { state } = health;
+  if (state === "healthy" && isChecking(health)) return { text: "checking", style: "yellow" };
+  return { text: state, style: stateStyles[state] };
+}
+
 /** Formats the verdict on a network in one line, including how long it has had a problem. */
-export function verdictLine({ state, summary, problems }: NetworkHealth, now: number): Line {
+export function verdictLine(health: NetworkHealth, now: number): Line {
+  const { summary, problems } = health;
+  const { text, style } = stateSpan(health);
   const since = earliestStart(problems);
   const lasted = since === undefined ? "" : ` for ${formatSpan(now - since)}`;
-  return [
-    { text: `● ${state.toUpperCase()}`, style: stateStyles[state] },
-    { text: `${lasted}  ${summary}` },
-  ];
+  return [{ text: `● ${text.toUpperCase()}`, style }, { text: `${lasted}  ${summary}` }];
 }
 
 /** The problems of a network, each with its evidence and remedy. */
-function problemLines(problems: readonly Problem[], columns: number): Line[] {
+function problemLines(problems: readonly Problem[]): Line[] {
   return problems.flatMap((problem) => {
     const { severity, title, evidence, since } = problem;
     const style = severityStyles[severity];
-    const time = since === undefined ? "" : `  since ${clockOf(since)}`;
-    const width = Math.max(20, columns - 4);
+    const time = since === undefined ? "" : ` since ${clockOf(since)}`;
     return [
       [
         { text: "▌ ", style },
         { text: title, style: "bold" },
         { text: time, style: "dim" },
       ],
-      ...wrap(evidence, width).map((text): Line => [{ text: `  ${text}` }]),
-      ...wrap(`→ ${formatRemedy(problem)}`, width).map(
-        (text): Line => [{ text: `  ${text}`, style: "dim" }],
-      ),
+      [{ text: `  ${evidence}` }],
+      [{ text: `  → ${formatRemedy(problem)}`, style: "dim" }],
     ];
   });
 }
@@ -42,30 +52,20 @@ function problemLines(problems: readonly Problem[], columns: number): Line[] {
  * Formats the overview: the verdict, the problems, the roles, and the fault tolerance of each
  * group.
  */
-export function overviewLines(health: NetworkHealth, now: number, columns: number): Line[] {
+export function overviewLines(health: NetworkHealth, now: number, room: TableRoom): Line[] {
   const { problems, groups, roles, past } = health;
-  const names = groups.map(({ name }) => widthOf(name));
-  const width = Math.min(32, Math.max(6, ...names));
   return [
     verdictLine(health, now),
     [],
-    ...problemLines(problems, columns),
+    ...problemLines(problems),
     ...(problems.length === 0 ? [] : [[]]),
-    [{ text: `${cell("ROLE", 14)}  NOW/USUAL`, style: "bold" }],
-    ...roles.map((one): Line => {
-      const isWhole = one.now === one.usual;
-      const counts = { text: `${one.now}/${one.usual}` };
-      return [
-        { text: `${cell(one.role, 14)}  ` },
-        isWhole ? counts : { ...counts, style: "yellow" },
-      ];
-    }),
+    ...screenTable(roles, roleColumns, room),
     ...groupLines(
       "GROUP",
       groups.filter((group) => !isSharedData(group)),
-      width,
+      room,
     ),
-    ...groupLines("SHARED DATA", groups.filter(isSharedData), width),
+    ...groupLines("SHARED DATA", groups.filter(isSharedData), room),
     ...(past.length === 0 ? [] : [[], [{ text: "LAST HOUR", style: "bold" } as const]]),
     ...past.map(({ title, since, endedAt }): Line => {
       const times = [since, endedAt].flatMap((at) => (at === undefined ? [] : [clockOf(at)]));
@@ -79,21 +79,29 @@ function isSharedData({ name }: GroupHealth): boolean {
   return spaceOfMachine(name) !== undefined;
 }
 
-function groupLines(title: string, groups: readonly GroupHealth[], width: number): Line[] {
+const roleColumns: readonly ScreenColumn<NetworkHealth["roles"][number]>[] = [
+  { title: "ROLE", of: ({ role }) => role, isName: true },
+  {
+    title: "NOW/USUAL",
+    of: ({ now, usual }) => `${now}/${usual}`,
+    style: ({ now, usual }) => (now === usual ? undefined : "yellow"),
+  },
+];
+
+function groupLines(title: string, groups: readonly GroupHealth[], room: TableRoom): Line[] {
   if (groups.length === 0) return [];
-  const head = `${cell(title, width)}  ${cell("LEADER", 16)}  COMMITS/S  FAULT TOLERANCE`;
-  return [
-    [],
-    [{ text: head, style: "bold" }],
-    ...groups.map((group): Line => {
-      const { name, leaderName = "none", commitsPerSecond: rate } = group;
-      const commits = rate === undefined ? "-" : rate.toFixed(rate < 10 ? 1 : 0);
-      return [
-        { text: `${cell(name, width)}  ${cell(leaderName, 16)}  ${cell(commits, 9, "right")}  ` },
-        { text: formatMargin(group), style: marginStyle(group) },
-      ];
-    }),
+  const columns: readonly ScreenColumn<GroupHealth>[] = [
+    { title, of: ({ name }) => name, isName: true },
+    { title: "LEADER", of: ({ leaderName = "none" }) => leaderName, isName: true, importance: 2 },
+    {
+      title: "COMMITS/S",
+      of: ({ commitsPerSecond: rate }) => rate?.toFixed(rate < 10 ? 1 : 0) ?? "",
+      align: "right",
+      importance: 1,
+    },
+    { title: "FAULT TOLERANCE", of: formatMargin, style: marginStyle, holds: "prose" },
   ];
+  return [[], ...screenTable(groups, columns, room)];
 }
 
 /** Returns the colour for a group's fault tolerance. */

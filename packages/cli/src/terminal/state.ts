@@ -11,6 +11,10 @@ import {
 } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
 import { type StreamRow, streamRow } from "../output/stream-row.ts";
+import { timeBetween } from "./recent-reports.ts";
+
+/** Items are counted for at least this many milliseconds. In less time, one item a second can round to 0 or 2. */
+const countingMinMs = 3_000;
 
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;
@@ -59,6 +63,12 @@ export interface TopPeerRow {
   readonly uptimeMs: number | undefined;
 }
 
+/** A row of the table of streams. */
+export interface TopStreamRow extends StreamRow {
+  /** False until its producers have been watched for long enough. */
+  readonly hasRate: boolean;
+}
+
 /** A row of the table of groups. */
 export interface TopGroupRow extends GroupHealth {
   readonly term: number;
@@ -70,7 +80,7 @@ export interface TopGroupRow extends GroupHealth {
 /** The rows of all tables. */
 export interface TopRows {
   readonly peers: readonly TopPeerRow[];
-  readonly streams: readonly StreamRow[];
+  readonly streams: readonly TopStreamRow[];
   readonly groups: readonly TopGroupRow[];
   readonly health: NetworkHealth;
 }
@@ -82,13 +92,24 @@ export function rowsOf(
   before: readonly NodeReport[],
 ): TopRows {
   const compared = compareReports(reports, before);
+  const earlier = new Map(before.map((report) => [report.peer, report]));
+  const counted = compared.map((report) =>
+    timeBetween(earlier.get(report.peer), report) >= countingMinMs
+      ? report
+      : { ...report, earlier: undefined },
+  );
   const groups = groupsOf(reports).flatMap((group) => {
     const assessed = health.groups.find(({ id }) => id === group.id);
     return assessed === undefined ? [] : [groupRow(assessed, group)];
   });
   return {
     peers: compared.map(peerRow),
-    streams: streamsOf(compared).map(streamRow),
+    streams: streamsOf(counted).map((stream) => ({
+      ...streamRow(stream),
+      hasRate:
+        stream.producers.length === 0 ||
+        stream.producers.some((one) => one.itemsPerSecond !== undefined),
+    })),
     groups,
     health,
   };

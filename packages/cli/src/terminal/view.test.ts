@@ -35,6 +35,7 @@ const rowsOf = (text: string): TopRows => ({
       producers: 1,
       consumers: 2,
       itemsPerSecond: 30,
+      hasRate: true,
       bytesPerSecond: 0,
       dropped: 0,
       waitingItems: 0,
@@ -109,6 +110,20 @@ describe("the screen of top", () => {
       .join("\n");
     expect(screen.match(/\d+ nodes?/g)).toEqual(["2 nodes", "2 nodes"]);
     expect(screen).toMatch(/^GROUP .*\nledger .*\n *\nSHARED DATA .*\nmosaik\/keyspace /m);
+  });
+
+  it("keeps long names different and numbers whole in 80 columns", () => {
+    const rows = rowsOf("a");
+    const streams = rows.streams.flatMap((row) =>
+      ["1", "2"].map((end) => ({ ...row, name: end.padStart(63, "x"), dropped: 123_456_789_012 })),
+    );
+    const lines = renderTop("n", { ...rows, streams }, press1(initialState, "2"), {
+      columns: 80,
+      rows: 24,
+    })
+      .map((line) => paint(line, 80, false))
+      .filter((line) => line.includes(" 123456789012 "));
+    expect(lines.map((line) => line.split(" ")[0]?.at(-1))).toEqual(["1", "2"]);
   });
 
   it("shows an added page as the last tab", () => {

@@ -1,11 +1,19 @@
 import { formatBytes } from "@mosaik/primitives/internal";
-import { countOf, formatMargin, weakestOf } from "mosaik/internal";
+import { countOf, formatMargin, isChecking, weakestOf } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
-import { type Column, formatDuration, layOut } from "../output/printer.ts";
-import type { StreamRow } from "../output/stream-row.ts";
+import { formatDuration } from "../output/printer.ts";
 import type { Line, TextSpan } from "../output/text.ts";
-import { marginStyle, overviewLines, stateStyles } from "./overview.ts";
-import { type TopGroupRow, type TopPeerRow, type TopRows, type TopState, tabsOf } from "./state.ts";
+import { wrapLine } from "../output/wrap.ts";
+import { marginStyle, overviewLines, stateSpan } from "./overview.ts";
+import { type ScreenColumn, screenTable, type TableRoom } from "./screen-table.ts";
+import {
+  type TopGroupRow,
+  type TopPeerRow,
+  type TopRows,
+  type TopState,
+  type TopStreamRow,
+  tabsOf,
+} from "./state.ts";
 
 /** A tab that a program adds to the dashboard, with its own content and keys. */
 export interface DashboardPage {
@@ -13,94 +21,132 @@ export interface DashboardPage {
   readonly name: string;
   /** The help for its keys, which is shown in the last line. */
   readonly keys: string;
-  /** Returns the content. Lines beyond `height` are cut off. */
-  lines(health: NetworkHealth, height: number): readonly Line[];
+  /** Returns the content. What exceeds `height` or `columns` is cut off, so long lines need `wrapLine`. */
+  lines(health: NetworkHealth, height: number, columns: number): readonly Line[];
   /** Handles a key while the tab is shown. Returns false to leave the key to the dashboard. */
   press(key: string): boolean;
 }
 
 /** A column that rows can be sorted by. */
-interface Sorted<Row> extends Column<Row> {
+interface Sorted<Row> extends ScreenColumn<Row> {
   readonly by: (row: Row) => string | number;
 }
 
-function countColumn<Row>(title: string, by: (row: Row) => number): Sorted<Row> {
-  return { title, of: (row) => String(by(row)), by, align: "right" };
+function countColumn<Row>(
+  title: string,
+  by: (row: Row) => number,
+  importance: 1 | 2 | 3,
+): Sorted<Row> {
+  return { title, importance, of: (row) => String(by(row)), by, align: "right" };
 }
 
 const peerColumns: readonly Sorted<TopPeerRow>[] = [
-  { title: "PEER", of: ({ name }) => name, by: ({ name }) => name, style: () => "cyan" },
+  {
+    title: "PEER",
+    isName: true,
+    of: ({ name }) => name,
+    by: ({ name }) => name,
+    style: () => "cyan",
+  },
   {
     title: "TAGS",
+    holds: "prose",
+    importance: 2,
     of: ({ tags, isInspectable }) => (isInspectable ? tags.join(" ") : "inspection failed"),
     by: ({ tags }) => tags.join(" "),
   },
-  countColumn("LINKS", ({ connections }) => connections),
-  countColumn("RELAYED", ({ relayed }) => relayed),
+  countColumn("LINKS", ({ connections }) => connections, 2),
+  countColumn("RELAYED", ({ relayed }) => relayed, 1),
   {
     title: "RTT",
+    importance: 3,
     of: ({ rttMs }) => formatDuration(rttMs),
     by: ({ rttMs }) => rttMs ?? 0,
     align: "right",
   },
   {
     title: "SENT/S",
+    importance: 3,
     of: ({ sentPerSecond }) => formatBytes(sentPerSecond),
     by: ({ sentPerSecond }) => sentPerSecond,
     align: "right",
   },
   {
     title: "RECEIVED/S",
+    importance: 3,
     of: ({ receivedPerSecond }) => formatBytes(receivedPerSecond),
     by: ({ receivedPerSecond }) => receivedPerSecond,
     align: "right",
   },
   {
     title: "UP",
+    importance: 2,
     of: ({ uptimeMs }) => formatDuration(uptimeMs),
     by: ({ uptimeMs }) => uptimeMs ?? 0,
     align: "right",
   },
 ];
 
-const streamColumns: readonly Sorted<StreamRow>[] = [
-  { title: "STREAM", of: ({ name }) => name, by: ({ name }) => name, style: () => "cyan" },
-  countColumn("PRODUCERS", ({ producers }) => producers),
-  countColumn("CONSUMERS", ({ consumers }) => consumers),
-  countColumn("ITEMS/S", ({ itemsPerSecond }) => itemsPerSecond),
+const streamColumns: readonly Sorted<TopStreamRow>[] = [
+  {
+    title: "STREAM",
+    isName: true,
+    of: ({ name }) => name,
+    by: ({ name }) => name,
+    style: () => "cyan",
+  },
+  countColumn("PRODUCERS", ({ producers }) => producers, 2),
+  countColumn("CONSUMERS", ({ consumers }) => consumers, 2),
+  {
+    title: "ITEMS/S",
+    of: ({ itemsPerSecond, hasRate }) => (hasRate ? String(itemsPerSecond) : ""),
+    by: ({ itemsPerSecond }) => itemsPerSecond,
+    align: "right",
+  },
   {
     title: "DROPPED",
+    importance: 3,
     of: ({ dropped }) => String(dropped),
     by: ({ dropped }) => dropped,
     align: "right",
     style: ({ dropped }) => (dropped > 0 ? "yellow" : undefined),
   },
-  countColumn("WAITING", ({ waitingItems }) => waitingItems),
+  countColumn("WAITING", ({ waitingItems }) => waitingItems, 3),
 ];
 
 const groupColumns: readonly Sorted<TopGroupRow>[] = [
-  { title: "GROUP", of: ({ name }) => name, by: ({ name }) => name, style: () => "cyan" },
+  {
+    title: "GROUP",
+    isName: true,
+    of: ({ name }) => name,
+    by: ({ name }) => name,
+    style: () => "cyan",
+  },
   {
     title: "FAULT TOLERANCE",
+    holds: "prose",
     of: formatMargin,
     by: ({ mayLose }) => mayLose,
     style: marginStyle,
   },
   {
     title: "LEADER",
+    isName: true,
+    importance: 3,
     of: ({ leaderName }) => leaderName ?? "-",
     by: ({ leaderName }) => leaderName ?? "",
   },
   {
     title: "COMMITS/S",
+    importance: 2,
     of: ({ commitsPerSecond: rate }) => (rate === undefined ? "-" : String(Math.round(rate))),
     by: ({ commitsPerSecond }) => commitsPerSecond ?? -1,
     align: "right",
   },
-  countColumn("TERM", ({ term }) => term),
-  countColumn("VOTERS", ({ voters }) => voters),
-  countColumn("COMMITTED", ({ committed }) => committed),
-  countColumn("BEHIND", ({ lag }) => lag),
+  countColumn("TERM", ({ term }) => term, 1),
+  countColumn("VOTERS", ({ voters }) => voters, 2),
+  countColumn("COMMITTED", ({ committed }) => committed, 1),
+  countColumn("BEHIND", ({ lag }) => lag, 2),
 ];
 
 /** Renders the dashboard to the lines of the screen. */
@@ -111,20 +157,41 @@ export function renderTop(
   size: { readonly columns: number; readonly rows: number },
   page?: DashboardPage,
 ): Line[] {
-  const title = header(network, rows, state, page);
+  const lines = screenLines(network, rows, state, size, page);
+  if (rows === undefined || !isChecking(rows.health)) return lines;
+  // What looks fine may rest on the last report of a node that has died.
+  return lines.map((line) =>
+    line.map((span) => (span.style === "green" ? { text: span.text } : span)),
+  );
+}
+
+function screenLines(
+  network: string,
+  rows: TopRows | undefined,
+  state: TopState,
+  size: { readonly columns: number; readonly rows: number },
+  page: DashboardPage | undefined,
+): Line[] {
+  const wrapped = (lines: readonly Line[]): Line[] =>
+    lines.flatMap((line) => wrapLine(line, size.columns));
+  const [facts = [], ...tabBar] = header(network, rows, state, page);
+  // The header leaves most of a small screen to the content. The overview has the whole problem.
+  const title = [...wrapped([facts]).slice(0, Math.ceil(size.rows / 4)), ...tabBar];
   if (rows === undefined) return [...title, [{ text: "loading…", style: "dim" }]];
   if (state.tab === "page" && page !== undefined) {
     const height = Math.max(1, size.rows - title.length - 1);
-    const content = page.lines(rows.health, height);
+    const content = page.lines(rows.health, height, size.columns);
     const filled = Array.from({ length: height }, (_, at) => content[at] ?? []);
     return [...title, ...filled, [{ text: page.keys, style: "dim" }]];
   }
   const isOverview = state.tab === "overview";
   const room = Math.max(1, size.rows - title.length - 2);
+  const names = [rows.peers, rows.streams, rows.groups].flat().map(({ name }) => name);
+  const tableRoom = { columns: size.columns, names };
   const table = isOverview
-    ? overviewLines(rows.health, Date.now(), size.columns)
-    : tableOf(rows, state, size.columns);
-  const [head = [], ...body] = table;
+    ? overviewLines(rows.health, Date.now(), tableRoom)
+    : tableOf(rows, state, tableRoom);
+  const [head = [], ...body] = wrapped(table);
   const scroll = Math.min(state.scroll, Math.max(0, body.length - room));
   const shown = body.slice(scroll, scroll + room);
   const filler: Line[] = Array.from({ length: room - shown.length }, () => []);
@@ -141,11 +208,11 @@ function header(
 ): Line[] {
   const facts: TextSpan[] = [{ text: "mosaik top ", style: "bold" }, { text: network }];
   if (rows !== undefined) {
-    const { state, problems, groups, roles } = rows.health;
+    const { problems, groups, roles } = rows.health;
     const weakest = weakestOf(groups);
     const nodes = roles.reduce((sum, { now }) => sum + now, 0);
-    const style = stateStyles[state];
-    facts.push({ text: `  ${countOf(nodes, "node")}  `, style: "dim" }, { text: state, style });
+    const { text, style } = stateSpan(rows.health);
+    facts.push({ text: `  ${countOf(nodes, "node")}  `, style: "dim" }, { text, style });
     if (problems.length > 0) facts.push({ text: `: ${problems[0]?.title}`, style });
     if (weakest !== undefined)
       facts.push({ text: `  ${formatMargin(weakest)}`, style: marginStyle(weakest) });
@@ -157,17 +224,17 @@ function header(
   return [facts, names, []];
 }
 
-function tableOf(rows: TopRows, state: TopState, columns: number): Line[] {
-  if (state.tab === "peers") return sorted(rows.peers, peerColumns, state, columns);
-  if (state.tab === "streams") return sorted(rows.streams, streamColumns, state, columns);
-  return sorted(rows.groups, groupColumns, state, columns);
+function tableOf(rows: TopRows, state: TopState, room: TableRoom): Line[] {
+  if (state.tab === "peers") return sorted(rows.peers, peerColumns, state, room);
+  if (state.tab === "streams") return sorted(rows.streams, streamColumns, state, room);
+  return sorted(rows.groups, groupColumns, state, room);
 }
 
 function sorted<Row>(
   rows: readonly Row[],
   columns: readonly Sorted<Row>[],
   { sort, descending, filter }: TopState,
-  width: number,
+  room: TableRoom,
 ): Line[] {
   const at = sort % columns.length;
   const by = columns[at]?.by ?? (() => 0);
@@ -179,10 +246,13 @@ function sorted<Row>(
   );
   const sign = descending ? -1 : 1;
   found.sort((left, right) => (by(left) < by(right) ? -sign : by(left) > by(right) ? sign : 0));
-  const marked = columns.map((column, index) =>
-    index === at ? { ...column, title: `${column.title}${descending ? "v" : "^"}` } : column,
-  );
-  return layOut(found, marked, width);
+  const marked = columns.map((column, index) => {
+    if (index !== at) return column;
+    // The column that sorts the rows is never left out.
+    const { importance: _, ...essential } = column;
+    return { ...essential, title: `${column.title}${descending ? "v" : "^"}` };
+  });
+  return screenTable(found, marked, room);
 }
 
 function emptiness({ tab, filter }: TopState): string {

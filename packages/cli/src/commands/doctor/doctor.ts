@@ -6,11 +6,11 @@ import type { InspectFlags } from "../../config/options.ts";
 import { openSources } from "../../config/sources.ts";
 import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
-import { Exit, exitCodes } from "../../errors.ts";
+import { CliError, Exit, exitCodes } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
-import { type Column, Printer } from "../../output/printer.ts";
+import { Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
-import { type Finding, failed, passed, warning } from "./finding.ts";
+import { type Finding, failed, findingLines, passed, warning } from "./finding.ts";
 import { copiesCheck, filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
 import { checkNodeSettings, portChecks } from "./node-checks.ts";
 import { foundersCheck, spaceChecks } from "./space-checks.ts";
@@ -47,17 +47,10 @@ export async function doctor(
   if (!findings.some(({ check }) => check === "listen"))
     findings.push(...(await portChecks(nodeAddresses)));
   environment.signal.throwIfAborted();
-  printer.list("findings", findings, columns);
+  if (printer.format === "table") printer.lines(findingLines(findings));
+  else printer.list("findings", findings, [{ title: "LEVEL", of: ({ level }) => level }]);
   if (findings.some(({ level }) => level === "fail")) throw new Exit(exitCodes.unhealthy);
 }
-
-const styles = { ok: "green", warn: "yellow", fail: "red" } as const;
-const columns: readonly Column<Finding>[] = [
-  { title: "", of: ({ level }) => level, style: ({ level }) => styles[level] },
-  { title: "CHECK", of: ({ check }) => check },
-  { title: "RESULT", of: ({ text }) => text },
-  { title: "WHAT TO DO", of: ({ remedy }) => remedy ?? "" },
-];
 
 /**
  * Returns the health verdict on the network, which is the same as in `status`, `top` and the
@@ -122,5 +115,6 @@ function clockCheck(seedsMs: number): Finding[] {
 
 function failure(error: unknown): Finding {
   if (!isMosaikError(error)) throw error;
-  return failed("seed", `${error.message} (${error.code})`, hintFor(error));
+  const own = error instanceof CliError ? error.hint : undefined;
+  return failed("seed", `${error.message} (${error.code})`, own ?? hintFor(error));
 }

@@ -1,3 +1,5 @@
+import type { Line } from "../../output/text.ts";
+
 /** The result of a check. */
 export interface Finding {
   readonly [name: string]: unknown;
@@ -23,4 +25,20 @@ export function warning(check: string, text: string, remedy: string): Finding {
 /** The result of a check that found something broken. */
 export function failed(check: string, text: string, remedy: string): Finding {
   return { check, level: "fail", text, remedy };
+}
+
+const styles = { ok: "green", warn: "yellow", fail: "red" } as const;
+
+/** Formats findings for a person, with each remedy on a line of its own. */
+export function findingLines(findings: readonly Finding[]): Line[] {
+  const levelWidth = "fail  ".length;
+  const checkWidth = Math.max(0, ...findings.map(({ check }) => `${check}  `.length));
+  const margin = " ".repeat(levelWidth + checkWidth);
+  return findings.flatMap(({ level, check, text, remedy }): Line[] => [
+    [
+      { text: level.padEnd(levelWidth), style: styles[level] },
+      { text: check.padEnd(checkWidth) + text },
+    ],
+    ...(remedy === undefined ? [] : [[{ text: `${margin}→ ${remedy}` }]]),
+  ]);
 }

@@ -7,12 +7,13 @@ import {
   readdirSync,
   readFileSync,
   realpathSync,
+  rmdirSync,
   rmSync,
   statfsSync,
   writeSync,
 } from "node:fs";
 import { createServer } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { systemCodeOf } from "../../errors.ts";
 import { type Finding, failed, passed, warning } from "./finding.ts";
 
@@ -121,8 +122,10 @@ function listenError(host: string, port: number): Promise<string | undefined> {
   });
 }
 
-/** Checks that data can be written to a folder, and how much space is left. */
+/** Checks that data can be written to a folder, and how much space is left. It leaves no new folder behind. */
 export function folderCheck(folder: string): Finding {
+  const missing: string[] = [];
+  for (let at = folder; !existsSync(at) && at !== dirname(at); at = dirname(at)) missing.push(at);
   try {
     mkdirSync(folder, { recursive: true });
     writeAndRemove(join(folder, ".mosaik-doctor"));
@@ -136,6 +139,16 @@ export function folderCheck(folder: string): Finding {
     if (code === "ENOSPC")
       return failed("disk", `the disk of ${folder} is full`, "free some space");
     return failed("disk", `${folder} is not writable: ${code}`, "check its owner and mode");
+  } finally {
+    for (const created of missing) removeIfEmpty(created);
+  }
+}
+
+function removeIfEmpty(folder: string): void {
+  try {
+    rmdirSync(folder);
+  } catch {
+    // It could not be created, or a node has begun to use it.
   }
 }
 
