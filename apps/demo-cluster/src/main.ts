@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { showDashboard } from "@mosaik/cli/internal";
-import { sanitizeText } from "@mosaik/primitives/internal";
+import { quoteForShell, sanitizeText } from "@mosaik/primitives/internal";
 import { type Arguments, readArguments, usage } from "./arguments.ts";
 import { type Cluster, createCluster } from "./cluster/cluster.ts";
 import { offerInspector } from "./dashboard/inspector-page.ts";
@@ -50,7 +50,7 @@ async function live(run: Run, signal: AbortSignal): Promise<number> {
     await untilStarted(cluster, signal);
     inspector.open();
     const [, host, port] = /\/ip4\/([\d.]+)\/tcp\/(\d+)/.exec(node.addresses[0] ?? "") ?? [];
-    const topCommand = `mosaik top -n ${run.network} --seed ${host}:${port}`;
+    const topCommand = `mosaik top -n ${quoteForShell(run.network)} --seed ${quoteForShell(`${host}:${port}`)}`;
     const end = await showDashboard(node, {
       input: process.stdin,
       output: process.stdout,

@@ -43,7 +43,8 @@ export async function golden(
 ): Promise<void> {
   const runs = given.map((one): Run => ("args" in one ? one : { args: one }));
   const transcripts: string[] = [];
-  for (const one of runs) transcripts.push(await transcript(site, { columns: 200, ...one }));
+  // The terminal is so wide that nothing wraps, because line breaks would depend on the lengths of paths and ports.
+  for (const one of runs) transcripts.push(await transcript(site, { columns: 1_000, ...one }));
   const [first] = runs;
   if (first !== undefined && !runs.some(({ args }) => args.includes("--json"))) {
     const args = withOptions(first.args, ["--json"]);

@@ -45,7 +45,7 @@ export async function followEvents(
         })
         .finally(() => following.delete(peer));
     };
-    if (environment.stderr.isTTY === true)
+    if (printer.format === "table")
       notice(environment, options, "waiting for events; press Ctrl-C to stop");
     const { catalog } = node.discovery;
     for (const entry of catalog.value.peers.values()) follow(entry);

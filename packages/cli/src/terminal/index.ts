@@ -5,7 +5,6 @@
  * @module
  */
 
-export { quoteForShell } from "@mosaik/primitives/internal";
 export { logLevels, stderrLog } from "../output/stderr-log.ts";
 export { cell, type Line, type Style, type TextSpan } from "../output/text.ts";
 export { wrapLine } from "../output/wrap.ts";

@@ -69,7 +69,10 @@ export async function playTrial(seed: number): Promise<Trial> {
 function firstScreen(plant: Plant): string {
   const health = plant.looks.at(-1)?.health;
   if (health === undefined) throw new Error("the reader has not looked yet");
-  const lines = overviewLines(health, plant.world.clock().now(), 80).slice(0, 22);
+  const lines = overviewLines(health, plant.world.clock().now(), 80).slice(0, {
+    columns: 22,
+    names: [],
+  });
   return lines.map((line) => line.map(({ text }) => text).join("")).join("\n");
 }
 
