@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { systemClock } from "@mosaik/primitives/system";
@@ -117,6 +117,14 @@ describe("problems are reported", () => {
     expect(broken[0]?.remedy).not.toBe("");
     expect(exitCode).toBe(expected.level === "warn" ? 0 : 7);
   }
+
+  test("a folder that does not exist yet is checked, and not left behind", async () => {
+    const parent = mkdtempSync(join(tmpdir(), "mosaik-doctor-"));
+    const { findings } = await doctor(["--dir", join(parent, "new", "data")]);
+    expect(findings.find(({ check }) => check === "disk")?.text).toContain("is writable");
+    expect(readdirSync(parent)).toEqual([]);
+    rmSync(parent, { recursive: true });
+  });
 
   test("a folder that cannot be created", async () => {
     const args = [...ward(await node()), "--dir", join(import.meta.filename, "data")];

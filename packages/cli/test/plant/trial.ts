@@ -1,4 +1,5 @@
 import { defineStream } from "@mosaik/streams";
+import { wrapLine } from "../../src/output/wrap.ts";
 import { overviewLines } from "../../src/terminal/overview.ts";
 import { Plant } from "./plant.ts";
 
@@ -69,10 +70,9 @@ export async function playTrial(seed: number): Promise<Trial> {
 function firstScreen(plant: Plant): string {
   const health = plant.looks.at(-1)?.health;
   if (health === undefined) throw new Error("the reader has not looked yet");
-  const lines = overviewLines(health, plant.world.clock().now(), 80).slice(0, {
-    columns: 22,
-    names: [],
-  });
+  const lines = overviewLines(health, plant.world.clock().now(), { columns: 80, names: [] })
+    .flatMap((line) => wrapLine(line, 80))
+    .slice(0, 22);
   return lines.map((line) => line.map(({ text }) => text).join("")).join("\n");
 }
 
