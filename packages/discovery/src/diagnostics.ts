@@ -93,6 +93,8 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
        * before it failed. Missing if the two were never connected.
        */
       aliveAt: v.optional(v.number()),
+      /** When the node first learned of it, by the same clock. A partial catalog learns of peers late, and leaves it out. */
+      foundAt: v.optional(v.number()),
       /** True after the action `catalog.dismiss`. */
       dismissed: v.optional(v.boolean()),
       /** False if the peer lacks the grant `keep:data`, so that it is no data node, whatever it has offered. */

@@ -13,6 +13,8 @@ interface DisappearedRecord {
    * `undefined` if the two were never connected.
    */
   readonly aliveAt: number | undefined;
+  /** When this node first learned of the peer, in milliseconds since 1970. */
+  readonly foundAt: number | undefined;
   /** True if an operator declared that it is gone for good. */
   readonly dismissed: boolean;
 }
@@ -21,6 +23,7 @@ interface DisappearedRecord {
 export class DisappearedPeers {
   readonly #peers = new Map<PeerId, DisappearedRecord>();
   readonly #aliveAt = new Map<PeerId, number>();
+  readonly #foundAt = new Map<PeerId, number>();
 
   /** Records that a peer in the catalog was still alive at a wall-clock time. */
   noteAlive(peer: PeerId, at: number): void {
@@ -30,12 +33,17 @@ export class DisappearedPeers {
   /** Applies an event that happened at a wall-clock time. */
   apply(event: Extract<CatalogChange, { kind: "discovered" | "departed" }>, at: number): void {
     const { entry } = event;
+    // A peer that returns may only have been cut off, so it is not new.
+    if (event.kind === "discovered")
+      this.#foundAt.set(entry.peer, this.#peers.get(entry.peer)?.foundAt ?? at);
     this.#peers.delete(entry.peer);
     if (event.kind === "discovered") return;
+    const foundAt = this.#foundAt.get(entry.peer);
+    this.#foundAt.delete(entry.peer);
     const aliveAt = this.#aliveAt.get(entry.peer);
     this.#aliveAt.delete(entry.peer);
     if (event.reason === "left" || event.reason === "evicted") return;
-    this.#peers.set(entry.peer, { entry, at, aliveAt, dismissed: false });
+    this.#peers.set(entry.peer, { entry, at, aliveAt, foundAt, dismissed: false });
     const [oldest] = this.#peers.keys();
     if (this.#peers.size > disappearedLimits.peersMax && oldest) this.#peers.delete(oldest);
   }

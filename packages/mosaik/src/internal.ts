@@ -6,7 +6,7 @@
  */
 
 export { type JobSignal, signalsOf } from "@mosaik/store/internal";
-export { commandVerdict, driftMs } from "./operations/config.ts";
+export { commandVerdict, driftMs, rateSpanMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
@@ -59,9 +59,11 @@ export {
   placementOf,
 } from "./operations/snapshot/placement.ts";
 export {
+  advanceWindow,
   type ComparedReport,
   compareReports,
   perSecond,
+  type RateWindow,
   sumOf,
 } from "./operations/snapshot/rates.ts";
 export { missingSpacesOf, spacesOffered } from "./operations/snapshot/spaces.ts";

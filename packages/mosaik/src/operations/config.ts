@@ -23,8 +23,6 @@ export const networkWatchLimits = {
    * time for a tunnel, whose reports nobody can falsify.
    */
   directMs: 2_500,
-  /** Rates are measured over up to this many milliseconds, which evens out bursts. */
-  rateMs: 4_000,
   /** A node may answer with a section that it computed this many milliseconds ago. */
   sectionAgeMs: 500,
   /** How long events are kept, in milliseconds. No check looks back further. */
@@ -40,6 +38,12 @@ export const networkWatchLimits = {
   /** How often a node is read in one turn. A rate needs two reports. */
   readsPerTurn: 2,
 } as const;
+
+/**
+ * The shortest time over which a rate is measured, in milliseconds. It has two or three items of a flow of one a second,
+ * and both round to 1. A shorter time would show that flow as 0 or 2.
+ */
+export const rateSpanMs = 2_500;
 
 /** How `mosaik status` and `mosaik doctor` ask for a verdict. */
 export const commandVerdict = {

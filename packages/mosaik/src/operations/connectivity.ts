@@ -4,7 +4,7 @@ import type { DialAttempt } from "@mosaik/transport/internal";
 import { driftMs } from "./config.ts";
 import { durationOf } from "./health/format.ts";
 import type { NodeReport } from "./report.ts";
-import { clockAheadMs } from "./snapshot/observed-node.ts";
+import { clockAheadMs, isBeforeStart } from "./snapshot/observed-node.ts";
 
 /** A reason why two nodes are not connected, or do not exchange items. */
 export interface ConnectivityCause {
@@ -208,7 +208,8 @@ function absence({ node, disappeared }: NodeReport, to: NodeReport): Connectivit
       kind: "disappeared",
       certainty: "certain",
       text: `one of them disappeared ${ago} ago without leaving gracefully: it crashed, froze or was cut off`,
-      remedy: "start it again, or check its connection",
+      remedy:
+        "start it again, or check its connection; if it was stopped on purpose, pass `closeOnSignals: true` to createNode",
     },
   ];
 }
@@ -273,7 +274,8 @@ const admissionCauses: { readonly [Kind in AdmissionKind]: ConnectivityCause } =
     kind: "not-admitted",
     certainty: "certain",
     text: "one node does not admit the other: it is banned, or has no valid ticket",
-    remedy: "give the node a valid ticket: mosaik tickets issue",
+    remedy:
+      "give the node a valid ticket: mosaik tickets issue --issuer-key FILE --network NAME --sub PEER",
   },
   incompatible: {
     kind: "incompatible",
@@ -305,7 +307,8 @@ function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | 
   if (from.node?.dialsOnly || to.node?.dialsOnly) return undefined;
   const [ours, theirs] = [clockAheadMs(from), clockAheadMs(to)];
   const differenceMs = ours === undefined || theirs === undefined ? 0 : Math.abs(theirs - ours);
-  const { future = 0, expired = 0 } = from.catalog?.refused ?? {};
+  // An expired entry proves nothing, because peers also pass on the entries of nodes that stopped long ago.
+  const { future = 0 } = from.catalog?.refused ?? {};
   const remedy = "synchronize the clocks (NTP)";
   if (differenceMs > driftMs) {
     const seconds = Math.round(differenceMs / 1_000);
@@ -316,8 +319,8 @@ function differentClocks(from: NodeReport, to: NodeReport): ConnectivityCause | 
       remedy,
     };
   }
-  if (future + expired === 0 || from.catalog?.peers[to.peer] !== undefined) return undefined;
-  const text = `one node refused ${future + expired} catalog entries because of their timestamps: a clock is wrong`;
+  if (future === 0 || from.catalog?.peers[to.peer] !== undefined) return undefined;
+  const text = `one node refused ${future} catalog entries because of their timestamps: a clock is wrong`;
   return { kind: "clock", certainty: "likely", text, remedy };
 }
 
@@ -442,7 +445,7 @@ function noOtherCause(one: NodeReport, two: NodeReport): ConnectivityCause {
   };
 }
 
-/** The last dial from one node to another, if it failed. */
+/** The last dial from one node to the present run of another, if it failed. */
 function lastFailedDial(from: NodeReport, to: NodeReport): DialAttempt | undefined {
   const targets = new Set([to.peer, ...addressesOf(to, from)].map(hostAndPort));
   const attempts = Object.entries(from.dials ?? {})
@@ -450,7 +453,7 @@ function lastFailedDial(from: NodeReport, to: NodeReport): DialAttempt | undefin
     .flatMap(([, all]) => all)
     .sort((left, right) => left.at - right.at);
   const last = attempts.at(-1);
-  return last?.ok === false ? last : undefined;
+  return last?.ok === false && !isBeforeStart(last.at, from, to) ? last : undefined;
 }
 
 /** The addresses of a node: as it reports them, or as the other node's catalog has them. */

@@ -24,7 +24,7 @@ import {
 import { type NodeReport, readBriefReport } from "./report.ts";
 import { type NetworkState, type ObservedEvent, snapshotOf } from "./snapshot/network-snapshot.ts";
 import type { ObservedNode } from "./snapshot/observed-node.ts";
-import { withEarlier } from "./snapshot/rates.ts";
+import { advanceWindow, type RateWindow, withEarlier } from "./snapshot/rates.ts";
 import { isInspectable } from "./snapshot/tags.ts";
 import { trustedOffers } from "./trust/sources.ts";
 
@@ -79,8 +79,8 @@ interface WatchedNode {
   failure: string | undefined;
   failureCode?: string | undefined;
   report: NodeReport;
-  /** An earlier report, for rates. */
-  before: NodeReport | undefined;
+  /** Earlier reports, for rates. There are none until it has answered twice. */
+  window: RateWindow<NodeReport> | undefined;
   /** Its last entry in the catalog. */
   entry: PeerEntry | undefined;
   /** The time at which it left the catalog, or `undefined` while it is present. */
@@ -153,11 +153,11 @@ export class NetworkWatch implements Disposable {
     this.#forget();
     const { me, peers } = this.#node.discovery.catalog.value;
     const nodes = [...this.#watched].map(([peer, watched]): ObservedNode => {
-      const { access, failure, report, before } = watched;
+      const { access, failure, report, window } = watched;
       const entry = peer === this.#node.peer ? me : peers.get(peer);
       watched.entry = entry ?? watched.entry;
       return {
-        ...withEarlier(report, before),
+        ...withEarlier(report, window?.before),
         tags: [...(watched.entry?.tags ?? report.node?.tags ?? [])],
         offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
         hasNoAddress: watched.entry?.addresses.length === 0,
@@ -201,7 +201,7 @@ export class NetworkWatch implements Disposable {
     const awaited = (): WatchedNode[] =>
       peers
         .flatMap((peer) => this.#watched.get(peer) ?? [])
-        .filter(({ access, before }) => access !== "refused" && access !== "silent" && !before);
+        .filter(({ access, window }) => access !== "refused" && access !== "silent" && !window);
     while (awaited().length > 0 && this.#clock.monotonic() < endMs)
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
     for (const watched of awaited())
@@ -291,7 +291,7 @@ export class NetworkWatch implements Disposable {
         access: "opening",
         failure: undefined,
         report: { peer },
-        before: undefined,
+        window: undefined,
         entry: undefined,
         goneAt: undefined,
       };
@@ -306,15 +306,15 @@ export class NetworkWatch implements Disposable {
     using deadline = answerDeadline(this.#clock, networkWatchLimits.answerMs, signal);
     const report = await readBriefReport(client, deadline.signal);
     signal.throwIfAborted();
-    const { report: last, before } = this.#watched.get(client.peer) ?? {};
-    const readAt = last?.readAt?.getTime() ?? 0;
-    const hasRate = before && readAt - (before.readAt?.getTime() ?? 0) < networkWatchLimits.rateMs;
+    const { report: last, window } = this.#watched.get(client.peer) ?? {};
+    const earlier = window ?? (last?.readAt && { before: last, next: last });
+    const ageOf = ({ readAt }: NodeReport): number => Number(report.readAt) - Number(readAt);
     this.#update(client.peer, {
       access: "open",
       failure: undefined,
       failureCode: undefined,
       report,
-      before: readAt > 0 && !hasRate ? last : before,
+      window: earlier && advanceWindow(earlier, report, ageOf),
     });
   }
 
@@ -322,7 +322,7 @@ export class NetworkWatch implements Disposable {
     const failure = sanitizeText(error instanceof Error ? error.message : String(error));
     const access = accessAfterError(error);
     const failureCode = isMosaikError(error) ? error.code : undefined;
-    this.#update(peer, { access, failure, failureCode, report: { peer }, before: undefined });
+    this.#update(peer, { access, failure, failureCode, report: { peer }, window: undefined });
     // It may have counted as present only because it answered through another node.
     if (!this.#node.discovery.catalog.value.peers.has(peer)) this.#follow();
   }

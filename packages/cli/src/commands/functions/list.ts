@@ -4,7 +4,7 @@ import {
   type ServedFunctionInfo,
 } from "@mosaik/functions/internal";
 import type { PeerId } from "@mosaik/primitives";
-import { perSecond } from "mosaik/internal";
+import { perSecond, rateSpanMs } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
@@ -94,14 +94,11 @@ function sumOf(
   return served.reduce((sum, one) => sum + one[figure], 0);
 }
 
-/** Time between the two samples for a rate, ms. */
-const rateOverMs = 500;
-
 /** Lists the functions of the network. */
 export async function listFunctions(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     const before = await readFunctions(environment, options, session);
-    await pause(rateOverMs, session.signal);
+    await pause(rateSpanMs, session.signal);
     const now = await readFunctions(environment, options, session);
     printer.list("functions", functionRows(before, now), functionColumns);
     if (now.unseen) notice(environment, options, now.unseen.text);

@@ -8,6 +8,7 @@ import {
   type ObservedRefusal,
   type ObservedStream,
   type ObservedSubscription,
+  rateSpanMs,
   streamsOf,
 } from "mosaik/internal";
 import type { NodeReport } from "mosaik/operations";
@@ -50,14 +51,11 @@ export async function readStreams(
   return { streams: streamsOf(compareReports(reports, before?.reports)), reports, unseen };
 }
 
-/** Time between the two samples for a rate, ms. */
-const rateOverMs = 500;
-
 /** Lists the streams of the network. */
 export async function listStreams(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     const before = await readStreams(environment, options, session);
-    await pause(rateOverMs, session.signal);
+    await pause(rateSpanMs, session.signal);
     const now = await readStreams(environment, options, session, before);
     printer.list("streams", now.streams.map(streamRow), streamColumns);
     if (now.unseen) notice(environment, options, now.unseen.text);

@@ -86,7 +86,7 @@ export function found(
 
 /** The remedy of a problem with its command, for tools that have no links. */
 export function formatRemedy({ remedy, command }: Problem): string {
-  return command === undefined ? remedy : `${remedy}: \`${command}\``;
+  return command === undefined ? remedy : `${remedy}: ${command}`;
 }
 
 /** When the oldest error or warning began, or `undefined` if that is unknown. */

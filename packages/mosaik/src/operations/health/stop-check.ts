@@ -1,3 +1,4 @@
+import { matchName } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import { FilesRemoved } from "@mosaik/transport/internal";
 import { hasHungDisk, type ObservedGroup, type ObservedMember } from "../snapshot/groups.ts";
@@ -80,8 +81,8 @@ export class StopCheck {
   }
 
   #is({ nameOf }: NetworkSnapshot, peer: string): boolean {
-    const name = this.#name;
-    return nameOf(peer) === name || (name.length >= idDigitsMin && peer.startsWith(name));
+    const id = this.#name.length >= idDigitsMin ? peer : "";
+    return matchName([peer], this.#name, () => ({ name: nameOf(peer), id })).length > 0;
   }
 
   /** Returns why the other voters of a group do not form a working majority, or `undefined` if they do. */

@@ -1,7 +1,7 @@
 import { GroupAlarmRaised, type GroupMembership, GroupOffline } from "@mosaik/groups/internal";
 import { silentLogger } from "@mosaik/primitives";
 import { toolTag } from "@mosaik/primitives/internal";
-import { keyspaceMachineName } from "@mosaik/store/internal";
+import { dataNodeOffer, keyspaceMachineName } from "@mosaik/store/internal";
 import { World } from "@mosaik/testing";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
 import {
@@ -135,7 +135,9 @@ test("a node that disappeared without a goodbye is one problem, with what it mea
       title: "aggregator-3 disappeared",
       evidence:
         "it did not leave gracefully: it crashed, froze or was cut off; ledger: the next loss stops writes",
-      remedy: "start aggregator-3 again, or check its connection",
+      remedy: expect.stringMatching(
+        /^start aggregator-3 again, or check its connection; .*`closeOnSignals: true`/,
+      ),
       since: new Date(now - 40_000),
     },
   ]);
@@ -221,10 +223,100 @@ test("programs without a name are one problem, whenever they disappeared", () =>
     c: { ...script(now - 199_000), offers: { "group.member": ["g"] } },
     ...gone("db-1").disappeared,
   };
-  expect(titles(assess([node("seed", { disappeared })])).sort()).toEqual([
+  const member = node("member", { offers: { "group.member": ["g"] } });
+  expect(titles(assess([node("seed", { disappeared }), member])).sort()).toEqual([
     "db-1 disappeared",
     "import@vm/a and import@vm/b disappeared",
     "import@vm/c disappeared",
+  ]);
+});
+
+/** The fields of a node that was read just now. */
+const runningSince = (startedAt: number) => ({
+  readAt: new Date(now),
+  node: { now, startedAt, packages: {} } as unknown as ObservedNode["node"],
+});
+
+/** The record of a worker that ran between two times, in seconds ago. */
+const ranBetween = (from: number, to: number, of: object = {}) => ({
+  tags: ["worker"],
+  offers: {},
+  foundAt: now - 1_000 * from,
+  aliveAt: now - 1_000 * to,
+  at: now - 1_000 * to + 500,
+  ...of,
+});
+
+test("a program without a name is not missing after any number of restarts, but its lost sibling is", () => {
+  const worker = node("new", { tags: ["worker"], ...runningSince(now - 10_000) });
+  const missing = (disappeared: ObservedNode["disappeared"]): string[] =>
+    assess([node("seed", { disappeared }), worker]).missing.map(({ peer }) => peer);
+  const runs = { a: ranBetween(90, 60), b: ranBetween(58, 40), c: ranBetween(38, 12) };
+  expect(missing(runs)).toEqual([]);
+  expect(missing({ ...runs, sibling: ranBetween(91, 70) })).toHaveLength(1);
+  expect(missing({ ...runs, sibling: ranBetween(91, 50) })).toHaveLength(1);
+  // The previous release does not say when it found a peer, which may therefore have been a sibling.
+  expect(missing({ a: runs.a, b: ranBetween(58, 40, { foundAt: undefined }) })).toEqual(["a"]);
+});
+
+test.each([[["worker"]], [["name=pricer-1"]]])(
+  "dismissing %j brings back no earlier crash",
+  (tags) => {
+    const disappeared = {
+      a: ranBetween(90, 60, { tags }),
+      b: ranBetween(58, 40, { tags, dismissed: true }),
+    };
+    expect(titles(assess([node("seed", { disappeared })]))).toEqual([]);
+  },
+);
+
+test("dials that failed before a node started do not make it unreachable", () => {
+  const tried = [{ address: "/ip4/10.0.0.3/tcp/4180", reason: "refused" }];
+  const problems = reported("web-1", (all) =>
+    all.set(PeerUnreachable, { peer: "db-3" }, "refused"),
+  );
+  const dials = { "db-3": [{ at: now - 8_000, tookMs: 1, ok: false, tried }] };
+  const titlesWith = (startedAt: number): string[] =>
+    titles(
+      assess([
+        node("web-1", { ...runningSince(0), dials, problems }),
+        node("db-3", runningSince(startedAt)),
+      ]),
+    );
+  expect(titlesWith(now - 9_000)).toEqual(["web-1 cannot reach db-3"]);
+  expect(titlesWith(now - 7_000)).toEqual([]);
+});
+
+test("a group whose members have all disappeared is an error until they are dismissed", () => {
+  const seedWith = (of: object = {}, offers: Record<string, string[]> = {}): ObservedNode => {
+    const records = trio.map((name) => [
+      name,
+      { tags: [`name=${name}`], offers: { "group.member": ["offer"], ...offers }, at: now, ...of },
+    ]);
+    return node("seed", { disappeared: Object.fromEntries(records) });
+  };
+  const before = assess([node("seed"), ...members(trio)]);
+  const after = assessNetwork({ at: now + 1_000, nodes: [seedWith()] }, before);
+  expect(titles(after)).toEqual(["No member of ledger is running"]);
+  expect(after).toMatchObject({
+    state: "failing",
+    summary: "1 node, 0 of 1 group healthy, 1 problem",
+    groups: [{ id: "g", name: "ledger", present: 0, canCommit: false, isLost: true }],
+  });
+  expect(titles(assess([seedWith()]))).toEqual([
+    "No member of the group of aggregator-1, aggregator-2 and aggregator-3 is running",
+  ]);
+  expect(assess([seedWith({ dismissed: true })])).toMatchObject({ problems: [], groups: [] });
+  // The group of data nodes has problems of its own.
+  expect(assess([seedWith({}, { [dataNodeOffer.kind]: [dataNodeOffer.id] })]).groups).toEqual([]);
+});
+
+test("advice that a message repeats for the log is shown once", () => {
+  const remedy = "give the handler a time limit";
+  const Stuck = defineProblem("test.stuck", { severity: "warning", title: () => "Stuck", remedy });
+  const problems = reported("a", (all) => all.set(Stuck, {}, `it hangs: for long: ${remedy}`));
+  expect(assess([node("a", { problems })]).problems).toMatchObject([
+    { evidence: "on a, it hangs: for long", remedy },
   ]);
 });
 

@@ -3,6 +3,7 @@ import { spaceOfMachine } from "@mosaik/store/internal";
 import { severities } from "@mosaik/transport/internal";
 import type { DisappearedNode } from "../snapshot/disappeared.ts";
 import { type GroupHealth, type ObservedGroup, weakestOf } from "../snapshot/groups.ts";
+import { type KnownGroup, type LostGroup, rememberGroups } from "../snapshot/lost-groups.ts";
 import {
   type NetworkSnapshot,
   type NetworkState,
@@ -13,6 +14,7 @@ import { countOf, formatMargin, listOf } from "./format.ts";
 import type { FoundProblem, Problem } from "./problem.ts";
 import { isKeyspace } from "./problems/groups.ts";
 import { findProblems } from "./problems/index.ts";
+import { nameOfLost } from "./problems/lost-groups.ts";
 import { lostReader } from "./problems/nodes.ts";
 
 /**
@@ -34,7 +36,7 @@ export interface NetworkHealth {
   readonly problems: readonly Problem[];
   /** Up to 32 problems that ended in the last hour, newest first. */
   readonly past: readonly Problem[];
-  /** The groups that the nodes report, sorted by name. */
+  /** The groups that the nodes report, sorted by name, and then those whose members have all disappeared. */
   readonly groups: readonly GroupHealth[];
   /**
    * Nodes that disappeared in the last hour and have not returned, been replaced or been dismissed.
@@ -73,6 +75,7 @@ interface ProblemHistory {
   readonly outOfSight: readonly SeenProblem[];
   /** The newest first. */
   readonly past: readonly SeenProblem[];
+  readonly groups: readonly KnownGroup[];
 }
 
 /** A problem with the times of the first and the last assessment that found it. */
@@ -110,7 +113,7 @@ export function assessNetwork(
   before?: NetworkHealth,
   overdue: readonly string[] = [],
 ): NetworkHealth {
-  const snapshot = snapshotOf(network);
+  const snapshot = snapshotOf(network, before?.history.groups);
   const history = remember(snapshot, before?.history);
   const problems = history.seen
     .filter(isCurrent)
@@ -126,8 +129,11 @@ export function assessNetwork(
     summary: summaryOf(snapshot, problems, isChecking({ problems, history })),
     problems,
     past: past.map(problemOf),
-    groups: snapshot.groups.map((group) => healthOf(snapshot, group)),
-    missing: snapshot.gone.map(({ at, aliveAt, ...node }) => ({
+    groups: [
+      ...snapshot.groups.map((group) => healthOf(snapshot, group)),
+      ...snapshot.lostGroups.map((group) => healthOfLost(snapshot, group)),
+    ],
+    missing: snapshot.gone.map(({ at, aliveAt, foundAt, ...node }) => ({
       ...node,
       at: clampedDate(at),
       ...(aliveAt !== undefined && { aliveAt: clampedDate(aliveAt) }),
@@ -168,6 +174,23 @@ function healthOf({ nameOf }: NetworkSnapshot, group: ObservedGroup): GroupHealt
   };
 }
 
+function healthOfLost(snapshot: NetworkSnapshot, group: LostGroup): GroupHealth {
+  const { id = group.offer, voters = group.members.length } = group.known ?? {};
+  return {
+    id,
+    name: nameOfLost(snapshot, group),
+    leader: undefined,
+    leaderName: undefined,
+    voters,
+    present: 0,
+    mayLose: -Math.floor(voters / 2) - 1,
+    dependsOnOneHost: false,
+    canCommit: false,
+    commitsPerSecond: undefined,
+    isLost: true,
+  };
+}
+
 function problemOf({
   firstAt,
   lastAt,
@@ -196,7 +219,7 @@ export function hasLasted({ firstAt, lastAt, graceMs }: SeenProblem): boolean {
 
 function remember(
   snapshot: NetworkSnapshot,
-  before: ProblemHistory = { from: 0, seen: [], outOfSight: [], past: [] },
+  before: ProblemHistory = { from: 0, seen: [], outOfSight: [], past: [], groups: [] },
 ): ProblemHistory {
   const { at } = snapshot;
   const from = before.from === 0 ? at : before.from;
@@ -221,7 +244,13 @@ function remember(
   const over = ended.filter((one) => !isHeld(one));
   const past = [...over, ...before.past].filter(({ endedAt = at }) => at - endedAt < pastMs);
   const seen = [...current, ...ended.filter(isHeld)];
-  return { from, seen, outOfSight, past: past.slice(0, pastMax) };
+  return {
+    from,
+    seen,
+    outOfSight,
+    past: past.slice(0, pastMax),
+    groups: rememberGroups(snapshot, before.groups),
+  };
 }
 
 function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
@@ -238,13 +267,14 @@ function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
 }
 
 function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[], isUnsure: boolean): string {
-  const { nodes, groups, streams } = snapshot;
+  const { nodes, groups, lostGroups, streams } = snapshot;
   if (lostReader(snapshot) !== undefined) return "State unknown: no node can be reached from here";
   if (nodes.length === 0) return "You are the only node";
   // Most applications have no group of their own, and know that of the data nodes only as their shared data.
   const own = groups.filter((group) => !isKeyspace(group));
   const ownWritable = own.filter(({ canCommit }) => canCommit).length;
-  const healthy = ownWritable === own.length ? "" : `${ownWritable} of `;
+  const ownCount = own.length + lostGroups.length;
+  const healthy = ownWritable === ownCount ? "" : `${ownWritable} of `;
   const { spaces, namesSpaces } = snapshot;
   const stopped = [
     ...groups.flatMap(({ name, canCommit }) => (canCommit ? [] : (spaceOfMachine(name) ?? []))),
@@ -262,7 +292,7 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[], isUnsure:
   const parts = [
     countOf(nodes.length, "node"),
     ...(namesSpaces ? [countOf(spaces.length, "space")] : []),
-    ...(own.length > 0 ? [`${healthy}${countOf(own.length, "group")} healthy`] : []),
+    ...(ownCount > 0 ? [`${healthy}${countOf(ownCount, "group")} healthy`] : []),
     ...(active > 0 ? [`${countOf(active, "stream")} active`] : []),
     ...(stopped.length > 0 ? [`${dataOf([...new Set(stopped)])} unavailable`] : []),
     ...new Set(
@@ -278,7 +308,7 @@ function summaryOf(snapshot: NetworkSnapshot, all: readonly Problem[], isUnsure:
   ];
   const weakest = weakestOf(groups);
   // Beside a group that has stopped, the margin of another group would read as that of the network.
-  if (!weakest?.canCommit) return parts.join(", ");
+  if (!weakest?.canCommit || lostGroups.length > 0) return parts.join(", ");
   const space = spaceOfMachine(weakest.name);
   const data = namesSpaces ? `the space ${space}` : "the shared data";
   const name = space === undefined ? weakest.name : data;

@@ -1,11 +1,11 @@
 import { givenName, isTool, withoutHost } from "@mosaik/primitives/internal";
 import { driftMs, noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
-import { clockAheadMs, type ObservedNode } from "./observed-node.ts";
+import { clockAheadMs, type ObservedNode, startOf } from "./observed-node.ts";
 import { isDataNode } from "./spaces.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
-export interface DisappearedNode extends Omit<GoneNode, "at" | "aliveAt"> {
+export interface DisappearedNode extends Omit<GoneNode, "at" | "aliveAt" | "foundAt"> {
   /** When another node first noticed it, by the reader's clock. */
   readonly at: Date;
   /** When that node last had a sign of life from it, by that node's clock. */
@@ -41,28 +41,102 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const reports = remembered.filter(([peer, one]) => isDataNode(one) || !dataNodes.has(peer));
   const dismissed = new Set(reports.flatMap(([peer, one]) => (one.dismissed ? [peer] : [])));
   for (const [peer, one] of reports) {
-    if (present.has(peer) || dismissed.has(peer) || isTool(one.tags)) continue;
+    if (present.has(peer) || isTool(one.tags)) continue;
     if (one.at < (first.get(peer)?.at ?? Number.POSITIVE_INFINITY))
       first.set(peer, { peer, ...one });
   }
   const all = [...first.values()].sort((a, b) => a.at - b.at);
-  // A named node counts once, even if it was restarted several times with new keys.
   const keyOf = (one: GoneNode): string => givenName(one.tags) ?? one.peer;
-  const distinct = new Map(all.map((one) => [keyOf(one), one]));
   const departures = new Map<string, number[]>();
-  for (const one of all) {
+  for (const one of all.filter(({ peer }) => !dismissed.has(peer))) {
     departures.set(keyOf(one), [...(departures.get(keyOf(one)) ?? []), one.at]);
   }
-  const others = nodes.filter(({ tags }) => !isTool(tags));
+  // A named node counts once, even if it was restarted several times with new keys. Dismissing its last run must not
+  // bring back an earlier one.
+  const latest = [...new Map(all.map((one) => [keyOf(one), one])).values()];
+  const names = new Set(nodes.flatMap(({ tags }) => (isTool(tags) ? [] : (givenName(tags) ?? []))));
+  const unnamed = latest.filter(({ tags }) => givenName(tags) === undefined);
+  const replaced = findReplaced(nodes, unnamed, dismissed);
+  const isBack = ({ peer, tags }: GoneNode): boolean => {
+    const name = givenName(tags);
+    return name === undefined ? replaced.has(peer) : names.has(name);
+  };
+  const gone = latest.filter((one) => !dismissed.has(one.peer) && !isBack(one));
+  return { gone: gone.sort((a, b) => a.at - b.at), departures };
+}
+
+/** A run of a program that may have taken the place of an earlier run. */
+interface Successor {
+  readonly peer: string;
+  readonly kind: string;
+  /** By the reader's clock. */
+  readonly startedAt: number;
+  readonly isRunning: boolean;
+}
+
+/**
+ * Finds the nodes without a given name that were replaced. A replacement has the same tags and started after the
+ * failure: a node that ran beside it is a sibling, and the network is still one node short. Each run replaces only one
+ * other, but it may have disappeared in its turn, as when a program is restarted several times.
+ */
+function findReplaced(
+  nodes: readonly ObservedNode[],
+  gone: readonly GoneNode[],
+  dismissed: ReadonlySet<string>,
+): ReadonlySet<string> {
+  const replaced = new Set<string>();
+  if (gone.length === 0) return replaced;
   const aliveAt = lastSignsOfLife(nodes);
-  const gone = [...distinct.values()].filter((one) => {
+  const foundAt = firstSignsOfLife(nodes);
+  const running = nodes.flatMap((node): Successor[] => {
+    const startedAt = startOf(node);
+    if (startedAt === undefined || isTool(node.tags)) return [];
+    return [{ peer: node.peer, kind: kindOf(node), startedAt, isRunning: true }];
+  });
+  const ended = gone.flatMap((one): Successor[] => {
+    const startedAt = foundAt.get(one.peer);
+    if (startedAt === undefined) return [];
+    return [{ peer: one.peer, kind: kindOf(one), startedAt, isRunning: false }];
+  });
+  const successors = [...running, ...ended].sort((a, b) => a.startedAt - b.startedAt);
+  // Only a node that knew the earlier run can tell that the later one did not run beside it.
+  const wasFoundAfter = (later: string, earlier: string): boolean =>
+    nodes.some(({ disappeared = {} }) => {
+      const [before, after] = [disappeared[earlier]?.foundAt, disappeared[later]?.foundAt];
+      return before !== undefined && after !== undefined && after > before;
+    }) && (foundAt.get(later) ?? 0) > (foundAt.get(earlier) ?? 0);
+  // The latest failure chooses first, so that a sibling that was lost long ago stays the one that is missing.
+  for (const one of gone.toReversed()) {
+    if (dismissed.has(one.peer)) continue;
     // The replacement may have started before the disappearance was noticed.
     const failedAfter = Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
-    const place = others.findIndex((node) => replaces(node, one, failedAfter));
-    if (place >= 0) others.splice(place, 1);
-    return place < 0;
-  });
-  return { gone, departures };
+    const wanted = kindOf(one);
+    const place = successors.findIndex(
+      ({ peer, kind, startedAt, isRunning }) =>
+        kind === wanted && startedAt > failedAfter && (isRunning || wasFoundAfter(peer, one.peer)),
+    );
+    if (place < 0) continue;
+    successors.splice(place, 1);
+    replaced.add(one.peer);
+  }
+  return replaced;
+}
+
+function kindOf({ tags }: Pick<ObservedNode, "tags">): string {
+  return tags.map(withoutHost).sort().join();
+}
+
+/** The first time at which any node knew of each disappeared peer, by the reader's clock. */
+function firstSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, number> {
+  const times = new Map<string, number>();
+  for (const node of nodes) {
+    const aheadMs = clockAheadMs(node) ?? 0;
+    for (const [peer, { foundAt }] of Object.entries(node.disappeared ?? {})) {
+      if (foundAt === undefined) continue;
+      times.set(peer, Math.min(times.get(peer) ?? Number.POSITIVE_INFINITY, foundAt - aheadMs));
+    }
+  }
+  return times;
 }
 
 /** The last time at which any node knew each disappeared peer to be alive, by the reader's clock. */
@@ -77,21 +151,4 @@ function lastSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, nu
     }
   }
   return times;
-}
-
-/**
- * True if a node has the name of the node that disappeared. If that had no given name, a replacement has the same tags and
- * started after `failedAfter`: a node that ran beside it is a sibling, and the network is still one node short.
- */
-function replaces(
-  { tags, node, readAt }: ObservedNode,
-  gone: GoneNode,
-  failedAfter: number,
-): boolean {
-  const name = givenName(gone.tags);
-  if (name !== undefined) return tags.includes(`name=${name}`);
-  if (node === undefined || readAt === undefined) return false;
-  const startedAt = readAt.getTime() - (node.now - node.startedAt);
-  const kindOf = (all: readonly string[]): string => all.map(withoutHost).sort().join();
-  return startedAt > failedAfter && kindOf(tags) === kindOf(gone.tags);
 }

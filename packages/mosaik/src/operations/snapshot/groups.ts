@@ -29,6 +29,11 @@ export interface GroupHealth {
   readonly canCommit: boolean;
   /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
   readonly commitsPerSecond: number | undefined;
+  /**
+   * True if all its members have disappeared. If the reader has never seen the group, `name` describes it by its members,
+   * and `id` is not the group's own.
+   */
+  readonly isLost?: boolean;
 }
 
 /** True if a group accepts writes, and would still do so after losing another voter. */
@@ -73,7 +78,7 @@ export function doesWithout(group: ObservedGroup, peer: string): boolean {
 
 /** A group, as the reports of its members describe it. `Peer` is the type of the reporters' ids. */
 export interface ObservedGroup<Peer extends string = string>
-  extends Omit<GroupHealth, "leaderName"> {
+  extends Omit<GroupHealth, "leaderName" | "isLost"> {
   /** The members' reports, by peer id. */
   readonly reports: ReadonlyMap<Peer, GroupMembership>;
   /** The report that counts if the members disagree, and the peer that gave it. */

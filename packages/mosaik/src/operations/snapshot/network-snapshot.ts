@@ -3,6 +3,7 @@ import { defaultSpace } from "@mosaik/store/internal";
 import type { EventFact } from "@mosaik/transport/internal";
 import { type Disappearances, findGone } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
+import { findLostGroups, type KnownGroup, type LostGroup } from "./lost-groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
 import { type ObservedPlacement, placementOf } from "./placement.ts";
 import { missingSpacesOf, type ObservedSpace, spacesOf, spacesOffered } from "./spaces.ts";
@@ -42,6 +43,8 @@ export interface NetworkSnapshot extends Disappearances {
   readonly at: number;
   readonly nodes: readonly ObservedNode[];
   readonly groups: readonly ObservedGroup[];
+  /** The groups whose members have all disappeared. */
+  readonly lostGroups: readonly LostGroup[];
   readonly streams: readonly ObservedStream[];
   readonly spaces: readonly ObservedSpace[];
   readonly placement: ObservedPlacement;
@@ -56,8 +59,11 @@ export interface NetworkSnapshot extends Disappearances {
   readonly nameOf: (peer: string) => string;
 }
 
-/** Prepares the state of a network for the checks. */
-export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSnapshot {
+/** Prepares the state of a network for the checks. `knownGroups` gives lost groups their names. */
+export function snapshotOf(
+  { at, nodes, events = [] }: NetworkState,
+  knownGroups: readonly KnownGroup[] = [],
+): NetworkSnapshot {
   const { gone, departures } = findGone(nodes);
   const tags = new Map([...gone, ...nodes].map((node) => [node.peer, node.tags]));
   const producers = new Map<string, string[]>();
@@ -89,6 +95,7 @@ export function snapshotOf({ at, nodes, events = [] }: NetworkState): NetworkSna
     at,
     nodes: counted,
     groups,
+    lostGroups: findLostGroups({ at, nodes: counted, gone, groups }, knownGroups),
     streams: streamsOf(counted),
     spaces,
     placement,

@@ -50,3 +50,21 @@ export function clockAheadMs({
 }: Pick<NodeReport, "node" | "readAt">): number | undefined {
   return node === undefined || readAt === undefined ? undefined : node.now - readAt.getTime();
 }
+
+/** When a node started, by the reader's clock. */
+export function startOf(report: Pick<NodeReport, "node" | "readAt">): number | undefined {
+  const aheadMs = clockAheadMs(report);
+  return report.node === undefined || aheadMs === undefined
+    ? undefined
+    : report.node.startedAt - aheadMs;
+}
+
+/** True if a time on the clock of one node lies before the start of another, so that it concerns an earlier run. */
+export function isBeforeStart(
+  at: number,
+  by: Pick<NodeReport, "node" | "readAt">,
+  of: Pick<NodeReport, "node" | "readAt">,
+): boolean {
+  const [aheadMs, startedAt] = [clockAheadMs(by), startOf(of)];
+  return aheadMs !== undefined && startedAt !== undefined && at - aheadMs < startedAt;
+}

@@ -1,3 +1,4 @@
+import { rateSpanMs } from "../config.ts";
 import type { NodeReport, ReportField } from "../report.ts";
 
 /** A report, with the values that its sections had some time ago. Rates are computed from them. */
@@ -11,6 +12,27 @@ export interface ComparedReport extends NodeReport {
 interface Earlier<Value> {
   readonly value: Value;
   readonly elapsedMs: number;
+}
+
+/** The earlier samples that a reader keeps of something that it reads again and again. */
+export interface RateWindow<Sample> {
+  /** The sample to compare with. Except at the beginning, it is at least {@link rateSpanMs} old. */
+  readonly before: Sample;
+  /** The sample that takes its place once it is old enough. */
+  readonly next: Sample;
+}
+
+/** Moves a window on to the latest sample. `ageOf` tells how many milliseconds before that one another was taken. */
+export function advanceWindow<Sample>(
+  window: RateWindow<Sample> | undefined,
+  latest: Sample,
+  ageOf: (sample: Sample) => number,
+): RateWindow<Sample> {
+  if (window === undefined) return { before: latest, next: latest };
+  // A negative age means that the clock was set back.
+  return Math.abs(ageOf(window.next)) >= rateSpanMs
+    ? { before: window.next, next: latest }
+    : window;
 }
 
 /** Adds the values of an earlier report of the same node to a report. */

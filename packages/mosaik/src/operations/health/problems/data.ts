@@ -1,4 +1,4 @@
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, quoteArguments, quoteForShell } from "@mosaik/primitives/internal";
 import {
   DataLost,
   defaultSpace,
@@ -43,7 +43,7 @@ export function dataProblems(snapshot: NetworkSnapshot): FoundProblem[] {
 
 /** The option with which a command is told the space, in a network that needs it. */
 export function spaceFlag({ namesSpaces }: NetworkSnapshot, space: string): string {
-  return namesSpaces ? ` --space ${space}` : "";
+  return namesSpaces ? ` --space ${quoteForShell(space)}` : "";
 }
 
 /** The end of a title that says which space it is about. */
@@ -90,7 +90,7 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
   const retire =
     space === defaultSpace
       ? ""
-      : `; if it is no longer needed: mosaik data retire ${space} --force`;
+      : `; if it is no longer needed: mosaik data retire ${quoteForShell(space)} --force`;
   return found({
     id: `no data node ${space}`,
     explains: [symptom(PlacementBlocked, { space })],
@@ -100,7 +100,7 @@ function missing(snapshot: NetworkSnapshot, space: string): FoundProblem {
       ? `The space ${space} has no data node`
       : "No running data node has the shared data",
     evidence: `it exists, but no data node that answers has a copy of it${gone.length > 0 ? `; ${holders} disappeared` : ""}`,
-    remedy: `start ${holders} again; if all their disks are lost: mosaik data recreate ${space}, and restore a backup${retire}`,
+    remedy: `start ${holders} again; if all their disks are lost: mosaik data recreate ${quoteForShell(space)}, and restore a backup${retire}`,
     causedBy: gone.map(({ peer }) => peer),
     graceMs: disagreeMs,
     isOutage: true,
@@ -174,12 +174,12 @@ function howToStart(snapshot: NetworkSnapshot, space: string): string {
   if (space === defaultSpace && new Map(clientsIn(snapshot, "served")).has(space))
     return "start the data nodes again";
   if (!namesSpaces)
-    return 'run `mosaik node --dir`, or pass `dir` or `data: "memory"` to createNode in one process';
+    return 'run mosaik node --dir FOLDER, or pass `dir` or `data: "memory"` to createNode in one process';
   if (placement.records.some(({ name, state }) => name === space && state === "retired"))
-    return `it was retired: correct \`space\` in the application, or run \`mosaik data recreate ${space}\``;
+    return `it was retired: correct \`space\` in the application, or run mosaik data recreate ${quoteForShell(space)}`;
   if (placement.machines.some(({ spaces }) => spaces.includes(space)))
-    return "data nodes list it but have not started it, and `mosaik data status` says why";
-  return `run \`mosaik node --dir FOLDER --space ${space}\`, or correct \`space\` in the application`;
+    return "data nodes list it but have not started it; to learn why, run mosaik data status";
+  return `run mosaik node --dir FOLDER --space ${quoteForShell(space)}, or correct \`space\` in the application`;
 }
 
 function mixed(snapshot: NetworkSnapshot, { name, dataNodes }: ObservedSpace): FoundProblem[] {
@@ -278,7 +278,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
         evidence: `${countOf(deadLetters, "job")} failed permanently`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the jobs",
-        command: `mosaik queues jobs ${name}`,
+        command: `mosaik queues jobs ${quoteArguments(name)}`,
       });
     }
     if (stall !== undefined) {
@@ -297,7 +297,7 @@ function ofQueues({ dataNodes: [report] }: ObservedSpace): FoundProblem[] {
         evidence: `it has ${countOf(declined, "declined job")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can run the jobs",
-        command: `mosaik queues jobs ${name} --state declined`,
+        command: `mosaik queues jobs --state declined ${quoteArguments(name)}`,
       });
     }
     if (unserved > 0) {
@@ -330,11 +330,11 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
       workers === 0
         ? [
             "start a worker, or delete the group if it is no longer used",
-            `mosaik event-logs delete-group ${log} ${group.name}`,
+            `mosaik event-logs delete-group ${quoteArguments(log, group.name)}`,
           ]
         : [
             "add workers or concurrency, and check that it is not paused or held up by pending events",
-            `mosaik event-logs show ${log}`,
+            `mosaik event-logs show ${quoteArguments(log)}`,
           ];
     if (group.isOvertaken) {
       const remedy = `a worker is told what is missing, so that you can make up for it; ${catchUp}`;
@@ -357,7 +357,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         subject: { kind: "queue", id: name },
         evidence,
         remedy,
-        command: `mosaik queues jobs '${name}'`,
+        command: `mosaik queues jobs ${quoteArguments(name)}`,
       });
     }
     if (trouble.isAtLimit) {
@@ -365,7 +365,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         subject: { kind: "queue", id: name },
         evidence: `${backlog}; so many events wait for a retry or for their keys that it takes no further event`,
         remedy: "fix what makes its events fail or wait, or discard them",
-        command: `mosaik queues jobs '${name}'`,
+        command: `mosaik queues jobs ${quoteArguments(name)}`,
       });
     }
     if (deadLetters > 0) {
@@ -375,7 +375,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         evidence: `it has ${countOf(deadLetters, "dead letter")}${missed > 0 ? `, and ${loss}` : ""}`,
         subject: { kind: "queue", id: name, jobs: "failed" },
         remedy: "read the errors, then retry or remove the events",
-        command: `mosaik queues jobs '${name}'`,
+        command: `mosaik queues jobs ${quoteArguments(name)}`,
       });
     }
     if (stall !== undefined) {
@@ -388,7 +388,7 @@ function ofConsumerGroups({ dataNodes: [report] }: ObservedSpace): FoundProblem[
         evidence: `it has ${countOf(declined, "declined event")}, and the oldest has waited for more than a minute`,
         subject: { kind: "queue", id: name, jobs: "declined" },
         remedy: "read the reasons, then roll back or deploy a release that can read the events",
-        command: `mosaik queues jobs '${name}' --state declined`,
+        command: `mosaik queues jobs --state declined ${quoteArguments(name)}`,
       });
     }
   }

@@ -7,6 +7,7 @@ import {
   isMemoryInstance,
   recoveryAdvice,
 } from "@mosaik/groups/internal";
+import { quoteForShell } from "@mosaik/primitives/internal";
 import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
@@ -156,7 +157,7 @@ function split(snapshot: NetworkSnapshot, group: ObservedGroup): FoundProblem[] 
         "its members bootstrapped it more than once, and each instance accepts writes that the " +
         `other never receives: ${[...described, ...others].join(" and ")}`,
       remedy:
-        `choose the instance to keep: mosaik groups keep ${group.id.slice(0, 8)} INSTANCE --save ` +
+        `choose the instance to keep: mosaik groups keep ${quoteForShell(group.id.slice(0, 8))} INSTANCE --save ` +
         "FILE; then give all members the same `founders`, which must be more than half of all nodes that may take part",
     }),
   ];
@@ -198,7 +199,7 @@ function halted(snapshot: NetworkSnapshot): FoundProblem[] {
 
 function recoverCommand(snapshot: NetworkSnapshot, group: ObservedGroup): string {
   const space = spaceOfMachine(group.name);
-  if (space === undefined) return `mosaik groups recover ${group.id.slice(0, 8)}`;
+  if (space === undefined) return `mosaik groups recover ${quoteForShell(group.id.slice(0, 8))}`;
   return `mosaik data recover${spaceFlag(snapshot, space)}`;
 }
 
@@ -330,7 +331,7 @@ function withoutLeader(groups: GroupsWithSamePeers): FoundProblem {
     title: `${namesOf(groups)} ${groups.length === 1 ? "has" : "have"} no leader`,
     evidence: `${first.present} of ${first.voters} voters are present and have not elected one`,
     remedy: "check the connections between them",
-    command: `mosaik groups status ${first.id.slice(0, 8)}`,
+    command: `mosaik groups status ${quoteForShell(first.id.slice(0, 8))}`,
     graceMs: electionMs,
     isOutage: true,
   });
@@ -361,7 +362,7 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
     .filter(([peer, { preference }]) => preference !== "observer" && !members.includes(peer))
     .map(([peer]) => snapshot.nameOf(peer));
   const appeared = `; new nodes have appeared, but cannot vote: ${listOf(newNodes)}`;
-  const forEach = groups.length > 1 ? " (and likewise for the other groups)" : "";
+  const forEach = groups.length > 1 ? ", and likewise for the other groups," : "";
   return found({
     ...about("stopped", first, "error"),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),

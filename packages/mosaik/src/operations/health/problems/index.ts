@@ -9,6 +9,7 @@ import { dataProblems } from "./data.ts";
 import { diskProblems } from "./disks.ts";
 import { failureDomainProblems } from "./failure-domains.ts";
 import { groupProblems } from "./groups.ts";
+import { lostGroupProblems } from "./lost-groups.ts";
 import { moveProblems } from "./moves.ts";
 import { lostReader, nodeFaults, nodesAway } from "./nodes.ts";
 import { relayProblems } from "./relays.ts";
@@ -22,6 +23,7 @@ type Check = (snapshot: NetworkSnapshot, blamed: ReadonlySet<string>) => FoundPr
 const checks: readonly Check[] = [
   nodeFaults,
   groupProblems,
+  lostGroupProblems,
   dataProblems,
   failureDomainProblems,
   relayProblems,

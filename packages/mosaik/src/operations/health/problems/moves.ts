@@ -1,3 +1,4 @@
+import { quoteForShell } from "@mosaik/primitives/internal";
 import type { DataNodeReport } from "@mosaik/store/internal";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { formatSpan, listOf } from "../format.ts";
@@ -36,7 +37,7 @@ export function moveProblems({ spaces }: NetworkSnapshot): FoundProblem[] {
         phase === "moved"
           ? "it can no longer be called off, and is finished once both spaces answer"
           : "wait for its command, or call the move off",
-      command: `mosaik data move --cancel --to ${to}`,
+      command: `mosaik data move --cancel --to ${quoteForShell(to)}`,
     });
   });
 }

@@ -1,12 +1,17 @@
 import { ClockDiffers, medianOf, NodeDuplicated } from "@mosaik/discovery/internal";
 import { GroupAlarmRaised } from "@mosaik/groups/internal";
-import { givenName } from "@mosaik/primitives/internal";
+import { givenName, quoteForShell } from "@mosaik/primitives/internal";
 import { PeerUnreachable } from "@mosaik/transport/internal";
 import { driftMs, noticeMs } from "../../config.ts";
 import type { GoneNode } from "../../snapshot/disappeared.ts";
 import { isPlaced } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
-import { clockAheadMs, lacksDiagnostics, type ObservedNode } from "../../snapshot/observed-node.ts";
+import {
+  clockAheadMs,
+  isBeforeStart,
+  lacksDiagnostics,
+  type ObservedNode,
+} from "../../snapshot/observed-node.ts";
 import { spacesOffered } from "../../snapshot/spaces.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
@@ -103,6 +108,10 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
   ];
 }
 
+/** The end of the remedy for nodes that have disappeared, which may have been stopped on purpose. */
+export const stopAdvice =
+  "a program that is stopped by a signal needs `closeOnSignals: true` to leave gracefully";
+
 /** True for a node that had no given name and was in no group. It may be a worker, or a script that was meant to end. */
 function isAnonymous({ tags, offers }: GoneNode): boolean {
   return givenName(tags) === undefined && !("group.member" in offers);
@@ -120,8 +129,7 @@ function anonymousGone(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Fo
       subject: { kind: "node", id: first.peer },
       title: `${listOf(peers.map(snapshot.nameOf).sort())} disappeared`,
       evidence: `${countOf(peers.length, "program")} crashed, froze, lost the connection or exited without node.close()`,
-      remedy:
-        "start again what should be running, and let scripts call node.close() before they exit",
+      remedy: `start again what should be running, and let scripts call node.close() before they exit; ${stopAdvice}`,
       since: Math.min(first.at, snapshot.at),
       causedBy: peers,
     }),
@@ -164,8 +172,8 @@ function disappeared(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Foun
     title: `${names} disappeared`,
     evidence: [cause, ...starving, ...effects].join("; "),
     remedy: isOne
-      ? `start ${names} again, or check its connection`
-      : "check their machine and its network, then start them again",
+      ? `start ${names} again, or check its connection; ${stopAdvice}`
+      : `check their machine and its network, then start them again; ${stopAdvice}`,
     since: Math.min(gone[0]?.at ?? snapshot.at, snapshot.at),
     causedBy: peers,
   });
@@ -224,7 +232,7 @@ function absentVoter(snapshot: NetworkSnapshot, peer: string): FoundProblem {
     title: `${snapshot.nameOf(peer)} is missing from ${listOf(its.map(({ name }) => name))}`,
     evidence: margins.join("; "),
     remedy: its.some(isPlaced)
-      ? `${remedy}; if it is gone for good, this replaces it at once: mosaik data drain ${peer.slice(0, 8)}`
+      ? `${remedy}; if it is gone for good, this replaces it at once: mosaik data drain ${quoteForShell(peer.slice(0, 8))}`
       : remedy,
     causedBy: [peer],
     graceMs: reconnectMs,
@@ -369,7 +377,8 @@ function failedDials(
   targets: ReadonlyMap<string, ObservedNode>,
 ): Map<string, ReportedDial[]> {
   const failures = new Map<string, ReportedDial[]>();
-  for (const { peer: by, dials = {}, node, connections } of nodes) {
+  for (const dialler of nodes) {
+    const { peer: by, dials = {}, node, connections } = dialler;
     if (node === undefined) continue;
     for (const [peer, dialed] of Object.entries(dials)) {
       const target = targets.get(peer);
@@ -379,6 +388,7 @@ function failedDials(
       const isConnected =
         connections?.[peer] !== undefined || target.connections?.[by] !== undefined;
       if (last.ok || isConnected || last.at <= node.now - minuteMs) continue;
+      if (isBeforeStart(last.at, dialler, target)) continue;
       failures.set(peer, [...(failures.get(peer) ?? []), { by, tried }]);
     }
   }

@@ -5,7 +5,7 @@ import { spaceOfMachine } from "@mosaik/store/internal";
 import { hasFacts, PeerUnreachable, severities } from "@mosaik/transport/internal";
 import { doesWithout } from "../../snapshot/groups.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
-import { clockAheadMs, type ObservedNode } from "../../snapshot/observed-node.ts";
+import { clockAheadMs, isBeforeStart, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, listOf, withoutSource } from "../format.ts";
 import { type FoundProblem, found, type Symptom, symptom } from "../problem.ts";
 
@@ -67,13 +67,18 @@ function isExpected({ groups, missingSpaces }: NetworkSnapshot, report: Report):
 
 /**
  * Nodes keep dialling a peer that has disappeared, in case it was only cut off. Its address is not to blame, even after
- * the peer has been replaced or dismissed.
+ * the peer has been replaced or dismissed, or has started again since the last dial.
  */
-function isAboutCrashedPeer({ nodes }: NetworkSnapshot, { name, facts }: Report): boolean {
+function isAboutCrashedPeer({ nodes }: NetworkSnapshot, report: Report): boolean {
+  const { name, facts } = report;
   if (name !== PeerUnreachable.name) return false;
   const peer = String(facts["peer"]);
-  const hasDisappeared = nodes.some(({ disappeared = {} }) => Object.hasOwn(disappeared, peer));
-  return hasDisappeared && !nodes.some((node) => node.peer === peer);
+  const target = nodes.find((node) => node.peer === peer);
+  if (target === undefined)
+    return nodes.some(({ disappeared = {} }) => Object.hasOwn(disappeared, peer));
+  const dialler = nodes.find((node) => node.peer === report.peer);
+  const last = dialler?.dials?.[peer]?.at(-1);
+  return dialler !== undefined && last !== undefined && isBeforeStart(last.at, dialler, target);
 }
 
 function matches(report: Report, { name, facts, reporter = report.peer }: Symptom): boolean {
@@ -93,12 +98,21 @@ function together(snapshot: NetworkSnapshot, reports: readonly Report[]): FoundP
       severity,
       title: title.replaceAll(peer, () => snapshot.nameOf(peer)),
       subject: subjectOf(snapshot, first),
-      evidence: `on ${listOf([...names].sort())}, ${message}`,
+      evidence: `on ${listOf([...names].sort())}, ${withoutRemedy(message, remedy)}`,
       remedy,
       since: Math.min(since, snapshot.at),
       graceMs,
     }),
   ];
+}
+
+/** Some messages end with the remedy for the sake of the log. It may have been cut to fit into the section. */
+function withoutRemedy(message: string, remedy: string): string {
+  for (let at = message.indexOf(": "); at >= 0; at = message.indexOf(": ", at + 1)) {
+    const rest = message.slice(at + 2).replace(/…$/, "");
+    if (remedy.startsWith(rest)) return message.slice(0, at);
+  }
+  return message;
 }
 
 /** A producer reports the problems of its consumer groups, but they are those of the stream, and not its own. */
