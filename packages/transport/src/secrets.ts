@@ -11,7 +11,7 @@ import { secretDigitsMin, secretsMax } from "./config.ts";
 export function checkGenerated(name: string, secret: string): string {
   if (looksLikeSecret(secret) && !hasPattern(secret.toLowerCase())) return secret;
   const form = `at least ${secretDigitsMin} random hexadecimal digits`;
-  const remedy = "generate it with `mosaik keygen --network-secret`";
+  const remedy = "generate it with mosaik keygen --network-secret";
   throw new RangeError(`${name} could be guessed: expected ${form}; ${remedy}`);
 }
 

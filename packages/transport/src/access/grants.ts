@@ -1,4 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
+import { quoteForShell } from "@mosaik/primitives/internal";
 
 /**
  * The actions on each kind of resource, each with the other actions that it includes. Writing includes reading,
@@ -133,7 +134,8 @@ export function checkGrant(name: string, text: string): asserts text is Grant {
 
 /** Creates the error for a request that needs a grant which this node does not have. */
 export function missingGrant(grant: Grant): MosaikError {
-  const message = `this node lacks the grant "${grant}": give it a ticket from \`mosaik tickets issue --grant '${grant}'\``;
+  const command = `mosaik tickets issue --network NETWORK --issuer-key FILE --sub PEER --class join --grant ${quoteForShell(grant)}`;
+  const message = `this node lacks the grant "${grant}": give it a ticket from ${command}`;
   return new MosaikError("NOT_ALLOWED", message, { detail: "grant", data: { grant } });
 }
 

@@ -46,7 +46,7 @@ function confined(options: Libp2pTransportOptions): Libp2pSettings {
     throw new MosaikError(
       "INVALID_CONFIG",
       `this node would ${exposure} with neither a secret nor an \`admit\` rule, so anyone who reaches it could read and change all data: ` +
-        "give all nodes a `secret` (--secret-file, MOSAIK_SECRET) from `mosaik keygen --network-secret`, " +
+        "give all nodes a `secret` (--secret-file, MOSAIK_SECRET) from mosaik keygen --network-secret, " +
         "or set `openNetwork` (--open-network, MOSAIK_OPEN_NETWORK) if everyone may join",
     );
   }
