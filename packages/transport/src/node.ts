@@ -627,7 +627,7 @@ async function startNode<const M extends ServiceFactories>(
     cleanup.add(watch.close);
   }
   const running: Record<string, Service> = {};
-  const contextOf = (name: string): ServiceContext => ({
+  const contextOf = (name: string, scope: Diagnostics): ServiceContext => ({
     networkId: id,
     peer: identity.peer,
     identity,
@@ -638,7 +638,7 @@ async function startNode<const M extends ServiceFactories>(
     log: log.child(name),
     meter,
     tracer: telemetry?.tracer,
-    diagnostics: diagnostics.scope(log.child(name)),
+    diagnostics: scope,
     signal: stop.signal,
     lifecycle,
     seeds,
@@ -673,15 +673,20 @@ async function startNode<const M extends ServiceFactories>(
       connections.seedAnswered = (seed, peer) => reachability.seedAnswered(seed, peer);
       cleanup.add(() => reachability.close());
     }
+    const lastCleanup = new Cleanup();
+    cleanup.add(() => lastCleanup.close());
     for (const name of order) {
       const factory = services[name];
       if (factory === undefined) continue;
       const dependencies = Object.fromEntries(
         factory.dependencies.map((each) => [each, running[each]]),
       );
-      const service = await factory.create(contextOf(name), dependencies);
+      const scope = diagnostics.scope(log.child(name));
+      const service = await factory.create(contextOf(name, scope), dependencies);
       running[name] = service;
-      cleanup.add(() => service.close());
+      const steps = service.closesLast ? lastCleanup : cleanup;
+      steps.add(() => scope.withdraw());
+      steps.add(() => service.close());
       init.signal?.throwIfAborted();
     }
     const { joinTimeoutMs: withinMs } = init;

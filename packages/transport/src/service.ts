@@ -25,6 +25,8 @@ export interface Service {
   readonly ready?: Watch<boolean>;
   /** The reason why waiting for `ready` is of no use, if there is one. `joinTimeoutMs` then fails at once. */
   readonly refusal?: MosaikError | undefined;
+  /** @internal If true, the service closes after all others, instead of in the reverse order of their start. */
+  readonly closesLast?: boolean;
   /** Closes the service and everything that it started. It must be safe to call twice. */
   close(): Promise<void>;
 }

@@ -127,14 +127,7 @@ export class FollowedNetwork {
 
   /** Follows the sections of a peer until its connection ends. */
   async #followSections(client: DiagnosticsClient, signal: AbortSignal): Promise<void> {
-    this.#setAccess(client.peer, {
-      state: "open",
-      sections: [...client.sections.keys()],
-      ...(client.mayAct && { actions: [...client.actions.keys()] }),
-    });
-    // A peer that is no longer trusted has fewer sections than before.
-    const held = this.peers.get(client.peer)?.sections;
-    for (const name of held?.keys() ?? []) if (!client.sections.has(name)) held?.delete(name);
+    this.#showOpen(client);
     const sections = followed.filter(({ section }) => client.sections.has(section.name));
     const pace = Math.max(1, this.#inspectable().length / inspectorLimits.inspectionsAtFullRate);
     await Promise.all(
@@ -142,11 +135,29 @@ export class FollowedNetwork {
         const options = { query, signal, everyMs: Math.round(everyMs * pace) };
         // The page validates the values. Unparsed, they share their unchanged parts, which makes comparing them cheap.
         const unparsed = { ...section, value: v.custom<Plain>(() => true) };
-        for await (const value of client.follow(unparsed, options))
-          this.peers.get(client.peer)?.sections.set(section.name, { at: systemClock.now(), value });
+        try {
+          for await (const value of client.follow(unparsed, options))
+            this.peers
+              .get(client.peer)
+              ?.sections.set(section.name, { at: systemClock.now(), value });
+        } catch (error) {
+          if (client.sections.has(section.name) || client.closed) throw error;
+          this.#showOpen(client);
+        }
       }),
     );
     signal.throwIfAborted();
+  }
+
+  /** Records what a peer offers now. One that is shutting down, or is no longer trusted, has fewer sections than before. */
+  #showOpen(client: DiagnosticsClient): void {
+    this.#setAccess(client.peer, {
+      state: "open",
+      sections: [...client.sections.keys()],
+      ...(client.mayAct && { actions: [...client.actions.keys()] }),
+    });
+    const held = this.peers.get(client.peer)?.sections;
+    for (const name of held?.keys() ?? []) if (!client.sections.has(name)) held?.delete(name);
   }
 
   #keep(event: NodeEvent): void {

@@ -138,10 +138,14 @@ export async function readBriefReport(
     ({ field, section }) => field !== "node" && client.sections.has(section.name),
   );
   const sections = await Promise.all(
-    others.map(async ({ field, section, query }) => [
-      field,
-      await client.read(section, { query, signal }),
-    ]),
+    others.map(async ({ field, section, query }) => {
+      try {
+        return [[field, await client.read(section, { query, signal })] as const];
+      } catch (error) {
+        if (client.sections.has(section.name)) throw error;
+        return []; // Its service has closed, because the node is shutting down.
+      }
+    }),
   );
-  return { peer: client.peer, node, readAt, ...Object.fromEntries(sections) };
+  return { peer: client.peer, node, readAt, ...Object.fromEntries(sections.flat()) };
 }

@@ -3,6 +3,7 @@ import {
   type Clock,
   type ErrorCode,
   type ErrorDetail,
+  isMosaikError,
   MosaikError,
   type PeerId,
   WatchSource,
@@ -114,11 +115,14 @@ export function connectClient(
 export class DiagnosticsClient implements AsyncDisposable {
   /** The node that is inspected. */
   readonly peer: PeerId;
-  /** True if this node had the grant `operate:node` when it connected. The other node checks it again for each action. */
+  /**
+   * True if this node could run actions when it connected: with the grant `operate:node`, with a secret that is the
+   * other node's only key, or as the user of a node without any protection. The other node checks each action again.
+   */
   readonly mayAct: boolean;
   /** False if the other node has let this node in without any key, so that tools must not show the application's data. */
   readonly mayReadData: boolean;
-  /** The versions of the node's sections, by name. */
+  /** The versions of the node's sections, by name. A section is removed when reading it shows that the node has withdrawn it. */
   readonly sections: ReadonlyMap<string, number>;
   /** The versions of the node's actions, by name. */
   readonly actions: ReadonlyMap<string, number>;
@@ -180,8 +184,19 @@ export class DiagnosticsClient implements AsyncDisposable {
     checkOptions("read()", options, readNames);
     const { query, signal } = options;
     const asked = { name, version, query: query as Plain }; // the encoder refuses what is not
-    const answer = await this.#request((id) => ({ kind: "read", id, ...asked }), signal);
-    return checked(value, this.#filtered(name, answer));
+    try {
+      const answer = await this.#request((id) => ({ kind: "read", id, ...asked }), signal);
+      return checked(value, this.#filtered(name, answer));
+    } catch (error) {
+      this.#forgetIfWithdrawn(asked, error);
+      throw error;
+    }
+  }
+
+  /** A closing node withdraws the sections of each service that has closed, although its welcome has named them. */
+  #forgetIfWithdrawn({ name, version }: { name: string; version: number }, error: unknown): void {
+    if (isMosaikError(error, "UNSUPPORTED") && this.#sections.get(name) === version)
+      this.#sections.delete(name);
   }
 
   /**
@@ -308,6 +323,7 @@ export class DiagnosticsClient implements AsyncDisposable {
       for await (const now of latest.changes({ signal })) {
         if (now !== undefined) yield checked(schema, this.#filtered(name, now.value));
       }
+      this.#forgetIfWithdrawn(request, failure);
       if (failure !== undefined) throw failure;
     } finally {
       this.#stop(id);

@@ -8,6 +8,8 @@ interface OpenProblem {
   readonly definition: ProblemDefinition;
   /** What other nodes are told, because an application could change the `Date` in `shown`. */
   readonly sinceMs: number;
+  /** True once the service that has reported it has closed. */
+  readonly isWithdrawn: () => boolean;
   shown: NodeProblem;
   /** The last message that was logged, and when, on the monotonic clock. */
   logged?: { readonly message: string; readonly atMs: number };
@@ -28,7 +30,7 @@ export class ProblemRegistry {
   }
 
   /** Creates the reporter of one owner, which writes to `log`. */
-  createReporter(log: Logger): ProblemReporter {
+  createReporter(log: Logger, isWithdrawn: () => boolean = () => false): ProblemReporter {
     const own = new Map<string, OpenProblem>();
     let unconfirmed: Set<OpenProblem> | undefined;
     const end = (isOver: (problem: OpenProblem) => boolean): void => {
@@ -49,6 +51,7 @@ export class ProblemRegistry {
         const problem: OpenProblem = own.get(key) ?? {
           definition,
           sinceMs: now,
+          isWithdrawn,
           shown: { name, severity, message, facts: { ...facts }, since: new Date(now) },
         };
         unconfirmed?.delete(problem);
@@ -94,6 +97,7 @@ export function describeProblems(
 ): Infer<typeof ProblemsSection.value> {
   const counts = new Map<string, number>();
   const ranked = [...open]
+    .filter(({ isWithdrawn }) => !isWithdrawn())
     .map(({ definition, shown, sinceMs }) => {
       const turn = counts.get(shown.name) ?? 0;
       counts.set(shown.name, turn + 1);

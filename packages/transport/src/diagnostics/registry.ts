@@ -144,6 +144,8 @@ export class DiagnosticsRegistry implements Diagnostics {
 export class DiagnosticsScope implements Diagnostics {
   readonly registry: DiagnosticsRegistry;
   readonly #log: Logger;
+  readonly #added = new Set<Disposable>();
+  #isWithdrawn = false;
 
   constructor(registry: DiagnosticsRegistry, log: Logger) {
     this.registry = registry;
@@ -155,7 +157,7 @@ export class DiagnosticsScope implements Diagnostics {
     describe: (query: Query) => Value | Promise<Value>,
     isRestricted?: (query: Query) => boolean,
   ): Disposable {
-    return this.registry.addSection(section, describe, isRestricted);
+    return this.#keep(this.registry.addSection(section, describe, isRestricted));
   }
 
   addAction<Input, Output>(
@@ -163,7 +165,7 @@ export class DiagnosticsScope implements Diagnostics {
     act: (input: Input) => Output | Promise<Output>,
     isRestricted?: (input: Input) => boolean,
   ): Disposable {
-    return this.registry.addAction(action, act, isRestricted);
+    return this.#keep(this.registry.addAction(action, act, isRestricted));
   }
 
   addSameUserAction<Input, Output>(
@@ -171,7 +173,7 @@ export class DiagnosticsScope implements Diagnostics {
     act: (input: Input) => Output | Promise<Output>,
     rules: SameUserRules<Input>,
   ): Disposable {
-    return this.registry.addSameUserAction(action, act, rules);
+    return this.#keep(this.registry.addSameUserAction(action, act, rules));
   }
 
   addTransfer<Input, Output>(
@@ -179,7 +181,7 @@ export class DiagnosticsScope implements Diagnostics {
     run: (input: Input, stream: TransferStream) => Promise<Output>,
     isRestricted?: (input: Input) => boolean,
   ): Disposable {
-    return this.registry.addTransfer(transfer, run, isRestricted);
+    return this.#keep(this.registry.addTransfer(transfer, run, isRestricted));
   }
 
   emit(name: string, facts: DiagnosticEvent["facts"] = {}): void {
@@ -189,7 +191,27 @@ export class DiagnosticsScope implements Diagnostics {
   }
 
   problems(log: Logger = this.#log): ProblemReporter {
-    return this.registry.problems(log);
+    return this.registry.problemRegistry.createReporter(log, () => this.#isWithdrawn);
+  }
+
+  /**
+   * Takes the sections, actions and problems of a part that has closed away from readers. Its node can still be
+   * inspected, and the last state of that part would be taken for the present one.
+   */
+  withdraw(): void {
+    this.#isWithdrawn = true;
+    for (const added of this.#added) added[Symbol.dispose]();
+    this.#added.clear();
+  }
+
+  #keep(added: Disposable): Disposable {
+    this.#added.add(added);
+    return {
+      [Symbol.dispose]: () => {
+        this.#added.delete(added);
+        added[Symbol.dispose]();
+      },
+    };
   }
 }
 

@@ -18,7 +18,8 @@ import { type DiagnosticsLink, DiagnosticsProtocol } from "./wire.ts";
 /**
  * Options of the diagnostics service: who may read the diagnostics of this node.
  *
- * If the network's secret is a node's only key, every peer that knows it may read and act. On any other node, actions
+ * If the network's secret is a node's only key, every peer that knows it may read and act. If a node from `createNode`
+ * has no key at all and no `openNetwork`, so may the programs of the same user on its machine. Otherwise, actions
  * need the grant `operate:node`, which also allows reading everything. A peer gets it from a ticket of one of the
  * node's `authorities` or of the issuer in `admit`, or from the node's `grants`.
  */
@@ -40,8 +41,8 @@ export interface DiagnosticsOptions {
   readonly loopback?: boolean;
   /**
    * Returns a key that the programs of one user share on this machine. With that key, they can read
-   * each other's application data, unless the node checks grants. Default: none. `createNode` uses
-   * the file `~/.config/mosaik/local-key`.
+   * each other's application data, unless the node checks grants, and can act on a node without any
+   * protection. Default: none. `createNode` uses the file `~/.config/mosaik/local-key`.
    * @internal
    */
   readonly localKey?: () => Promise<string | undefined>;
@@ -128,6 +129,8 @@ export class DiagnosticsService {
   readonly clock: Clock;
   /** @internal The context of this node, by whose gate the tools judge the sources of reports. */
   readonly context: ServiceContext;
+  /** @internal Other services may wait long for their peers when they close, and tools must see that. */
+  readonly closesLast: boolean = true;
   readonly #resources: ServerResources;
   readonly #ownKey: string | undefined;
   readonly #serving: Disposable;
