@@ -193,7 +193,7 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   "diagnostics-key":
     "add --read-key-file or --authority-key, or run the command as the node's user on its machine",
   "diagnostics-grant":
-    "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have neither a secret nor an authority, first restart them with one",
+    "add --authority-key, or --key-file and a --ticket-file with that grant; if the nodes have no authority, first restart them with --authority; if they have no key at all, their own user can change shared data from their machine",
   "different-network": "check --network: the names must match exactly",
   "wrong-secret": "use the secret of the network: --secret-file",
   revocation: "use the key whose peer id is among the `authorities` of the nodes",

@@ -36,7 +36,7 @@ export class DataRights {
     }
     if (right === "act" && !mayAct) {
       const message =
-        "The inspector's node is not an operator. It needs the secret of the network, or the grant operate:node if the network uses tickets.";
+        "The inspector's node is not an operator. It needs the grant operate:node, or the secret if the data nodes have no other key. If they have no key at all and no openNetwork, run it as their user on their machine.";
       throw new MosaikError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
     }
   }

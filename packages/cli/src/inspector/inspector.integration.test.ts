@@ -321,15 +321,25 @@ describe("a user can do no more than the application's node", () => {
     expect(await tryAll(alone)).toEqual(all);
   });
 
-  test("in a network without a secret, a user may only read, and only list if another user runs the data node", async () => {
+  test("in a network without any protection, a user may do everything, but only list if another user runs the data node", async () => {
     const open = { network: "open", mdns: false };
     const memory = { listen: ["127.0.0.1:0"], data: "memory" } as const;
     await using data = await createNode({ ...open, ...memory });
     await using client = await createNode({ ...open, listen: [], seeds: data.addresses });
     const noChange = { list: "ok", change: "NOT_ALLOWED", isDeleted: false, isToldItMayAct: false };
-    expect(await tryAll(client)).toEqual({ ...noChange, read: "ok" });
+    const all = { list: "ok", read: "ok", change: "ok", isDeleted: true, isToldItMayAct: true };
+    expect(await tryAll(client)).toEqual(all);
     // A wrong read key takes nothing away from the proof of the same user.
-    expect(await tryAll(client, otherKey)).toEqual({ ...noChange, read: "ok" });
+    expect(await tryAll(client, otherKey)).toEqual(all);
+
+    const keyed = { network: "keyed", mdns: false };
+    await using guarded = await createNode({
+      ...keyed,
+      ...memory,
+      diagnostics: { readKey: otherKey },
+    });
+    await using reader = await createNode({ ...keyed, listen: [], seeds: guarded.addresses });
+    expect(await tryAll(reader)).toEqual({ ...noChange, read: "ok" });
 
     const theirs = { network: "theirs", mdns: false };
     const diagnostics: object = { localKey: async () => randomBytes(32).toString("hex") };

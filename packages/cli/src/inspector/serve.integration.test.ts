@@ -14,7 +14,9 @@ mkdirSync(folder);
 writeFileSync(join(folder, "index.html"), "the page");
 writeFileSync(join(home, "outside.html"), "a secret");
 const local = { network: "served", listen: ["127.0.0.1:0"], mdns: false };
-const station = await createNode({ ...local, tags: ["station"] });
+// With a read key, the station takes no orders from the programs of its own user.
+const diagnostics = { readKey: "acf34345b4d512bec12999285075b726" };
+const station = await createNode({ ...local, tags: ["station"], diagnostics });
 const node = await createNode({ ...local, listen: [], seeds: [station.invite()] });
 await node.discovery.when.discovered({ atLeast: 1 });
 const server = await serveInspector(node, { folder: () => folder });

@@ -25,7 +25,8 @@ export function proofKey(text: string | undefined): Uint8Array | undefined {
 
 /**
  * The keys that open diagnostics. Neither makes a client an operator, because the node knows these keys itself and
- * could use them on every other node. The same user may run only what was added with `addSameUserAction`.
+ * could use them on every other node. The same user may run only what was added with `addSameUserAction`, and on a
+ * node without any protection also what a secret alone allows.
  */
 export interface DiagnosticsKeys {
   readonly readKey?: Uint8Array | undefined;

@@ -42,11 +42,6 @@ function openRequest(): ServedRequest {
   return { timer: undefined, queued: undefined, listening: undefined, resume: () => {} };
 }
 
-function refused(what: string): DiagnosticsResponse {
-  const text = `${what} through diagnostics needs the grant "${operating.grant}"`;
-  return { ok: false, why: "refused", text };
-}
-
 type MessageOfKind<Kind extends DiagnosticsMessage["kind"]> = Extract<
   DiagnosticsMessage,
   { kind: Kind }
@@ -204,7 +199,7 @@ export class DiagnosticsServer {
     await gate.decide({ peer: this.#link.peer }, operating);
     if (this.#link.closed) return;
     this.#proven = provenKeys({ readKey: this.#rules.readKey, localKey }, message, challenge);
-    const mayAct = !isForwarded && (this.#isOperator() || this.#isSecretEnough());
+    const mayAct = !isForwarded && (this.#isOperator() || this.#hasRightsOfSecret());
     if (!this.#mayRead()) return this.#refuse();
     this.#deadline?.cancel();
     if (to !== undefined) return this.#forward(to as PeerId); // an invalid id has no address
@@ -239,10 +234,13 @@ export class DiagnosticsServer {
    */
   #isAddressEnough(): boolean {
     if (!this.#isLocal || this.#hello?.isForwarded) return false;
-    const { loopback, readKey } = this.#rules;
-    const isGuarded =
-      readKey !== undefined || this.#context.gate.hasFinerKeys || this.#registry.isOpenNetwork;
-    return loopback ?? !isGuarded;
+    return this.#rules.loopback ?? !this.#isGuarded();
+  }
+
+  /** True if the node tells its peers apart, or is open to strangers. A secret does neither. */
+  #isGuarded(): boolean {
+    const hasReadKey = this.#rules.readKey !== undefined;
+    return hasReadKey || this.#context.gate.hasFinerKeys || this.#registry.isOpenNetwork;
   }
 
   #refuse(): void {
@@ -267,6 +265,29 @@ export class DiagnosticsServer {
     return this.#context.gate.hasOnlySecret && this.#rules.readKey === undefined;
   }
 
+  /**
+   * True if the client may do what a secret alone allows. On a node without any protection, the key of this machine's
+   * user stands in for the secret, because that user's programs can change all shared data anyway. A local address
+   * does not, because every visitor behind a proxy has one.
+   */
+  #hasRightsOfSecret(): boolean {
+    return this.#isSecretEnough() || (this.#proven.localKey !== undefined && !this.#isGuarded());
+  }
+
+  /** The answer to a request for which the client lacks the right. It says what would be enough. */
+  #refused(what: string, isRestricted: boolean): DiagnosticsResponse {
+    const needs = `${what} through diagnostics needs the grant "${operating.grant}"`;
+    let text = needs;
+    if (this.#hello?.isForwarded) {
+      text = `${what} through diagnostics needs a direct connection, and another node forwards this one`;
+    } else if (isRestricted && this.#hasRightsOfSecret()) {
+      text = `${needs}, because the key of a group or the rules of a stream protect this`;
+    } else if (!isRestricted && !this.#isGuarded()) {
+      text = `${needs}, or the same user on the node's machine`;
+    }
+    return { ok: false, why: "refused", text };
+  }
+
   /** Ends what the client may no longer read, because a ticket has expired or was revoked. */
   #review(): void {
     if (!this.#mayRead()) return this.#refuse();
@@ -287,10 +308,10 @@ export class DiagnosticsServer {
 
   #refusalOfContent(isRestricted: () => boolean): DiagnosticsResponse | undefined {
     if (this.#isOperator()) return undefined;
-    if (this.#hello?.isForwarded) return refused("reading this data");
-    if (this.#isSecretEnough() && !isRestricted()) return undefined;
     // Every node that has the read key could use it on the others, so it opens no content.
-    return this.#isSameUserEnough() ? undefined : refused("reading this data");
+    const isAllowed = this.#isSameUserEnough() || (this.#isSecretEnough() && !isRestricted());
+    if (isAllowed && !this.#hello?.isForwarded) return undefined;
+    return this.#refused("reading this data", isRestricted());
   }
 
   /** True for a client with the key of this machine's user. If grants are checked, that key does not count. */
@@ -327,11 +348,13 @@ export class DiagnosticsServer {
   }
 
   #refusalOfAction(name: string, input: unknown): DiagnosticsResponse | undefined {
+    if (this.#isOperator()) return undefined;
+    const isRestricted = this.#responder.isRestrictedAction(name, input);
     const isAllowed =
-      this.#isOperator() ||
-      (this.#isSecretEnough() && !this.#responder.isRestrictedAction(name, input)) ||
+      (this.#hasRightsOfSecret() && !isRestricted) ||
       (this.#isSameUserEnough() && this.#responder.allowsSameUser(name, input));
-    return !isAllowed || this.#hello?.isForwarded ? refused("acting") : undefined;
+    if (isAllowed && !this.#hello?.isForwarded) return undefined;
+    return this.#refused("acting", isRestricted);
   }
 
   #act({ id, name, version, input }: MessageOfKind<"act">): void {
