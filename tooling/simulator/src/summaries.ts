@@ -54,7 +54,7 @@ const summaries: Readonly<Record<string, string>> = {
   streams: "Streams, their late consumers and consumer groups",
   topics: "Topics and presence",
   updates: "Bursts of update calls of one key, with callbacks that misbehave",
-  verdict: "Work that stops and must be reported in time, beside work that waits on purpose",
+  verdict: "Work that stops and programs that crash, beside waits and restarts that are no problem",
   "web-clients": "Clients of Socket.IO and of gateways that move between web servers",
   "web-stores": "Logouts beside slow requests, and a cache whose writes fail",
   workflows: "Workflows, with faults between their steps",

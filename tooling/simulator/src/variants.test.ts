@@ -18,6 +18,7 @@ test.each([
   { scenario: "rollout", variant: "a starved data node", seed: 2 },
   { scenario: "rollout", variant: "machines that are replaced and drain themselves", seed: 9 },
   { scenario: "verdict", variant: "work that stops", seed: 1 },
+  { scenario: "verdict", variant: "crashes and restarts", seed: 3 },
 ])("$scenario passes with $variant", async ({ scenario, seed }) => {
   const workloads = scenarios.get(scenario) ?? expect.unreachable("the scenario exists");
   expect(await simulate(workloads, seed)).toMatchObject({ violations: [], errors: [] });

@@ -14,4 +14,25 @@ export const plantedBugs: readonly PlantedBug[] = [
     violation: /false alarm: .*paused/,
     seed: 1,
   },
+  {
+    name: "restarts-stay-missing",
+    bug: "only a node that still runs replaces one that has disappeared",
+    patches: [{ from: "(isRunning || wasFoundAfter(peer, one.peer))", to: "isRunning" }],
+    violation: /after the .* worker, the verdict has: .* disappeared/,
+    seed: 3,
+  },
+  {
+    name: "no-problems-in-grace",
+    bug: "the summary gives an all-clear while the loss of the data node is in its grace period",
+    patches: [{ from: 'isUnsure ? "checking" : "no problems"', to: '"no problems"' }],
+    violation: /a node is missing, but the verdict says/,
+    seed: 3,
+  },
+  {
+    name: "unserved-calls-stay-green",
+    bug: "a caller does not report a function that has no handler",
+    patches: [{ from: "this.#problems.set(NoHandler, facts, message);", to: "" }],
+    violation: /after the end of the handler, the verdict has/,
+    seed: 3,
+  },
 ];

@@ -1,14 +1,10 @@
-import type {
-  FaultName,
-  Machine,
-  Process,
-  Simulation,
-  Workload,
-  WorkloadRun,
-} from "@mosaik/simulator";
+import type { FaultName, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import { isChecking } from "mosaik/internal";
 import { healthHandler, type NetworkWatch, watchNetwork } from "mosaik/operations";
 import { addImpostor, admitGuests, madeUpSpace } from "./impostor.ts";
+import { OutagesRun } from "./outages.ts";
 import { plantedBugs } from "./planted-bugs.ts";
+import { processOf } from "./process-of.ts";
 import { minute, type Story, stories } from "./stories.ts";
 
 const lookEveryMs = 5_000;
@@ -16,6 +12,8 @@ const lookEveryMs = 5_000;
 const failoverMs = minute;
 
 interface Plan {
+  /** Whether programs crash and restart, instead of work that stops. */
+  readonly hasOutages: boolean;
   /** A short fault of the leader, which must not make the others forget for how long work has stopped. */
   readonly failover: { readonly fault: FaultName; readonly afterMs: number } | undefined;
 }
@@ -24,17 +22,21 @@ interface Plan {
 export const verdict: Workload<Plan> = {
   name: "verdict",
   plan: (dice, seed) => ({
+    hasOutages: seed % 3 === 0,
     failover:
-      seed % 2 === 1
+      seed % 2 === 1 || seed % 3 === 0
         ? undefined
         : {
             fault: dice.pick(["kill-leader", "pause-leader", "isolate-leader"]),
             afterMs: dice.between(minute, 4 * minute),
           },
   }),
-  conditions: ({ failover }) => ({ dataNodes: failover ? 3 : 1, admit: admitGuests }),
+  conditions: ({ failover, hasOutages }) =>
+    hasOutages
+      ? { dataNodes: 1, isDurable: true }
+      : { dataNodes: failover ? 3 : 1, admit: admitGuests },
   plantedBugs,
-  create: (sim, plan) => new VerdictRun(sim, plan),
+  create: (sim, plan) => (plan.hasOutages ? new OutagesRun(sim) : new VerdictRun(sim, plan)),
 };
 
 class VerdictRun implements WorkloadRun {
@@ -121,7 +123,9 @@ class VerdictRun implements WorkloadRun {
     const sim = this.#sim;
     await sim.sleep(lookEveryMs);
     const isCalm = sim.now >= this.#calmFrom;
-    const alarms = watch.assess().problems.filter(({ severity }) => severity !== "notice");
+    const health = watch.assess();
+    if (isCalm && isChecking(health)) sim.violation("every node runs, but the verdict is checking");
+    const alarms = health.problems.filter(({ severity }) => severity !== "notice");
     if (alarms.some(({ title }) => title.includes(madeUpSpace)))
       sim.violation("the verdict believes a peer that may not keep data");
     for (const { title, subject } of alarms) {
@@ -139,9 +143,4 @@ class VerdictRun implements WorkloadRun {
     sim.trace(`alarms: ${titles.join("; ")}`);
     return titles;
   }
-}
-
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`${name} does not run`);
-  return process;
 }

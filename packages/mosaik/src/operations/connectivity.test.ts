@@ -268,3 +268,12 @@ describe("the explanation of why two nodes are not connected", () => {
     );
   });
 });
+
+it("takes no expired catalog entry for a wrong clock", () => {
+  const kindsWith = (refused: Record<string, number>): string[] => {
+    const catalog = { size: 0, peers: {}, refused } as unknown as NodeReport["catalog"];
+    return explainDisconnect({ peer: "one", catalog }, { peer: "two" }).map(({ kind }) => kind);
+  };
+  expect(kindsWith({ expired: 3 })).not.toContain("clock");
+  expect(kindsWith({ future: 3 })).toContain("clock");
+});

@@ -65,7 +65,15 @@ const dataNode = { space: "default", group: "g", role: "leader", durable: true, 
 const frozen = [node("a", { connections: { b: {} } }), node("b", { access: "silent" })];
 const cutOff = [node("a", { connections: {} }), node("b", { access: "silent" })];
 const electing = ledger({ online: false });
-const report = { name: "cold", severity: "warning", title: "It is cold", facts: {}, since: 0 };
+const report = {
+  name: "cold",
+  severity: "warning",
+  title: "It is cold",
+  message: "it has 2 °C",
+  remedy: "heat",
+  facts: {},
+  since: 0,
+};
 const failedDial = { at: 1, ok: false, tried: [{ address: "/memory/2", reason: "refused" }] };
 
 /** The function that gives a problem its grace period, the title of the problem, and reports that show it. */

@@ -1,7 +1,7 @@
 import { GroupAlarmRaised, type GroupMembership, GroupOffline } from "@mosaik/groups/internal";
 import { silentLogger } from "@mosaik/primitives";
-import { toolTag } from "@mosaik/primitives/internal";
-import { dataNodeOffer, keyspaceMachineName } from "@mosaik/store/internal";
+import { encodeHex, toolTag } from "@mosaik/primitives/internal";
+import { dataNodeOffer, keyspaceMachineName, spaceOfferKind } from "@mosaik/store/internal";
 import { World } from "@mosaik/testing";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
 import {
@@ -308,7 +308,9 @@ test("a group whose members have all disappeared is an error until they are dism
   ]);
   expect(assess([seedWith({ dismissed: true })])).toMatchObject({ problems: [], groups: [] });
   // The group of data nodes has problems of its own.
-  expect(assess([seedWith({}, { [dataNodeOffer.kind]: [dataNodeOffer.id] })]).groups).toEqual([]);
+  const space = encodeHex(new TextEncoder().encode("default")).padEnd(64, "0");
+  const offers = { [dataNodeOffer.kind]: [dataNodeOffer.id], [spaceOfferKind]: [space] };
+  expect(assess([seedWith({}, offers)]).groups).toEqual([]);
 });
 
 test("advice that a message repeats for the log is shown once", () => {
