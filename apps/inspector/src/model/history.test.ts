@@ -43,5 +43,5 @@ it("keeps the base of its rates when a new feed repeats a value", () => {
   const before = history.now.peers.get("a")?.sections.get("streams");
   history.add([told(6_000, "streams", 2)]);
   expect(history.now.peers.get("a")?.sections.get("streams")).toBe(before);
-  expect(before?.before?.at).toBe(1_000);
+  expect(before?.window?.before.at).toBe(1_000);
 });

@@ -2,13 +2,14 @@ import type { Infer } from "@mosaik/primitives";
 import { validate } from "@mosaik/primitives/internal";
 import { NodeSection, type Section } from "@mosaik/transport";
 import { applyDelta, difference, type Plain } from "@mosaik/transport/internal";
+import { advanceWindow, type RateWindow } from "mosaik/internal";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */
 interface SectionValue {
   readonly at: number;
   readonly value: Plain;
-  readonly before: { readonly at: number; readonly value: Plain } | undefined;
+  readonly window: RateWindow<{ readonly at: number; readonly value: Plain }> | undefined;
 }
 
 /** Everything that is known about a peer. */
@@ -36,8 +37,6 @@ export interface Snapshot {
 
 /** Most departed peers that are kept. */
 const departedMax = 64;
-/** Shortest time span for rates, ms: shorter ones would fluctuate with the reporting interval. */
-const rateMs = 2_000;
 
 /** The snapshot before any fact. */
 export const emptySnapshot: Snapshot = {
@@ -120,10 +119,11 @@ function applySection(
   if (applied === undefined) return; // The page could not decode the message before this one. The next feed starts anew.
   // Every feed begins with the whole state, most of which the page already has.
   if (held !== undefined && "to" in delta && difference(held.value, delta.to) === undefined) return;
-  let before = held?.before;
-  if (held !== undefined && (before === undefined || at - before.at >= 2 * rateMs))
-    before = { at: held.at, value: held.value };
-  const sections = new Map(known?.sections).set(name, { at, value: applied.value, before });
+  const latest = { at, value: applied.value };
+  const first = held && { at: held.at, value: held.value };
+  const earlier = held?.window ?? (first && { before: first, next: first });
+  const window = earlier && advanceWindow(earlier, latest, (sample) => at - sample.at);
+  const sections = new Map(known?.sections).set(name, { ...latest, window });
   updatePeer(draft, id, { sections, heardAt: at });
 }
 
@@ -138,19 +138,19 @@ export function sectionOf<Value, Query>(
   return checkedValue(peer?.sections.get(section.name)?.value, section);
 }
 
-/** An earlier value of a section, at least {@link rateMs} older, and its age difference, ms. */
+/** An earlier value of a section, a few seconds older, and its age difference, ms. */
 export function earlierOf<Value, Query>(
   peer: Peer,
   section: Section<Value, Query>,
 ): { readonly value: Value; readonly elapsedMs: number } | undefined {
   const held = peer.sections.get(section.name);
-  if (held?.before === undefined) return undefined;
-  const spanMs = held.at - held.before.at;
+  if (held?.window === undefined) return undefined;
+  const spanMs = held.at - held.window.before.at;
   // Only changes are sent, so the last rate would stand for ever. The node's clock always changes, and shows that the
   // node is still reporting.
   const quietMs = (peer.sections.get(NodeSection.name)?.at ?? held.at) - held.at;
   const isQuiet = quietMs > 2 * spanMs;
-  const value = checkedValue(isQuiet ? held.value : held.before.value, section);
+  const value = checkedValue(isQuiet ? held.value : held.window.before.value, section);
   const elapsedMs = isQuiet ? quietMs : spanMs;
   return value === undefined || elapsedMs <= 0 ? undefined : { value, elapsedMs };
 }
