@@ -19,6 +19,8 @@ const served = v.object({
   /** Calls that have run, and how many of them failed with an error that the function does not declare. */
   calls: count,
   failed: count,
+  /** The calls per second that have ended in the last few seconds. Earlier releases do not report it. */
+  recentPerSecond: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
   /** Calls that were refused, and did not run. */
   refused: count,
   /** The total duration of all calls, in milliseconds. */

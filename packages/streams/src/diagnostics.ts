@@ -37,6 +37,8 @@ const produced = v.object({
   /** Id of this run of the producer, and the number of items that it has sent. */
   incarnation: text,
   sequence: count,
+  /** The items per second in the last few seconds. Earlier releases do not report it. */
+  recentPerSecond: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
   lag: v.object({ policy: text, maxItems: count, maxBytes: count }),
   /** The bandwidth limits, in total and for each consumer. */
   egress: v.optional(

@@ -1,4 +1,9 @@
-import { longestQueueOf, type ObservedStream, sumOf } from "mosaik/internal";
+import {
+  longestQueueOf,
+  type ObservedStream,
+  type ObservedSubscription,
+  sumOf,
+} from "mosaik/internal";
 
 /** A stream of the network. */
 export interface StreamRow {
@@ -9,9 +14,9 @@ export interface StreamRow {
   readonly version: number;
   readonly producers: number;
   readonly consumers: number;
-  /** Rate of all producers between two samples. */
+  /** Rate of all producers in the last few seconds. */
   readonly itemsPerSecond: number;
-  /** Rate of all subscriptions that are in both samples. */
+  /** Rate of all subscriptions. */
   readonly bytesPerSecond: number;
   /** Items of the current subscriptions and consumer groups that a producer dropped, or that a consumer could not read. */
   readonly dropped: number;
@@ -35,10 +40,31 @@ export function streamRow(stream: ObservedStream): StreamRow {
     version,
     producers: producers.length,
     consumers: consumers.length,
-    itemsPerSecond: Math.round(sumOf(producers.map((one) => one.itemsPerSecond)) ?? 0),
-    bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => one.bytesPerSecond)) ?? 0),
+    itemsPerSecond: Math.round(
+      sumOf(producers.map((one) => one.recentPerSecond ?? one.itemsPerSecond)) ?? 0,
+    ),
+    bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => byteRateOf(one, stream))) ?? 0),
     dropped: losses.reduce((sum, items) => sum + items, 0),
     waitingItems: longestQueueOf(stream),
     refusedSends: producers.reduce((sum, { refusedSends }) => sum + refusedSends, 0),
   };
+}
+
+/** Below this many items per second, too few items fall between two samples to tell a rate. */
+const sampledRateMin = 20;
+
+/** The bytes per second of a subscription. For a slow producer, they follow from its rate and the bytes that an item has cost. */
+function byteRateOf(
+  { id, producer, group, bytes, bytesPerSecond }: ObservedSubscription,
+  { producers, subscriptions }: ObservedStream,
+): number | undefined {
+  const rate = producers.find(({ peer }) => peer === producer)?.recentPerSecond;
+  if (rate === undefined || rate >= sampledRateMin) return bytesPerSecond;
+  // The members of a consumer group share the items.
+  const sharing = subscriptions.filter(
+    (one) =>
+      one.producer === producer && (group === undefined ? one.id === id : one.group === group),
+  );
+  const offered = sharing.reduce((sum, { items, filtered }) => sum + items + filtered, 0);
+  return offered === 0 ? 0 : (rate * bytes) / offered;
 }

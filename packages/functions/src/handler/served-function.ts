@@ -17,6 +17,7 @@ import {
   isPacked,
   isPromise,
   type OptionNames,
+  RecentRate,
   TokenBucket,
   waitAtMost,
 } from "@mosaik/primitives/internal";
@@ -153,6 +154,7 @@ export class FunctionServer implements ServedFunction {
   readonly #metrics: ReturnType<typeof metersOf>;
   readonly #span: SpanDescription;
   readonly #figures = { calls: 0, failed: 0, refused: 0, totalMs: 0 };
+  readonly #rate: RecentRate;
   /** Set while something waits for the last call to end. */
   #idle: PromiseWithResolvers<void> | undefined;
   #isDraining = false;
@@ -176,6 +178,7 @@ export class FunctionServer implements ServedFunction {
     this.forms = formsOf(definition);
     this.#environment = environment;
     this.#handler = handler;
+    this.#rate = new RecentRate(environment.context.clock.monotonic());
     this.#shedder = new LoadShedder(environment.context.clock);
     this.#isStreaming =
       (itemSchemaOf(definition.input) ?? itemSchemaOf(definition.output)) !== undefined;
@@ -344,6 +347,7 @@ export class FunctionServer implements ServedFunction {
       streamed: values.filter((value) => itemSchemaOf(this.definition[value]) !== undefined),
       subscription: this.definition.subscription,
       ...this.#figures,
+      recentPerSecond: this.#rate.perSecond(this.#environment.context.clock.monotonic()),
     };
   }
 
@@ -611,6 +615,7 @@ export class FunctionServer implements ServedFunction {
       else health?.succeed();
     }
     this.#figures.calls++;
+    this.#rate.add(1, call.startedAt + ms);
     this.#figures.totalMs += ms;
     this.#metrics.seconds.observe(ms / 1_000);
     this.#metrics.running.set(this.#running.size);

@@ -1,5 +1,5 @@
 import type { Counter, LogFacts, MeterScope, PeerId } from "@mosaik/primitives";
-import { OncePerTurn } from "@mosaik/primitives/internal";
+import { OncePerTurn, RecentRate } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { losingConsumersMax, refusedMax, stateErrorIntervalMs } from "../config.ts";
 import type { SubscriptionInfo } from "../connected-peers.ts";
@@ -17,7 +17,8 @@ export class ProducerStats {
   readonly #context: ServiceContext;
   readonly #stream: string;
   readonly #meter: MeterScope;
-  readonly items: Counter;
+  readonly #items: Counter;
+  readonly #rate: RecentRate;
   /** Bytes of the produced items, without framing. */
   readonly bytes: Counter;
   /** The most recently refused consumers, each with the wall-clock time and the reason. */
@@ -35,13 +36,24 @@ export class ProducerStats {
   #refusedSends = 0;
   #refusedSendsCounter: Counter | undefined;
 
-  constructor(context: ServiceContext, meter: MeterScope, stream: string) {
+  constructor(context: ServiceContext, meter: MeterScope, stream: string, startedAtMs: number) {
     this.#meter = meter;
     this.#context = context;
     this.#stream = stream;
     this.#lost = new LossCount(context.clock);
-    this.items = meter.counter(streamsMetrics.itemsProduced, stream);
+    this.#rate = new RecentRate(startedAtMs);
+    this.#items = meter.counter(streamsMetrics.itemsProduced, stream);
     this.bytes = meter.counter(streamsMetrics.bytesProduced, stream);
+  }
+
+  countProduced(items: number): void {
+    this.#items.add(items);
+    this.#rate.add(items, this.#context.clock.monotonic());
+  }
+
+  /** The items per second in the last few seconds. */
+  get recentPerSecond(): number {
+    return this.#rate.perSecond(this.#context.clock.monotonic());
   }
 
   get refused(): ProducedStream["refused"] {

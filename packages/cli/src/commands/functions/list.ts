@@ -68,7 +68,10 @@ function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] 
     const called = now.called.filter((one) => one.function === id);
     const { name = "", codec = "", version = 0 } = served[0] ?? called[0] ?? {};
     const calls = sumOf(served, "calls");
-    const then = before.served.filter((one) => one.function === id);
+    const rates = served.map((one) => {
+      const then = before.served.find(({ by, function: its }) => by === one.by && its === id);
+      return one.recentPerSecond ?? perSecond(one.calls, then?.calls, now.at - before.at) ?? 0;
+    });
     return {
       name,
       function: id,
@@ -78,7 +81,7 @@ function functionRows(before: FunctionFacts, now: FunctionFacts): FunctionRow[] 
       handlers: served.length,
       callers: called.length,
       running: sumOf(served, "running"),
-      callsPerSecond: Math.round(perSecond(calls, sumOf(then, "calls"), now.at - before.at) ?? 0),
+      callsPerSecond: Math.round(rates.reduce((sum, rate) => sum + rate, 0)),
       failed: sumOf(served, "failed"),
       refused: sumOf(served, "refused"),
       ...(calls > 0 && { meanMs: sumOf(served, "totalMs") / calls }),
@@ -98,8 +101,12 @@ function sumOf(
 export async function listFunctions(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     const before = await readFunctions(environment, options, session);
-    await pause(rateSpanMs, session.signal);
-    const now = await readFunctions(environment, options, session);
+    let now = before;
+    // Nodes of an earlier release do not report their rates.
+    if (before.served.some(({ recentPerSecond }) => recentPerSecond === undefined)) {
+      await pause(rateSpanMs, session.signal);
+      now = await readFunctions(environment, options, session);
+    }
     printer.list("functions", functionRows(before, now), functionColumns);
     if (now.unseen) notice(environment, options, now.unseen.text);
   });
