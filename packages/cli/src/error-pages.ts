@@ -24,7 +24,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   },
   TIMEOUT: {
     meaning: "The operation did not finish in time. It may still finish later.",
-    hint: "allow more time: --timeout 30s",
+    hint: "allow more time: --timeout DURATION",
   },
   UNKNOWN_OUTCOME: {
     meaning: "A write or a call was sent but not confirmed. It may or may not have been applied.",
@@ -88,7 +88,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   QUOTA_EXCEEDED: {
     meaning:
       "The key space or a ticket has reached its quota, or a collection its limit, so nothing was written.",
-    hint: "find the large collections with mosaik collections ls and delete data, or run mosaik doctor, which says whether to start a data node or to raise --quota",
+    hint: "delete data from the large collections (see mosaik collections ls), or run mosaik doctor, which says whether to start a data node or to raise --quota",
   },
   TOO_LARGE: {
     meaning: "A value exceeds a size limit, so it was not sent.",
@@ -119,7 +119,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   INCOMPATIBLE: {
     meaning:
       "The peer's version, or the JavaScript runtime, is incompatible with this version of mosaik, or a state machine cannot continue the state of its group, or lacks a command or query until its rollout is complete.",
-    hint: "read the message, and upgrade the side that is behind; mosaik peers ls shows the release of each node",
+    hint: "read the message, and upgrade the side that is behind; for the release of each node, run mosaik peers ls",
   },
   UNSUPPORTED: {
     meaning: "The node does not run the requested service.",
@@ -132,7 +132,7 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   LISTEN_FAILED: {
     meaning:
       "Cannot listen on an address: the port is in use, or this machine does not have the address.",
-    hint: "choose another port, or 0 for any free port: --listen 127.0.0.1:0",
+    hint: "choose another port in the option that has this address, or 0 for any free port",
   },
   STORAGE_LOCKED: {
     meaning:
@@ -168,13 +168,14 @@ const pages: Readonly<Record<ErrorCode, ErrorPage>> = {
   INTERNAL: {
     meaning:
       "An unexpected error occurred. It is either a bug in mosaik or a problem with this machine.",
-    hint: "if it persists, report it with the output of 'mosaik debug bundle'",
+    hint: "if it persists, report it with the output of mosaik debug bundle",
   },
 };
 
 /** Advice that is more precise than the hint of the code, by the `detail` of the error. */
 const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
-  unreachable: "check that a node is running there; 'mosaik node --listen …' starts one",
+  unreachable:
+    "check that a node is running there, or start one: mosaik node --network NAME --listen ADDRESS",
   "no-address": "list the peers: mosaik peers ls",
   "handshake-timeout": "retry; if it persists, check the load of that machine",
   "connection-lost": "retry: the node may have been restarted",
@@ -206,11 +207,11 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
   protocol: "add the service to that node; inspection needs the diagnostics service",
   section: "run the same version of mosaik on both sides",
   collection:
-    "choose another name, or use the definition that created the collection; mosaik collections ls shows its kind and codec",
+    "choose another name, or use the definition that created the collection; for its kind and codec, run mosaik collections ls",
   address: "use an address such as 192.0.2.1:4180 or /ip4/192.0.2.1/tcp/4180",
   invite: "copy the whole line, from 'mosaik:' to its end, and use the network that it is for",
   "group-key":
-    "copy the whole line, from 'mosaik-key:' to its end; 'mosaik keygen --group' generates one",
+    "copy the whole line, from 'mosaik-key:' to its end, or generate one: mosaik keygen --group",
   foreign: "give each node its own folder",
   identity: "give each node its own folder, and restore a damaged node.key from a backup",
   unusable:
@@ -223,6 +224,9 @@ const hintsByDetail: Readonly<Partial<Record<ErrorDetail, string>>> = {
 export const errorPages: ReadonlyMap<string, ErrorPage> = new Map(Object.entries(pages));
 
 /** The most precise advice for an error. */
-export function hintFor({ code, detail }: Pick<MosaikError, "code" | "detail">): string {
-  return (detail && hintsByDetail[detail]) ?? pages[code].hint;
+export function hintFor(
+  error: Pick<MosaikError, "code" | "detail"> & { readonly hint?: string | undefined },
+): string {
+  const { code, detail, hint } = error;
+  return hint ?? (detail && hintsByDetail[detail]) ?? pages[code].hint;
 }

@@ -27,5 +27,27 @@ export function systemCodeOf(error: unknown): string {
 
 /** The error for a file that cannot be created. */
 export function unwritable(file: string, reason: string, cause?: unknown): CliError {
-  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, { cause });
+  const isTaken = reason.includes("already exists");
+  return new CliError("FILE_ERROR", `${file} cannot be written: ${reason}`, {
+    cause,
+    ...(isTaken && { hint: "choose another file name, or move that file away" }),
+  });
+}
+
+/** The end of the time that `--timeout` allows. */
+export class OutOfTime extends CliError {
+  readonly limitMs: number;
+
+  /** @param awaited - what the command was waiting for, if that is known. */
+  constructor(limitMs: number, awaited?: string) {
+    const what = awaited === undefined ? "not finished" : `still waiting for ${awaited}`;
+    const hint = `allow more time: --timeout ${Math.max(30, Math.ceil((3 * limitMs) / 1_000))}s`;
+    super("TIMEOUT", `${what} after ${limitMs / 1_000} s`, { hint });
+    this.limitMs = limitMs;
+  }
+}
+
+/** Adds to the error of `--timeout` what the command was waiting for. Other errors are returned as they are. */
+export function whileWaiting(error: unknown, awaited: string): unknown {
+  return error instanceof OutOfTime ? new OutOfTime(error.limitMs, awaited) : error;
 }

@@ -69,14 +69,14 @@ test("inspect serves its page under a secret URL and stops cleanly on Ctrl-C", a
   await expect(ask(origin + path)).rejects.toMatchObject({ code: "ECONNREFUSED" });
 });
 
-test("waiting commands exit with 130 on Ctrl-C, and with 124 after their timeout", async () => {
+test("waiting commands exit with 130 on Ctrl-C, and say after their timeout what has not come", async () => {
   const present = (): number => station.discovery.catalog.value.peers.size;
   const waiting = open("streams", "sub", "no.producer");
   await vi.waitUntil(() => present() === 1, { timeout: 60_000 });
   waiting.process.write("\u0003");
   expect(await waiting.ended).toBe(130);
   const late = open("streams", "sub", "no.producer", "--timeout", "2s");
-  expect(await late.ended).toBe(124);
-  await late.shows(/error\[TIMEOUT\]: not finished after 2 s/);
+  expect(await late.ended).toBe(3);
+  await late.shows(/error\[NOT_FOUND\]: no node produces the stream 'no.producer'/);
   await vi.waitUntil(() => present() === 0, { timeout: 60_000 });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isSelected } from "../src/output/peer-label.ts";
+import { selectPeers } from "../src/network/names.ts";
 import { invoke } from "./invoke.ts";
 
 test.each([
@@ -15,6 +15,6 @@ test.each([
 test("a full id does not select a peer that has taken it as its name", () => {
   const peer = "a".repeat(64);
   const tags = new Set([`name=${peer}`]);
-  expect(isSelected({ peer, tags }, { peer })).toBe(true);
-  expect(isSelected({ peer: "b".repeat(64), tags }, { peer })).toBe(false);
+  expect(selectPeers([], { peer })({ peer, tags })).toBe(true);
+  expect(selectPeers([], { peer })({ peer: "b".repeat(64), tags })).toBe(false);
 });

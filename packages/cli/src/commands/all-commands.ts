@@ -123,7 +123,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "after",
         examples(
           "mosaik node -n weather --secret-file ./secret --listen 0.0.0.0:4180",
-          "mosaik node -n shop --secret-file ./secret --dir ./data --seed db-1:4180 --seed db-2:4180",
+          "mosaik node -n shop --secret-file secret --dir data -s db-1:4180 -s db-2:4180",
         ),
       )
       .action(run(async () => (await import("./node/run-node.ts")).runNode)),
@@ -243,8 +243,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
     area("peers", "inspect the peers of a network", [
       command("ls", listing, "list the peers of the network")
         .option("--with-tag <tag>", "only peers with this tag; repeatable", collect)
-        .option("--stream <name>", "only peers that produce this stream")
-        .option("--group <id>", "only members of the group with this id or id prefix")
+        .option("--stream <name>", "only peers that produce the stream with this name or id")
         .option("--stale", "only peers whose last announcement is overdue")
         .addHelpText(
           "after",
@@ -300,7 +299,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .argument("<name>", "stream's name or id prefix")
         .action(run(async () => (await import("./streams/list.ts")).showStream)),
       command("sub", inspecting, "print the items of a stream, without affecting its producers")
-        .argument("<name>", "name of the stream")
+        .argument("<name>", "stream's name or id prefix")
         .option("--peer <id>", "only from the peer with this name, id or id prefix")
         .option("--with-tag <tag>", "only from peers with this tag; repeatable", collect)
         .option(
@@ -322,7 +321,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         )
         .action(run(async () => (await import("./streams/sub.ts")).subscribe)),
       command("pub", inspecting, "publish items to a stream")
-        .argument("<name>", "name of the stream")
+        .argument("<name>", "stream's name or id prefix")
         .argument("[item]", "item as JSON, or - to read one item per line from stdin", "-")
         .option("--size <bytes>", "send text of this size instead of an item", parseSize)
         .option("--count <number>", "number of times to send the item", parseCount)
@@ -362,7 +361,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "list the functions with their servers, call rates, errors and latencies",
       ).action(run(async () => (await import("./functions/list.ts")).listFunctions)),
       command("call", calling, "call a function and print its result")
-        .argument("<name>", "name of the function")
+        .argument("<name>", "function's name or id prefix")
         .argument(
           "[input]",
           "input as JSON, or - for stdin (one item per line for a streaming input)",
@@ -445,7 +444,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
       )
         .argument("<group>", groupText)
         .action(run(async () => (await import("./groups/recover.ts")).recoverGroup)),
-      command("restore", acting, "replace a group's state with a backup (see mosaik groups backup)")
+      command("restore", acting, "replace a group's state with a backup from groups backup")
         .argument("<group>", groupText)
         .argument("<file>", "file with the backup")
         .option("--save <file>", "file to save the current state to (default: <file>.before)")
@@ -463,7 +462,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         inspecting,
         "wait until writes would go on without a data node, or exit with 7",
       )
-        .argument("<node>", "name of the data node, or at least eight digits of its id")
+        .argument("<node>", "name of the data node, or the start of its id")
         .addHelpText("after", examples("mosaik data can-stop db-1 --timeout 5m"))
         .action(run(async () => (await import("./data/can-stop.ts")).canStop)),
       command("drain", acting, "move all data off a data node, and wait until it is empty")
@@ -538,7 +537,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .addOption(spacesOption())
         .action(run(async () => (await import("./data/backup.ts")).backUp)),
       command("restore", acting, "replace all shared data with a backup")
-        .argument("<file>", "file created by mosaik data backup")
+        .argument("<file>", "file created by data backup")
         .option("--save <file>", "file to save the current data to (default: <file>.before)")
         .addOption(spacesOption())
         .option("--force", "restore even if that undoes a move, or one half of it")
@@ -789,7 +788,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         .action(run(async () => (await import("./log/change.ts")).deleteConsumerGroup)),
     ]).addHelpText(
       "after",
-      "\nTo see or retry the dead letters of a group, or to pause it, use mosaik queues.\n" +
+      "\nTo see or retry the dead letters of a group, or to pause it, see mosaik queues --help.\n" +
         "The name of its queue is LOG#GROUP, and the ids of its jobs are offsets.",
     ),
 
@@ -870,7 +869,10 @@ export function createCommands(environment: Environment): AnyCommand[] {
       .action(run(async () => (await import("./doctor/doctor.ts")).doctor)),
 
     command("inspect", acting, "open the inspector in a browser")
-      .option("--port <address>", "local address to serve it on (default: 127.0.0.1:4181)")
+      .option(
+        "--port <address>",
+        "local address to serve it on (default: 127.0.0.1:4181, or a free port if that is in use)",
+      )
       .option("--page <folder>", "serve a different build of the inspector from this folder")
       .option("--no-open", "print the URL without opening a browser")
       .action(run(async () => (await import("./inspect.ts")).inspect)),

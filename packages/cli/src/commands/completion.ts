@@ -53,9 +53,10 @@ function completed(command: Command, above: string): CompletedCommand[] {
   const path = `${above}${command.name()}`;
   const [, area = ""] = path.split(" ");
   const visible = command.createHelp().visibleCommands(command);
+  const [first] = command.registeredArguments;
   const one = {
     path,
-    names: command.registeredArguments.length > 0 ? namesByArea[area] : undefined,
+    names: first && (first.name() === "node" ? "peers" : namesByArea[area]),
     typed: [command.name(), ...command.aliases()].map((name) => above + name),
     subcommands: visible.map((sub) => ({ name: sub.name(), about: sub.description() })),
     options: [
@@ -87,7 +88,14 @@ ${steps(commands)}
   case "$path" in
 ${offers(commands)}
   esac
+  # bash splits a name at @ and :, and replaces only the last part, which it passes as $2.
+  local line="\${COMP_LINE:0:COMP_POINT}" kept=
+  if [[ "\${line##* }" == *[@:]* ]]; then
+    current="\${line##* }"
+    kept="\${current%"$2"}"
+  fi
   COMPREPLY=($(compgen -W "$words" -- "$current"))
+  COMPREPLY=("\${COMPREPLY[@]#"$kept"}")
 }
 complete -o default -F _mosaik mosaik
 `;

@@ -100,7 +100,7 @@ async function importExposed({ cwd }: Environment, module: string): Promise<Expo
     if (isVersionConflict(cause)) {
       throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause.conflict}`, {
         cause,
-        hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then `npx mosaik gateway`",
+        hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then run npx mosaik gateway MODULE",
       });
     }
     throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause}`, { cause });

@@ -1,5 +1,6 @@
 import { spawn } from "node:child_process";
 import { resolve } from "node:path";
+import { isMosaikError } from "@mosaik/primitives";
 import { every, toolTag } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { ActFlags } from "../config/options.ts";
@@ -29,12 +30,21 @@ export async function inspect(
 ): Promise<void> {
   const printer = new Printer(environment, options, "ndjson");
   const folder = options.page === undefined ? pageFolder() : resolve(environment.cwd, options.page);
-  const port = options.port === undefined ? portDefault : portOf(options.port);
+  const port = options.port === undefined ? undefined : portOf(options.port);
   const readKey = await readKeyOf(environment, options);
   // Without the tag of a tool, the node would count as a member of the network that it only watches.
   const tag = [...new Set(["inspector", toolTag, ...(options.tag ?? [])])];
   await withNode(environment, { ...options, tag }, async ({ node, signal }) => {
-    await using server = await serveInspector(node, { folder: () => folder, port, readKey });
+    const serve = (on: number) => serveInspector(node, { folder: () => folder, port: on, readKey });
+    await using server = await serve(port ?? portDefault).catch((cause: unknown) => {
+      if (!isMosaikError(cause, "LISTEN_FAILED")) throw cause;
+      if (port !== undefined) {
+        const hint = "choose another port, or any free one: --port 0";
+        throw new CliError(cause.code, cause.message, { cause, hint });
+      }
+      notice(environment, options, `port ${portDefault} is in use, so the inspector takes another`);
+      return serve(0);
+    });
     const url = server.oneTimeUrl();
     if (printer.format === "table") printer.value(`open this URL (it works once): ${url}`);
     else printer.item({ event: "serving", url }, () => []);

@@ -1,10 +1,11 @@
+import { quoteForShell } from "@mosaik/primitives/internal";
 import { inventoryPages } from "@mosaik/store/internal";
 import { TopicsSection } from "@mosaik/streams/internal";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { readFromAll } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
-import { peerLabel } from "../output/peer-label.ts";
+import { learnedName } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
 import { connectToSpaces } from "./data/data-nodes.ts";
 import { readGroupViews } from "./groups/views.ts";
@@ -19,14 +20,17 @@ export async function printNames(
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async (session) => {
     const named = {
-      peers: async () => [...session.node.discovery.catalog.value.peers.keys()].map(peerLabel),
+      peers: async () =>
+        [...session.node.discovery.catalog.value.peers.keys()].map((peer) =>
+          wordFor(learnedName(peer), peer),
+        ),
       groups: async () => {
         const groups = await readGroupViews(environment, options, session);
-        return groups.map(({ id, name }) => (name.includes(" ") ? id.slice(0, 8) : name));
+        return groups.map(({ id, name }) => wordFor(name, id));
       },
       streams: async () => {
         const { streams } = await readStreams(environment, options, session);
-        return streams.map(({ name }) => name);
+        return streams.map(({ id, name }) => wordFor(name, id));
       },
       topics: async () => {
         const { answers } = await readFromAll(environment, options, session, TopicsSection);
@@ -45,13 +49,21 @@ export async function printNames(
         return names;
       },
     };
-    // Peers choose these names, and shells would split them at spaces.
-    const names = (await named[kind]()).filter((name) => /^[\w.:/-]+…?$/.test(name));
-    const all = [...new Set(names)].map((name) => name.replace("…", "")).sort();
+    const all = [...new Set((await named[kind]()).filter(isPlainWord))].sort();
     const isId = (name: string): boolean => /^[0-9a-f]{8}$/.test(name);
     const rows = [...all.filter((name) => !isId(name)), ...all.filter(isId)].map((name) => ({
       name,
     }));
     printer.list("names", rows, [{ title: "NAME", of: ({ name }) => name }]);
   });
+}
+
+/** Peers choose their names, which a shell must neither split nor expand, and a command must not take for an option. */
+function isPlainWord(name: string): boolean {
+  return quoteForShell(name) === name && !name.startsWith("-");
+}
+
+/** A name that can be completed, or else the start of the id. */
+function wordFor(name: string | undefined, id: string): string {
+  return name !== undefined && isPlainWord(name) ? name : id.slice(0, 8);
 }

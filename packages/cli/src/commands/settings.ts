@@ -65,8 +65,13 @@ export function listContexts(environment: Environment, options: PrintFlags): voi
   });
   new Printer(environment, options).list("contexts", rows, [
     { title: "NAME", of: (row) => row.name, style: () => "cyan" },
-    { title: "NETWORK", of: (row) => String(row.network ?? "") },
-    { title: "SEED", of: (row) => String(row.seed ?? "") },
+    { title: "NETWORK", importance: 3, of: (row) => String(row.network ?? "") },
+    {
+      title: "SEED",
+      importance: 2,
+      of: (row) => [row.seed ?? []].flat().join(" "),
+      holds: "prose",
+    },
     { title: "SELECTED", of: (row) => (row.selected ? "yes" : "") },
   ]);
 }

@@ -66,7 +66,7 @@ export async function printNewTicket(
   if ((sub === undefined) === (any === undefined)) {
     throw new CliError("USAGE", "expected either --sub PEER or --any");
   }
-  if (sub !== undefined && !isId(sub)) throw new CliError("USAGE", `'${sub}' is not a peer id`);
+  if (sub !== undefined && !isId(sub)) throw notAPeerId(sub);
   if (sub === undefined && options.quota !== undefined)
     throw new CliError("USAGE", "--quota counts for each peer id, so it needs --sub PEER");
   const permission = requireOption(options.class, "--class");
@@ -85,6 +85,13 @@ export async function printNewTicket(
   });
   const { ticket, id, issuer, expiresAt } = issued;
   new Printer(environment, options, "value").whole({ ticket, id, issuer, expiresAt }, ticket);
+}
+
+/** A ticket confers trust, so a name or the start of an id will not do: a peer can choose them. */
+function notAPeerId(text: string): CliError {
+  return new CliError("USAGE", `'${text}' is not a peer id`, {
+    hint: "use all 64 digits of the id; the owner of the key gets them with mosaik id peer KEY_FILE",
+  });
 }
 
 function grantsOf(texts: readonly string[]): readonly Grant[] {
@@ -145,6 +152,7 @@ export async function verifyTicket(
   const claims = await verifyJwt(environment, token, options);
   const { peer, class: permission } = options;
   const { class: named } = claims as { readonly class?: unknown };
+  if (peer !== undefined && !isId(peer)) throw notAPeerId(peer);
   if (peer !== undefined && claims.sub !== undefined && claims.sub !== peer) {
     throw invalidTicket("the ticket is for another peer");
   }

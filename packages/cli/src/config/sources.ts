@@ -9,6 +9,7 @@ import {
 import { checkOptions, checkVariables } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, messageOf, systemCodeOf } from "../errors.ts";
+import { notice } from "../output/printer.ts";
 import { allSources, type SourceKind, sourcesFor } from "./inheritance.ts";
 import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
@@ -292,7 +293,7 @@ export async function fillFromSources(environment: Environment, command: Command
     command.setOptionValueWithSource(option.attributeName(), value, source);
   }
   const warn = (what: string, better: string): void =>
-    void environment.stderr.write(`warning: ${what} is visible in process lists; use ${better}\n`);
+    void notice(environment, {}, `warning: ${what} is visible in process lists; use ${better}`);
   for (const option of given) {
     if (secretOf(option) === undefined || option.long !== `--${secretOf(option)}`) continue;
     if (option.attributeName() in command.opts()) warn(option.long, `${option.long}-file`);

@@ -15,7 +15,9 @@ export function isInZone(name: string): boolean {
 export function checkZonePeer(
   name: string,
   peer: string | undefined,
-  hint = "add --peer with the full id of a member",
+  hint: string = peer === undefined
+    ? "add --peer with the full id of a member"
+    : `replace '${peer}' with all 64 digits of the member's id`,
 ): void {
   if (!isInZone(name) || (peer !== undefined && isId(peer))) return;
   const message = `'${name}' is in a zone, and the command line cannot tell its members from outsiders`;

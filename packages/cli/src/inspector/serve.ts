@@ -37,7 +37,7 @@ const optionNames: OptionNames<ServeInspectorOptions> = {
 };
 
 const usedLinkText =
-  "This URL works only once, and it has been used. Copy the address from the tab that it opened, or run mosaik inspect again for a new URL.\n";
+  "This URL works only once, and it has been used. Copy the address from the tab that it opened, or get a new URL: run mosaik inspect.\n";
 
 /** The running server of the inspector. */
 export interface InspectorServer extends AsyncDisposable {

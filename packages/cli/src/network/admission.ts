@@ -10,6 +10,7 @@ import { readSecretKey, readText } from "../config/secrets.ts";
 import { configFolder } from "../config/sources.ts";
 import type { Environment } from "../environment.ts";
 import { messageOf } from "../errors.ts";
+import { notice } from "../output/printer.ts";
 
 /** The options that set a node's identity and which peers it admits. */
 type Admission = Pick<
@@ -62,8 +63,10 @@ export async function warnIfAdmittingAll(
     try {
       const { class: purpose, iss } = decodeJwt(ticket);
       if (purpose !== "join") continue;
-      environment.stderr.write(
-        `warning: this node has a ticket for joining, but admits peers that have none: add --admit ${iss} to the command or its context\n`,
+      notice(
+        environment,
+        {},
+        `warning: this node has a ticket for joining, but admits peers that have none: add --admit ${iss} to the command or its context`,
       );
       return;
     } catch {
@@ -150,8 +153,10 @@ export function rememberRevocations(
       for (const text of saved) if (!present.has(text)) rmSync(fileOf(text), { force: true });
       saved = present;
     } catch (error) {
-      environment.stderr.write(
-        `warning: cannot save the bans of the network, so the next command must learn them from a node again: ${messageOf(error)}\n`,
+      notice(
+        environment,
+        {},
+        `warning: cannot save the bans of the network, so the next command must learn them from a node again: ${messageOf(error)}`,
       );
     }
   };

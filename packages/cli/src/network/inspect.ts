@@ -4,9 +4,10 @@ import { countOf, inspectPeer, isInspectable, isTrusted, listOf } from "mosaik/i
 import type { ActFlags, InspectFlags } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, whileWaiting } from "../errors.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import type { CliNode, NodeSession } from "./join.ts";
+import { untrustedAuthorityHint, wrongReadKeyHint } from "./refusal-hints.ts";
 
 /** The maximum number of concurrent inspections. */
 const inspectionsMax = 8;
@@ -71,7 +72,13 @@ export async function inspectNodes<Value>(
     }
   };
   await Promise.all(Array.from({ length: inspectionsMax }, work));
-  init.signal.throwIfAborted();
+  if (init.signal.aborted) {
+    const late = [...results].filter(
+      ([, result]) => !result.ok && result.error === init.signal.reason,
+    );
+    const names = late.length === 0 ? "the nodes" : listOf(late.map(([peer]) => peerLabel(peer)));
+    throw whileWaiting(init.signal.reason, `the diagnostics of ${names}`);
+  }
   return results;
 }
 
@@ -115,6 +122,7 @@ export interface UnseenNodes {
 /** Describes the nodes whose inspection has failed, or returns `undefined` if all have answered. */
 export function unseenOf(
   results: ReadonlyMap<PeerId, InspectResult<unknown>>,
+  readKey?: string,
 ): UnseenNodes | undefined {
   const failed = [...results].flatMap(([peer, result]) => (result.ok ? [] : { peer, ...result }));
   if (failed.length === 0) return undefined;
@@ -131,6 +139,8 @@ export function unseenOf(
     };
   }
   const isRefused = failed.some(({ error }) => isMosaikError(error, "NOT_ALLOWED"));
+  if (isRefused && readKey !== undefined)
+    return { withoutDiagnostics, text, hint: wrongReadKeyHint };
   const hint = isRefused
     ? "add the read key with --read-key-file, or give nodes on this machine that have no proxy `diagnostics: { loopback: true }` (--trust-loopback)"
     : "mosaik doctor";
@@ -151,7 +161,7 @@ export async function readFromAll<Value>(
     return { peer: client.peer, readAt: new Date(), value };
   });
   const answers = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
-  return { answers, unseen: unseenOf(results) };
+  return { answers, unseen: unseenOf(results, init.readKey) };
 }
 
 /** Connects to a node to read its diagnostics, with the read key if one is configured. */
@@ -190,6 +200,6 @@ export function notAnOperator(options: Pick<ActFlags, "authorityKey">, node: str
     return new CliError("NOT_ALLOWED", message, { detail: "diagnostics-grant" });
   }
   return new CliError("NOT_ALLOWED", `${node} does not trust this authority`, {
-    hint: "start the node with the peer id of that key in --authority or `authorities`",
+    hint: untrustedAuthorityHint(options.authorityKey),
   });
 }

@@ -18,11 +18,12 @@ import { type Libp2pTransportOptions, libp2pLog, libp2pTransport } from "@mosaik
 import { type JoinFlags, timeoutDefaultMs } from "../config/options.ts";
 import { readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
-import { CliError } from "../errors.ts";
+import { CliError, OutOfTime, whileWaiting } from "../errors.ts";
 import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../output/stderr-log.ts";
 import { admissionOf, rememberRevocations, warnIfAdmittingAll } from "./admission.ts";
+import { withFittingHint } from "./refusal-hints.ts";
 
 /** Options of a node without its services. */
 export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
@@ -225,7 +226,7 @@ export interface NodeSession<Node> {
 /** A signal that aborts when the command is interrupted, or after `--timeout`. */
 export function deadlineOf(environment: Environment, options: JoinFlags): AbortSignal {
   const ms = options.timeout ?? timeoutDefaultMs;
-  const reason = () => new CliError("TIMEOUT", `not finished after ${ms / 1_000} s`);
+  const reason = () => new OutOfTime(ms);
   // It is never disposed of: it ends by itself, and its timer does not keep the process alive.
   return new Deadline(systemClock, ms, { signal: environment.signal, reason }).signal;
 }
@@ -270,7 +271,9 @@ export async function withCustomNode<Node extends CliNode>(
   try {
     using _remembering = rememberRevocations(environment, init, node);
     if (isSearching) await whenFound(node, deadline, notFound);
-    await whenJoined(node, addressesOf(init.seeds).length, deadline);
+    await whenJoined(node, addressesOf(init.seeds).length, deadline).catch((error: unknown) => {
+      throw whileWaiting(error, `a node of the network '${init.network}'`);
+    });
     const { catalog } = node.discovery;
     learnNames(catalog.value.peers.values());
     using _following = catalog.subscribe(({ peers }) => learnNames(peers.values()));
@@ -283,7 +286,7 @@ export async function withCustomNode<Node extends CliNode>(
     });
   } catch (error) {
     environment.signal.throwIfAborted(); // the interruption caused the error
-    throw error;
+    throw withFittingHint(error, options);
   } finally {
     await node.close();
   }

@@ -1,10 +1,11 @@
 import { DisappearedSection } from "@mosaik/discovery/internal";
-import type { Infer, PeerId } from "@mosaik/primitives";
+import { type Infer, type PeerId, type StreamId, streamId } from "@mosaik/primitives";
+import { matchName, nodeName, quoteForShell } from "@mosaik/primitives/internal";
 import { isTrusted } from "mosaik/internal";
 import type { InspectFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
-import { learnNames, peerLabel } from "../output/peer-label.ts";
+import { learnedName, learnNames, peerLabel } from "../output/peer-label.ts";
 import { inspectToRead, trustedFirst } from "./inspect.ts";
 import type { CliNode, NodeSession } from "./join.ts";
 
@@ -55,7 +56,9 @@ export async function findPeer(
   const present = choosePeer([...session.node.discovery.catalog.value.peers.keys()], text);
   if (present !== undefined) return present;
   const gone = (await readDisappeared(environment, options, session)).map(({ peer }) => peer);
-  const lost = matches(gone, text).at(-1); // of several runs under one name, the last
+  // Of several runs under one name, the last one is meant.
+  const lastRuns = new Map(matches(gone, text).map((peer) => [peerLabel(peer), peer]));
+  const lost = choosePeer([...lastRuns.values()], text);
   if (lost !== undefined) return lost;
   const message = `no peer has the name or id prefix '${text}'`;
   throw new CliError("NOT_FOUND", message, { hint: "mosaik peers ls" });
@@ -76,13 +79,88 @@ export function choosePeer(
   if (found.length < 2) return found[0];
   const listed = found.map((peer) => `${peerLabel(peer)} (${describe(peer)})`).join(", ");
   const message = `${found.length} peers match '${text}': ${listed}`;
-  throw new CliError("USAGE", message, { hint: "use more digits of the id" });
+  const isName = found.some((peer) => learnedName(peer) === text);
+  const hint = isName ? "use the id of the one that you mean" : "use more digits of the id";
+  throw new CliError("USAGE", message, { hint });
 }
 
 function matches(peers: readonly PeerId[], text: string): readonly PeerId[] {
-  const wanted = text.replace(/^#|…$/g, "");
-  const named = peers.filter((peer) => peerLabel(peer) === wanted);
-  // A peer may call itself like the id of another. But a name as short as "db" starts some id by chance.
-  if (wanted === "" || (named.length > 0 && wanted.length < 4)) return named;
-  return peers.filter((peer) => peer.startsWith(wanted) || named.includes(peer));
+  return matchName(peers, text, (id) => ({ id, name: learnedName(id) }));
+}
+
+/** The options that choose among the producers of a stream, or the handlers of a function. */
+export interface PeerChoice {
+  readonly peer?: string | undefined;
+  readonly withTag?: readonly string[] | undefined;
+}
+
+/**
+ * Returns the test for `--peer` and `--with-tag`. A name also selects a node that starts later.
+ *
+ * @param candidates - the peers that could be meant now.
+ * @throws `USAGE` if `--peer` fits several of them.
+ */
+export function selectPeers(
+  candidates: readonly PeerId[],
+  { peer: text, withTag = [] }: PeerChoice,
+): (info: { readonly peer: string; readonly tags: ReadonlySet<string> }) => boolean {
+  const chosen = text === undefined ? undefined : choosePeer(candidates, text);
+  return ({ peer: id, tags }) => {
+    if (!withTag.every((tag) => tags.has(tag))) return false;
+    if (text === undefined || id === chosen) return true;
+    const name = nodeName(tags, id);
+    if (matchName([{ id, name }], text, (one) => one).length === 0) return false;
+    // A short name, such as `db`, starts the id of some other peer by chance.
+    return name === text || (chosen === undefined && isPrintedId(text));
+  };
+}
+
+/** Repeats the options of a choice, as the user has typed them. */
+export function formatChoice({ peer, withTag = [] }: PeerChoice): string {
+  const tags = withTag.map((tag) => `--with-tag ${quoteForShell(tag)}`);
+  return [...(peer === undefined ? [] : [`--peer ${quoteForShell(peer)}`]), ...tags].join(" ");
+}
+
+/** True if a text could be an id with at least the digits that a table prints. */
+export function isPrintedId(text: string): boolean {
+  return /^#?[0-9a-f]{8,}[…~]?$/i.test(text);
+}
+
+/**
+ * Returns the things whose id starts with a text. This takes the digits that a table prints, because a shorter text is
+ * more likely the name of a stream or function that no node has yet.
+ */
+export function matchPrintedId<Thing>(
+  things: Iterable<Thing>,
+  text: string,
+  idOf: (thing: Thing) => string,
+): Thing[] {
+  if (!isPrintedId(text)) return [];
+  return matchName(things, text, (thing) => ({ id: idOf(thing), name: undefined }));
+}
+
+/**
+ * The id of the stream that has a name, id or id prefix. If none of `ids` fits, the text counts as a name.
+ *
+ * @throws `USAGE` if several fit.
+ */
+export function chooseStream(ids: Iterable<string>, text: string): StreamId {
+  const known = new Set(ids);
+  const named = streamId(text);
+  const found = known.has(named) ? [] : matchPrintedId(known, text, String);
+  if (found.length < 2) return (found[0] as StreamId | undefined) ?? named; // the ids are those of streams
+  const message = `${found.length} streams match '${text}': ${found.join(", ")}`;
+  throw new CliError("USAGE", message, { hint: "use the name of the stream" });
+}
+
+/** The peers that announce that they produce or consume a stream. */
+export function peersOfStream(node: CliNode, id: string, side: "producer" | "consumer"): PeerId[] {
+  return [...node.discovery.catalog.value.peers.values()]
+    .filter(({ offers }) => [...(offers.get(`stream.${side}`) ?? [])].some((one) => one === id))
+    .map(({ peer }) => peer);
+}
+
+/** The word by which a hint names something: its name, or its id if the name would be read as an option. */
+export function argumentFor(name: string, id: string): string {
+  return name.startsWith("-") ? id.slice(0, 8) : quoteForShell(name);
 }

@@ -1,4 +1,4 @@
-import { isId, nodeName } from "@mosaik/primitives/internal";
+import { nodeName } from "@mosaik/primitives/internal";
 import { shortenId } from "./printer.ts";
 
 /** The names of the peers that this process has met, by id. Ids are unique in all networks. */
@@ -19,17 +19,9 @@ export function peerLabel(peer: string): string {
   return names.get(peer) ?? shortenId(peer);
 }
 
-/** True if a peer has the name, id or id prefix of `--peer`, and all tags of `--with-tag`. */
-export function isSelected(
-  { peer, tags }: { readonly peer: string; readonly tags: ReadonlySet<string> },
-  options: { readonly peer?: string | undefined; readonly withTag?: readonly string[] | undefined },
-): boolean {
-  const { peer: text = "", withTag = [] } = options;
-  // A peer chooses its own name, which could be the id of another peer.
-  const isNamed = isId(text)
-    ? peer === text
-    : peer.startsWith(text) || tags.has(`name=${text}`) || nodeName(tags, peer) === text;
-  return isNamed && withTag.every((tag) => tags.has(tag));
+/** The name of a peer, if this process has met one. */
+export function learnedName(peer: string): string | undefined {
+  return names.get(peer);
 }
 
 /** Returns the label of a writer, for which only an id prefix is known. */

@@ -15,7 +15,7 @@ import { readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, whileWaiting } from "../../errors.ts";
 import {
   type BaseInit,
   type CliNode,
@@ -23,7 +23,8 @@ import {
   type NodeSession,
   withCustomNode,
 } from "../../network/join.ts";
-import { isSelected, peerLabel } from "../../output/peer-label.ts";
+import { formatChoice, matchPrintedId, selectPeers } from "../../network/names.ts";
+import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, jsonOf, Printer } from "../../output/printer.ts";
 import { printedValue, valueField } from "../../output/values.ts";
 import { codecOf } from "../streams/definition.ts";
@@ -51,12 +52,12 @@ export async function callFunction(
   const printer = new Printer(environment, options, "value");
   if (given !== undefined && given !== "-") parseTypedValue(given); // fails early if it is not valid
   await withCustomNode(environment, options, startFunctionNode, async (session) => {
-    const definition = await findDefinition(environment, name, options, session);
+    const { definition, isSelected } = await findFunction(environment, name, options, session);
     const input = await inputOf(environment, definition, given);
     const call = {
       signal: session.deadline,
       timeoutMs: Number.POSITIVE_INFINITY,
-      peers: (peer: PeerInfo) => isSelected(peer, options),
+      peers: isSelected,
     };
     if (options.all) {
       const results = await session.node.functions.callAll(definition, input, call);
@@ -67,7 +68,11 @@ export async function callFunction(
       );
       return printer.list("answers", rows, answerColumns);
     }
-    const output = await session.node.functions.call(definition, input, call).catch(explained);
+    const output = await session.node.functions
+      .call(definition, input, call)
+      .catch((error: unknown) =>
+        explained(whileWaiting(error, `the answer of '${definition.name}'`)),
+      );
     if (!isIterable(output)) return print(printer, output);
     for await (const item of output) print(printer, item);
   });
@@ -86,40 +91,55 @@ interface AnswerRow {
 
 const answerColumns: readonly Column<AnswerRow>[] = [
   { title: "NODE", of: ({ peer }) => peerLabel(peer), full: ({ peer }) => peer },
-  { title: "ANSWER", of: ({ output, error }) => error ?? jsonOf(output) },
+  { title: "ANSWER", holds: "prose", of: ({ output, error }) => error ?? jsonOf(output) },
 ];
 
-/** Builds the same function definition that the serving nodes use, without its schemas. */
-async function findDefinition(
+/** Builds the same function definition that the serving nodes use, without its schemas, and the test for those that may be called. */
+async function findFunction(
   environment: Environment,
-  name: string,
+  nameOrId: string,
   options: CallFlags,
   session: NodeSession<CliNode>,
-): Promise<FunctionDefinition<unknown, unknown>> {
+): Promise<{
+  readonly definition: FunctionDefinition<unknown, unknown>;
+  readonly isSelected: (peer: PeerInfo) => boolean;
+}> {
   const { served, unseen } = await readFunctions(environment, options, session);
   const { functionVersion } = options;
   const { peers } = session.node.discovery.catalog.value;
-  const [newest] = served
-    .filter((one) => one.name === name && (functionVersion ?? one.version) === one.version)
-    .filter(({ by }) => isSelected(peers.get(by) ?? { peer: by, tags: new Set() }, options))
+  const named = served.filter(({ name }) => name === nameOrId);
+  // The id is worked out here, so that a node cannot lead the command to another function.
+  const meant =
+    named.length > 0
+      ? named
+      : matchPrintedId(served, nameOrId, ({ name, version }) => functionId(name, version));
+  const handlers = meant.filter(({ version }) => (functionVersion ?? version) === version);
+  if (new Set(handlers.map(({ name }) => name)).size > 1) {
+    const hint = "use the name of the function";
+    throw new CliError("USAGE", `several functions match '${nameOrId}'`, { hint });
+  }
+  const isSelected = selectPeers([...new Set(handlers.map(({ by }) => by))], options);
+  const [newest] = handlers
+    .filter(({ by }) => isSelected(peers.get(by) ?? { peer: by, tags: new Set() }))
     .sort((a, b) => b.version - a.version);
   if (newest === undefined) {
     const which = functionVersion === undefined ? "" : ` version ${functionVersion}`;
-    const isFiltered = options.peer !== undefined || options.withTag !== undefined;
-    const selected = isFiltered ? " among those that --peer and --with-tag select" : "";
+    const given = formatChoice(options);
+    const selected = given === "" ? "" : ` among those that match ${given}`;
     const doubt = unseen === undefined ? "" : `; ${unseen.text}`;
-    const message = `no node serves the function '${name}'${which}${selected}${doubt}`;
+    const message = `no node serves the function '${nameOrId}'${which}${selected}${doubt}`;
     const hint = unseen?.hint ?? "mosaik functions ls";
     throw new CliError("NOT_FOUND", message, { hint });
   }
-  const { version, codec, streamed, subscription } = newest;
+  const { name, version, codec, streamed, subscription } = newest;
+  checkZonePeer(name, options.peer);
   const plain = defineFunction<unknown, unknown>(nameWithoutZone(name), {
     version,
     codec: codecOf(codec),
     ...(streamed.includes("input") && { input: itemsOf() }),
     ...(streamed.includes("output") && { output: itemsOf(), subscription }),
   });
-  return { ...plain, name, id: functionId(name, version) };
+  return { definition: { ...plain, name, id: functionId(name, version) }, isSelected };
 }
 
 /** The input that was given as an argument or on standard input. */

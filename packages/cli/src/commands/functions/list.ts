@@ -114,14 +114,19 @@ export async function listFunctions(environment: Environment, options: ListFlags
 
 const functionColumns: readonly Column<FunctionRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "ID", of: (row) => shortenId(row.function), full: (row) => row.function },
-  { title: "CODEC", of: ({ codec, version }) => `${codec} v${version}` },
+  { title: "ID", importance: 1, of: (row) => shortenId(row.function), full: (row) => row.function },
+  { title: "CODEC", importance: 2, of: ({ codec, version }) => `${codec} v${version}` },
   { title: "HANDLERS", of: ({ handlers }) => String(handlers), align: "right" },
-  { title: "CALLERS", of: ({ callers }) => String(callers), align: "right" },
-  { title: "RUNNING", of: ({ running }) => String(running), align: "right" },
-  { title: "CALLS/S", of: ({ callsPerSecond }) => String(callsPerSecond), align: "right" },
-  { title: "CALLS", of: ({ calls }) => String(calls), align: "right" },
-  { title: "FAILED", of: ({ failed }) => String(failed), align: "right" },
-  { title: "REFUSED", of: ({ refused }) => String(refused), align: "right" },
-  { title: "MEAN", of: ({ meanMs }) => formatDuration(meanMs), align: "right" },
+  { title: "CALLERS", importance: 2, of: ({ callers }) => String(callers), align: "right" },
+  { title: "RUNNING", importance: 2, of: ({ running }) => String(running), align: "right" },
+  {
+    title: "CALLS/S",
+    importance: 3,
+    of: ({ callsPerSecond }) => String(callsPerSecond),
+    align: "right",
+  },
+  { title: "CALLS", importance: 2, of: ({ calls }) => String(calls), align: "right" },
+  { title: "FAILED", importance: 3, of: ({ failed }) => String(failed), align: "right" },
+  { title: "REFUSED", importance: 2, of: ({ refused }) => String(refused), align: "right" },
+  { title: "MEAN", importance: 3, of: ({ meanMs }) => formatDuration(meanMs), align: "right" },
 ];

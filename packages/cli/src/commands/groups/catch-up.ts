@@ -14,7 +14,7 @@ export type CatchingUp = {
 export function catchUpColumns<Row extends CatchingUp>(rows: readonly Row[]): Column<Row>[] {
   if (rows.every(({ catchUp }) => catchUp === undefined)) return [];
   const of = ({ catchUp }: Row): string => (catchUp === undefined ? "" : progressBar(catchUp));
-  return [{ title: "CATCHING UP", of, style: () => "yellow" }];
+  return [{ title: "CATCHING UP", of, holds: "prose", style: () => "yellow" }];
 }
 
 function progressBar(progress: CatchUpProgress): string {

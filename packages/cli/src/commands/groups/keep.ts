@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { downloadSnapshot } from "@mosaik/groups";
 import { isMemoryInstance, JoinInstanceAction } from "@mosaik/groups/internal";
 import type { GroupId, PeerId } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, matchName, quoteForShell } from "@mosaik/primitives/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { type ActFlags, requireOption } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -18,6 +18,7 @@ import {
   findGroup,
   type GroupInstance,
   type GroupView,
+  groupArgument,
   instancesOf,
   readGroupViews,
 } from "./views.ts";
@@ -71,7 +72,7 @@ export async function keepInstance(
     }
     if (isMemoryInstance(kept.id) && others.some(({ id }) => !isMemoryInstance(id))) {
       throw new CliError("USAGE", `${kept.id} is in memory, so members with disks cannot join it`, {
-        hint: "keep the instance on disks, then pass the saved file to mosaik groups restore",
+        hint: `keep the instance on disks, and then run mosaik groups restore ${groupArgument(group)} ${quoteForShell(file)}`,
       });
     }
     const open: OpenDiagnostics = (peer) => inspectToWrite(environment, options, session, peer);
@@ -119,7 +120,7 @@ interface DiscardedInstance {
 
 /** Finds an instance by its id or id prefix. */
 function instanceOf(instances: readonly GroupInstance[], digits: string): GroupInstance {
-  const found = instances.filter(({ id }) => id.startsWith(digits.replace(/…$/, "")));
+  const found = matchName(instances, digits, ({ id }) => ({ id, name: undefined }));
   const [first, second] = found;
   if (first === undefined) {
     const known = instances.map(({ id }) => id).join(", ") || "none";
@@ -223,7 +224,7 @@ async function askToJoin(
   }
   const message = `${peerLabel(client.peer)} has not connected to a member of instance ${instance}`;
   throw new CliError("TIMEOUT", message, {
-    hint: `mosaik peers why ${peerLabel(client.peer)}`,
+    hint: `ask about a member of that instance: mosaik peers why ${quoteForShell(client.peer.slice(0, 8))} MEMBER`,
   });
 }
 

@@ -10,7 +10,7 @@ import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
-import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, groupArgument, leaderOf, readGroupViews } from "./views.ts";
 
 const watchEveryMs = 500;
 
@@ -73,9 +73,13 @@ export async function stepDown(
 function memberOf(group: GroupView, peer: PeerId): string {
   const found = Object.entries(group.best.members).find(([, member]) => member.peer === peer);
   if (found !== undefined) return found[0];
-  throw new CliError("NOT_FOUND", `${peerLabel(peer)} is not a member of the group`);
+  throw new CliError("NOT_FOUND", `${peerLabel(peer)} is not a member of the group`, {
+    hint: `mosaik groups status ${groupArgument(group)}`,
+  });
 }
 
 function noLeader({ id }: GroupView): CliError {
-  return new CliError("NO_QUORUM", `the group ${shortenId(id)} has no leader`);
+  return new CliError("NO_QUORUM", `the group ${shortenId(id)} has no leader`, {
+    hint: `see which voters are missing: mosaik groups status ${groupArgument({ id })}`,
+  });
 }

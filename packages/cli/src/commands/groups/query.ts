@@ -14,7 +14,7 @@ import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { printedValue, valueField } from "../../output/values.ts";
 import { keeperOf } from "./snapshot.ts";
-import { findGroup, type GroupView, groupViewsOf, instancesOf } from "./views.ts";
+import { findGroup, type GroupView, groupArgument, groupViewsOf, instancesOf } from "./views.ts";
 
 /** Runs a query on one member of a group, and prints its answer. */
 export async function queryGroup(
@@ -42,7 +42,7 @@ export async function queryGroup(
     const call = { group: group.id, name, input };
     const { value, position, online } = await queryMember(inspection, call, {
       signal: session.deadline,
-    }).catch(withHint);
+    }).catch((cause) => withHint(cause, group));
     if (!online) {
       const warning = `${peerLabel(peer)} is not in step with a leader, so its answer may be out of date`;
       notice(environment, options, warning);
@@ -78,15 +78,17 @@ export async function searchGroups(
 }
 
 /** The usual hints for these codes are about other commands. */
-const hints: Readonly<Record<string, string>> = {
-  NOT_FOUND: "mosaik groups query --help",
-  HANDLER_FAILED: "check the input, which reaches the query without validation",
-  TOO_LARGE: "mosaik groups backup GROUP FILE",
-  UNAVAILABLE: "ask another member with --from",
-};
+function hintsFor(group: GroupView): Readonly<Record<string, string>> {
+  return {
+    NOT_FOUND: "use the name of one of the queries in defineMachine()",
+    HANDLER_FAILED: "check the input, which reaches the query without validation",
+    TOO_LARGE: `mosaik groups backup ${groupArgument(group)} FILE`,
+    UNAVAILABLE: `choose another member for --from: mosaik groups status ${groupArgument(group)}`,
+  };
+}
 
-function withHint(cause: unknown): never {
+function withHint(cause: unknown, group: GroupView): never {
   if (!isMosaikError(cause)) throw cause;
-  const hint = hints[cause.code];
+  const hint = hintsFor(group)[cause.code];
   throw hint === undefined ? cause : new CliError(cause.code, cause.message, { cause, hint });
 }

@@ -11,7 +11,7 @@ import {
   streamSnapshot,
 } from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { formatBytes, quoteForShell } from "@mosaik/primitives/internal";
 import { DataNodeSection, spaceOfMachine } from "@mosaik/store/internal";
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { isPlaced, isTrusted } from "mosaik/internal";
@@ -27,7 +27,7 @@ import { ByteProgress } from "../../output/progress.ts";
 import { pause } from "../../output/repeat.ts";
 import { type ByteRange, joinSnapshots, readParts } from "../data/backup-file.ts";
 import { saveFile } from "./snapshot.ts";
-import { findGroup, type GroupView, instancesOf, readGroupViews } from "./views.ts";
+import { findGroup, type GroupView, groupArgument, instancesOf, readGroupViews } from "./views.ts";
 
 /**
  * Recovers a group from the member with the longest log, after a majority of its voters was
@@ -72,7 +72,7 @@ export async function recoverIn(
   if (hasMajority) {
     const there = voters.length - lost.length;
     const message = `${group.name} has a majority: ${there} of ${voters.length} voters are present`;
-    throw new CliError("USAGE", message, { hint: "mosaik groups status" });
+    throw new CliError("USAGE", message, { hint: `mosaik groups status ${groupArgument(group)}` });
   }
   const names = lost.map((one) => peerLabel(one.peer)).join(", ");
   const isInMemory = isMemoryInstance(view.instance);
@@ -89,7 +89,7 @@ export async function recoverIn(
     .act(RecoverAction, { group: group.id }, { signal: session.deadline })
     .catch((error: unknown) => {
       const isRefused = allowsSameUser && isMosaikError(error, "NOT_ALLOWED");
-      throw isRefused ? notTheSameUser(group.name, peer, error) : error;
+      throw isRefused ? notTheSameUser(options, group.name, peer, error) : error;
     });
   await awaitService(session, client, group, instance);
   const facts = { group: group.id, peer, instance, position, lost: lost.map((one) => one.peer) };
@@ -103,12 +103,16 @@ export async function recoverIn(
 }
 
 /** The refusal to recover a group in memory. The usual advice, to restart with an authority, would lose its state. */
-function notTheSameUser(name: string, peer: PeerId, cause: unknown): CliError {
+function notTheSameUser(options: ActFlags, name: string, peer: PeerId, cause: unknown): CliError {
+  const isIdentified = options.authorityKey !== undefined || options.ticketFile !== undefined;
+  const credentials = isIdentified
+    ? "use a key or a ticket that it trusts"
+    : "add --authority-key or a ticket with that grant";
   const member = peerLabel(peer);
   const message = `recovering ${name} needs the grant "operate:node", or the same user on the machine of ${member}`;
   const hint =
     `run this command on that machine, as the user who runs ${member}; if that node has ` +
-    "`admit` or `grants`, add --authority-key or a ticket with that grant; do not restart it, because it keeps the state in memory";
+    `\`admit\` or \`grants\`, ${credentials}; do not restart it, because it keeps the state in memory`;
   return new CliError("NOT_ALLOWED", message, { cause, hint, detail: "diagnostics-grant" });
 }
 
@@ -290,7 +294,7 @@ export async function restoreGroup(
     const isSpace = ({ name }: GroupView): boolean => spaceOfMachine(name) !== undefined;
     if (isSpace(group) && groups.filter(isSpace).length > 1) {
       const message = `${group.name} is one of several spaces, and its snapshot may not fit the others`;
-      throw new CliError("USAGE", message, { hint: `mosaik data restore ${file}` });
+      throw new CliError("USAGE", message, { hint: `mosaik data restore ${quoteForShell(path)}` });
     }
     if (head.group !== group.id && !options.fromOtherGroup) {
       const message = `${path} is a snapshot of the group ${shortenId(head.group)}, not ${shortenId(group.id)}, so nothing was restored`;
@@ -428,7 +432,9 @@ export async function restoreSnapshots(
 function checkOneInstance(group: GroupView): void {
   if (instancesOf(group).length <= 1) return;
   const message = `${group.name} has several instances, and a restore replaces only one`;
-  throw new CliError("UNHEALTHY", message, { hint: "choose one with mosaik groups keep" });
+  throw new CliError("UNHEALTHY", message, {
+    hint: `choose one: mosaik groups keep ${groupArgument(group)} INSTANCE --save FILE`,
+  });
 }
 
 /** True if a member can save and replace its state. */
@@ -502,7 +508,7 @@ async function awaitFollowers(
     // The time is over, or the nodes cannot be asked.
   }
   const outlook = isPlaced(group)
-    ? "; data nodes get it one at a time, which mosaik data status shows"
+    ? "; data nodes get it one at a time (see mosaik data status)"
     : `, and will get it once it reaches ${peerLabel(peer)}`;
   for (const other of behind)
     notice(

@@ -74,14 +74,24 @@ const groupColumns: readonly Column<GroupRow>[] = [
     style: () => "cyan",
   },
   { title: "NAME", of: ({ name }) => name },
-  { title: "VERSION", of: ({ machineVersion }) => formatCount(machineVersion), align: "right" },
-  { title: "MEMBERS", of: ({ members }) => String(members), align: "right" },
-  { title: "VOTERS", of: ({ voters }) => String(voters), align: "right" },
-  { title: "OBSERVERS", of: ({ observers }) => String(observers), align: "right" },
-  { title: "LEADER", of: ({ leaderName }) => leaderName ?? "", full: ({ leader }) => leader ?? "" },
-  { title: "TERM", of: ({ term }) => String(term), align: "right" },
-  { title: "COMMITTED", of: ({ committed }) => String(committed), align: "right" },
-  { title: "FAULT TOLERANCE", of: formatMargin, style: marginStyle },
+  {
+    title: "VERSION",
+    importance: 1,
+    of: ({ machineVersion }) => formatCount(machineVersion),
+    align: "right",
+  },
+  { title: "MEMBERS", importance: 2, of: ({ members }) => String(members), align: "right" },
+  { title: "VOTERS", importance: 2, of: ({ voters }) => String(voters), align: "right" },
+  { title: "OBSERVERS", importance: 1, of: ({ observers }) => String(observers), align: "right" },
+  {
+    title: "LEADER",
+    importance: 3,
+    of: ({ leaderName }) => leaderName ?? "",
+    full: ({ leader }) => leader ?? "",
+  },
+  { title: "TERM", importance: 1, of: ({ term }) => String(term), align: "right" },
+  { title: "COMMITTED", importance: 1, of: ({ committed }) => String(committed), align: "right" },
+  { title: "FAULT TOLERANCE", holds: "prose", of: formatMargin, style: marginStyle },
 ];
 
 interface MemberRow extends CatchingUp {
@@ -159,17 +169,43 @@ const memberColumns: readonly Column<MemberRow>[] = [
     style: () => "cyan",
   },
   { title: "ROLE", of: ({ role }) => role },
-  { title: "VOTER", of: ({ voting }) => (voting ? "yes" : "no") },
-  { title: "BOND", of: ({ bonded }) => (bonded ? "yes" : "no") },
-  { title: "VERSION", of: ({ machineVersion }) => formatCount(machineVersion), align: "right" },
-  { title: "TERM", of: ({ term }) => formatCount(term), align: "right" },
-  { title: "LAST", of: ({ lastPosition }) => formatCount(lastPosition), align: "right" },
-  { title: "COMMITTED", of: ({ committed }) => formatCount(committed), align: "right" },
-  { title: "APPLIED", of: ({ applied }) => formatCount(applied), align: "right" },
-  { title: "BEHIND LEADER", of: ({ trails }) => formatCount(trails), align: "right" },
-  { title: "OBSERVERS", of: ({ observers }) => formatCount(observers), align: "right" },
+  { title: "VOTER", importance: 3, of: ({ voting }) => (voting ? "yes" : "no") },
+  { title: "BOND", importance: 3, of: ({ bonded }) => (bonded ? "yes" : "no") },
+  {
+    title: "VERSION",
+    importance: 1,
+    of: ({ machineVersion }) => formatCount(machineVersion),
+    align: "right",
+  },
+  { title: "TERM", importance: 2, of: ({ term }) => formatCount(term), align: "right" },
+  {
+    title: "LAST",
+    importance: 1,
+    of: ({ lastPosition }) => formatCount(lastPosition),
+    align: "right",
+  },
+  {
+    title: "COMMITTED",
+    importance: 2,
+    of: ({ committed }) => formatCount(committed),
+    align: "right",
+  },
+  { title: "APPLIED", importance: 1, of: ({ applied }) => formatCount(applied), align: "right" },
+  {
+    title: "BEHIND LEADER",
+    importance: 3,
+    of: ({ trails }) => formatCount(trails),
+    align: "right",
+  },
+  {
+    title: "OBSERVERS",
+    importance: 1,
+    of: ({ observers }) => formatCount(observers),
+    align: "right",
+  },
   {
     title: "HASH",
+    importance: 1,
     of: ({ checkpoint: at, applied }) => {
       if (at === undefined) return applied === undefined ? "" : "not compared"; // every 256 positions
       return `${at.hash.slice(0, 8)} at ${at.position}`;
@@ -209,9 +245,9 @@ export async function printLog(
 
 const entryColumns: readonly Column<GroupLogEntry>[] = [
   { title: "INDEX", of: ({ index }) => String(index), align: "right" },
-  { title: "TERM", of: ({ term }) => String(term), align: "right" },
+  { title: "TERM", importance: 2, of: ({ term }) => String(term), align: "right" },
   { title: "KIND", of: ({ kind }) => kind },
-  { title: "SIZE", of: (entry) => formatBytes(entry.bytes), align: "right" },
-  { title: "BY", of: ({ by }) => (by === undefined ? "" : writerLabel(by)) },
-  { title: "COMMANDS", of: ({ commands }) => (commands ?? []).join(" ") },
+  { title: "SIZE", importance: 1, of: (entry) => formatBytes(entry.bytes), align: "right" },
+  { title: "BY", importance: 3, of: ({ by }) => (by === undefined ? "" : writerLabel(by)) },
+  { title: "COMMANDS", holds: "prose", of: ({ commands }) => (commands ?? []).join(" ") },
 ];

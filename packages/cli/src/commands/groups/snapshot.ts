@@ -5,7 +5,7 @@ import { basename, resolve } from "node:path";
 import type { SnapshotHead } from "@mosaik/groups";
 import { type GroupMembership, streamSnapshot } from "@mosaik/groups/internal";
 import { type GroupId, isMosaikError, type PeerId } from "@mosaik/primitives";
-import { abortable, formatBytes } from "@mosaik/primitives/internal";
+import { abortable, formatBytes, quoteForShell } from "@mosaik/primitives/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, systemCodeOf, unwritable } from "../../errors.ts";
@@ -15,7 +15,13 @@ import { findPeer } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer, shortenId } from "../../output/printer.ts";
 import { ByteProgress } from "../../output/progress.ts";
-import { findGroup, type GroupInstance, type GroupView, readGroupViews } from "./views.ts";
+import {
+  findGroup,
+  type GroupInstance,
+  type GroupView,
+  groupArgument,
+  readGroupViews,
+} from "./views.ts";
 
 /**
  * Writes the current state of a group to a file for `readSnapshot` of `@mosaik/groups`. `--timeout`
@@ -52,7 +58,7 @@ export async function backUpGroup(
         [{ text: `${file}: ${formatBytes(size)}, ${what}` }],
         [
           {
-            text: "restore it with mosaik groups restore, or read it with readSnapshot() from @mosaik/groups",
+            text: `restore it with mosaik groups restore ${groupArgument(group)} ${quoteForShell(file)}, or read it with readSnapshot() from @mosaik/groups`,
           },
         ],
       ],

@@ -1,6 +1,6 @@
 import { GroupsSection } from "@mosaik/groups/internal";
 import type { Infer, PeerId } from "@mosaik/primitives";
-import { isTool } from "@mosaik/primitives/internal";
+import { isTool, matchName, quoteForShell } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
 import {
   assessNetwork,
@@ -16,7 +16,7 @@ import { CliError } from "../../errors.ts";
 import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 
-import { peerLabel } from "../../output/peer-label.ts";
+import { learnedName, peerLabel } from "../../output/peer-label.ts";
 
 /** A group, as reported by its members that allow inspection. */
 export interface GroupView extends ObservedGroup<PeerId> {
@@ -85,7 +85,9 @@ export function instancesOf({ reports }: GroupView): GroupInstance[] {
 }
 
 /** The name of a member in tables. A voter that was replaced is told apart from the node that has its name now. */
-export function memberLabel({ peer, name = peerLabel(peer), isReplaced }: ObservedMember): string {
+export function memberLabel({ peer, name: reported, isReplaced }: ObservedMember): string {
+  // Members of an earlier release report only the start of a long name.
+  const name = learnedName(peer) ?? reported ?? peerLabel(peer);
   return isReplaced ? `${name} (former)` : name;
 }
 
@@ -104,12 +106,8 @@ export function findGroup(
   nameOrId: string,
   unseen?: UnseenNodes,
 ): GroupView {
-  const digits = nameOrId.replace(/…$/, "");
-  // A peer chooses the name of its group, which could be the id of another group.
-  const exact = groups.find(({ id }) => id === nameOrId);
-  if (exact !== undefined) return exact;
-  const found = groups.filter(({ id, name }) => name === nameOrId || id.startsWith(digits));
-  const [first, second] = digits === "" ? [] : found;
+  const found = matchName(groups, nameOrId, (group) => group);
+  const [first, second] = found;
   if (first === undefined) {
     const message = `no group '${nameOrId}' on any node that allows inspection`;
     if (unseen)
@@ -117,9 +115,15 @@ export function findGroup(
     throw new CliError("NOT_FOUND", message, { hint: "mosaik groups ls" });
   }
   if (second === undefined) return first;
-  throw new CliError("USAGE", `${found.length} groups match '${nameOrId}'`, {
-    hint: "use more digits of the id",
+  const listed = found.map(({ id, name }) => `${name} (${id})`).join(", ");
+  throw new CliError("USAGE", `${found.length} groups match '${nameOrId}': ${listed}`, {
+    hint: "use the id of the one that you mean",
   });
+}
+
+/** The word by which a hint names a group. Its name would not do, since the groups of one machine share it. */
+export function groupArgument({ id }: Pick<GroupView, "id">): string {
+  return quoteForShell(id.slice(0, 8));
 }
 
 /** Like {@link findGroup}, but only among the groups of spaces, which no peer other than a data node can report. */

@@ -33,7 +33,7 @@ export async function scrape(
       return result?.ok === true ? [{ peer: one, metrics: result.value }] : [];
     });
     if (nodes.length === 0) throw refused(results.values());
-    const unseen = unseenOf(results);
+    const unseen = unseenOf(results, init.readKey);
     if (unseen) notice(environment, options, unseen.text);
     if (printer.format === "json" || printer.format === "ndjson") {
       printer.one({ nodes }, () => []);
@@ -49,5 +49,8 @@ function textOf(
 
 function refused(results: Iterable<{ readonly ok: boolean; readonly error?: unknown }>): unknown {
   const [first] = results;
-  return first?.error ?? new CliError("NOT_FOUND", "there are no other nodes");
+  return (
+    first?.error ??
+    new CliError("NOT_FOUND", "there are no other nodes", { hint: "mosaik peers ls" })
+  );
 }

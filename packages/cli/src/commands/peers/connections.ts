@@ -1,4 +1,4 @@
-import { type PeerId, streamId } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
 import { isNameTag, sanitizeText } from "@mosaik/primitives/internal";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport";
 import { formatAddress } from "@mosaik/transport/internal";
@@ -7,7 +7,7 @@ import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { inspectNodes, inspectToRead, readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
-import { findPeer } from "../../network/names.ts";
+import { chooseStream, findPeer } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatDuration, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
@@ -58,9 +58,9 @@ type CauseRow = {
 
 const causeColumns: readonly Column<CauseRow>[] = [
   { title: "CAUSE", of: ({ kind }) => kind },
-  { title: "CERTAINTY", of: ({ certainty }) => certainty },
-  { title: "EXPLANATION", of: ({ text }) => text },
-  { title: "WHAT TO DO", of: ({ remedy }) => remedy },
+  { title: "CERTAINTY", importance: 3, of: ({ certainty }) => certainty },
+  { title: "EXPLANATION", holds: "prose", of: ({ text }) => text },
+  { title: "WHAT TO DO", holds: "prose", of: ({ remedy }) => remedy },
 ];
 
 /** Explains why two peers are not connected, or why one does not receive a stream of the other. */
@@ -83,7 +83,11 @@ export async function why(
       const result = results.get(peer);
       return result?.ok === true ? result.value : { peer };
     };
-    const stream = options.stream === undefined ? undefined : streamId(options.stream);
+    const offered = [...node.discovery.catalog.value.peers.values()].flatMap(({ offers }) => [
+      ...(offers.get("stream.producer") ?? []),
+      ...(offers.get("stream.consumer") ?? []),
+    ]);
+    const stream = options.stream === undefined ? undefined : chooseStream(offered, options.stream);
     const causes = explainDisconnect(reportOf(peers[0]), reportOf(peers[1]), { stream });
     printer.list(
       "causes",
@@ -130,8 +134,7 @@ export async function printGraph(
     const sorted = [...edges].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, edge]) => edge);
     vertices.sort((a, b) => (a.peer < b.peer ? -1 : 1));
     const text = options.as === "dot" ? dot(vertices, sorted) : mermaid(vertices, sorted);
-    const lines = () => text.split("\n").map((line) => [{ text: line }]);
-    printer.one({ nodes: vertices, edges: sorted }, lines, text);
+    printer.whole({ nodes: vertices, edges: sorted }, text);
   });
 }
 

@@ -23,7 +23,9 @@ export async function dismissPeer(
     const name = peerLabel(peer);
     if (peers.has(peer)) {
       const message = `${name} is still in the network: only a peer that disappeared can be dismissed`;
-      throw new CliError("USAGE", message);
+      throw new CliError("USAGE", message, {
+        hint: "stop its process, or wait until it counts as missing",
+      });
     }
     await confirm(environment, options, `is ${name} gone for good?`);
     // Only the node that is told keeps the dismissal, so that node must not be a tool, which will leave.
@@ -36,6 +38,6 @@ export async function dismissPeer(
         [{ text: `${name} is no longer reported as a problem` }],
       ]);
     }
-    throw new CliError("NOT_FOUND", `no node remembers ${name}`);
+    throw new CliError("NOT_FOUND", `no node remembers ${name}`, { hint: "mosaik peers ls" });
   });
 }

@@ -1,5 +1,5 @@
 import type { PeerEntry } from "@mosaik/discovery";
-import { type Infer, type PeerId, streamId } from "@mosaik/primitives";
+import type { Infer, PeerId } from "@mosaik/primitives";
 import { isNameTag } from "@mosaik/primitives/internal";
 import { NodeSection } from "@mosaik/transport";
 import { formatAddress } from "@mosaik/transport/internal";
@@ -9,9 +9,9 @@ import type { Environment } from "../../environment.ts";
 import { type InspectResult, inspectNodes, readKeyOf } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
-import { readDisappeared } from "../../network/names.ts";
+import { chooseStream, readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatDuration, shortenId } from "../../output/printer.ts";
+import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
 
 /** A row of `peers ls`. Some fields need the peer to allow inspection. */
 interface PeerRow {
@@ -43,7 +43,6 @@ const staleMs = 30_000;
 export interface PeerFilter {
   readonly withTag?: readonly string[] | undefined;
   readonly stream?: string | undefined;
-  readonly group?: string | undefined;
   readonly stale?: true | undefined;
 }
 
@@ -112,13 +111,12 @@ function inside(node: Infer<typeof NodeSection.value>): Pick<PeerRow, "uptimeMs"
 
 function passes(
   { tags, offers, at }: ListedEntry,
-  { withTag = [], stream, group, stale }: PeerFilter,
+  { withTag = [], stream, stale }: PeerFilter,
 ): boolean {
-  const groups = [...(offers.get("group.member") ?? [])];
+  const produced = offers.get("stream.producer") ?? new Set();
   return (
     withTag.every((tag) => tags.has(tag)) &&
-    (stream === undefined || offers.get("stream.producer")?.has(streamId(stream)) === true) &&
-    (group === undefined || groups.some((id) => id.startsWith(group.replace(/…$/, "")))) &&
+    (stream === undefined || produced.has(chooseStream(produced, stream))) &&
     (stale === undefined || Date.now() - at.getTime() > staleMs)
   );
 }
@@ -152,26 +150,35 @@ export async function listPeers(
   options: ListFlags & PeerFilter,
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    printer.list("peers", await peerRows(environment, options, session), peerColumns);
+    const rows = await peerRows(environment, options, session);
+    printer.list("peers", rows, peerColumns);
+    if (rows.length === 0 && options.stream !== undefined)
+      notice(environment, options, `no selected peer produces the stream '${options.stream}'`);
   });
 }
 
 const peerColumns: readonly Column<PeerRow>[] = [
   { title: "NAME", of: ({ name }) => name, full: ({ peer }) => peer, style: () => "cyan" },
-  { title: "ID", of: ({ peer }) => shortenId(peer) },
-  { title: "TAGS", of: ({ tags }) => tags.filter((tag) => !isNameTag(tag)).join(" ") },
-  { title: "ADDRESS", of: ({ addresses }) => formatAddress(addresses[0] ?? "") },
+  { title: "ID", importance: 3, of: ({ peer }) => shortenId(peer) },
+  {
+    title: "TAGS",
+    importance: 3,
+    holds: "prose",
+    of: ({ tags }) => tags.filter((tag) => !isNameTag(tag)).join(" "),
+  },
+  { title: "ADDRESS", importance: 2, of: ({ addresses }) => formatAddress(addresses[0] ?? "") },
   {
     title: "RTT",
+    importance: 2,
     of: ({ rttMs, estimatedRttMs }) =>
       rttMs === undefined && estimatedRttMs !== undefined
         ? `~${formatDuration(estimatedRttMs)}`
         : formatDuration(rttMs),
     align: "right",
   },
-  { title: "PATH", of: ({ path }) => path ?? "" },
-  { title: "PRODUCES", of: ({ produces }) => String(produces), align: "right" },
-  { title: "GROUPS", of: ({ groups }) => String(groups), align: "right" },
+  { title: "PATH", importance: 1, of: ({ path }) => path ?? "" },
+  { title: "PRODUCES", importance: 1, of: ({ produces }) => String(produces), align: "right" },
+  { title: "GROUPS", importance: 1, of: ({ groups }) => String(groups), align: "right" },
   {
     title: "SEEN",
     of: ({ signedAt, missingSince }) => {
@@ -181,6 +188,6 @@ const peerColumns: readonly Column<PeerRow>[] = [
     style: ({ missingSince }) => (missingSince === undefined ? undefined : "red"),
     align: "right",
   },
-  { title: "VERSION", of: ({ version }) => version ?? "" },
-  { title: "UP", of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
+  { title: "VERSION", importance: 2, of: ({ version }) => version ?? "" },
+  { title: "UP", importance: 2, of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
 ];

@@ -8,7 +8,7 @@ import type { Environment } from "../../environment.ts";
 import { messageOf } from "../../errors.ts";
 import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
-import { findPeer } from "../../network/names.ts";
+import { findPeer, readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { factLines, formatDuration, Printer } from "../../output/printer.ts";
 import type { Line } from "../../output/text.ts";
@@ -38,10 +38,13 @@ type PeerFacts = Awaited<ReturnType<typeof factsOf>>;
 async function factsOf(
   environment: Environment,
   options: InspectFlags,
-  { node, deadline }: NodeSession<CliNode>,
+  session: NodeSession<CliNode>,
   peer: PeerId,
 ) {
+  const { node, deadline } = session;
   const entry = node.discovery.catalog.value.peers.get(peer);
+  const gone = entry === undefined ? await readDisappeared(environment, options, session) : [];
+  const last = gone.find((one) => one.peer === peer);
   const others = inspectablePeers(node);
   const init = { readKey: await readKeyOf(environment, options), signal: deadline };
   const results = await inspectNodes(node, others, init, async (inspection) => ({
@@ -59,12 +62,13 @@ async function factsOf(
   const self = own?.ok ? own.value.self : undefined;
   return {
     peer,
-    tags: [...(entry?.tags ?? [])].sort(),
+    tags: [...(entry?.tags ?? last?.tags ?? [])].sort(),
     addresses: [...(entry?.addresses ?? [])],
     offers: Object.fromEntries([...(entry?.offers ?? [])].map(([kind, ids]) => [kind, [...ids]])),
     tickets: entry?.tickets.length ?? 0,
     version: entry?.version,
     signedAt: entry?.at,
+    missingSince: last && clampedDate(last.at),
     /** Number of nodes that have its entry, by the result of verifying the signature again. */
     signature: tally(reported.map((one) => one.entry.signature)),
     inside: self && insideOf(self),
@@ -93,7 +97,7 @@ function linesOf(facts: PeerFacts): Line[] {
       "signature",
       Object.entries(facts.signature)
         .map(([is, at]) => `${is} at ${at}`)
-        .join(", "),
+        .join(", ") || "-",
     ],
     ["rtt", formatDuration(facts.rttMs)],
     ...insideLines(facts),
@@ -113,8 +117,13 @@ function insideOf({
   return { uptimeMs, clockAheadMs: now - Date.now(), services, packages, runtime };
 }
 
-function insideLines({ inside, refusal }: PeerFacts): (readonly [string, string])[] {
-  if (inside === undefined) return [["inspection", `failed: ${refusal}`]];
+function insideLines({ inside, refusal, missingSince }: PeerFacts): (readonly [string, string])[] {
+  if (missingSince !== undefined) {
+    const agoMs = Math.max(0, Date.now() - missingSince.getTime());
+    return [["state", `disappeared ${formatDuration(agoMs)} ago`]];
+  }
+  if (refusal !== undefined) return [["inspection", `failed: ${refusal}`]];
+  if (inside === undefined) return [["inspection", "not possible: it accepts no connections"]];
   const { uptimeMs, services, packages, runtime } = inside;
   return [
     ["up", formatDuration(uptimeMs)],

@@ -20,7 +20,8 @@ import {
   cliDiagnostics,
   type NodeSession,
 } from "../../network/join.ts";
-import { readStreams } from "./list.ts";
+import { isPrintedId } from "../../network/names.ts";
+import { matchStream, readStreams } from "./list.ts";
 
 /** A node that can also produce and consume streams. */
 type StreamNode = CliNode & { readonly streams: Streams };
@@ -48,37 +49,30 @@ export interface StreamFormat {
 }
 
 /**
- * Defines a stream by its name, without a schema. Codec and version come from the options, or else
+ * Defines a stream by its name or id, without a schema. Codec and version come from the options, or else
  * from the nodes that produce or consume it, or else are the defaults.
  *
  * @throws `USAGE` if the nodes use an unknown codec.
  */
 export async function definitionOf(
   environment: Environment,
-  name: string,
+  text: string,
   options: InspectFlags & StreamFormat,
   session: NodeSession<CliNode>,
 ): Promise<StreamDefinition<unknown>> {
   const { codec: chosen, streamVersion } = options;
-  const areBothGiven = chosen !== undefined && streamVersion !== undefined;
-  const reported = areBothGiven
+  const isAllGiven = chosen !== undefined && streamVersion !== undefined && !isPrintedId(text);
+  const found = isAllGiven
     ? undefined
-    : await reportedStream(environment, name, options, session);
+    : matchStream(await readStreams(environment, options, session), text);
+  // A node must not lead the command to another stream by reporting a false name.
+  const reported = found !== undefined && streamId(found.name) === found.id ? found : undefined;
+  const name = reported?.name ?? text;
   const codec = chosen === undefined ? codecOf(reported?.codec) : codecs[chosen];
   const version = streamVersion ?? reported?.version ?? 1;
   // Only the program that defines the stream knows the type of its items.
   const plain = defineStream(nameWithoutZone(name), { codec: codec as Codec<unknown>, version });
   return { ...plain, name, id: streamId(name), sensitive: isInZone(name) };
-}
-
-async function reportedStream(
-  environment: Environment,
-  name: string,
-  options: InspectFlags,
-  session: NodeSession<CliNode>,
-): Promise<{ readonly codec: string; readonly version: number } | undefined> {
-  const { streams: reported } = await readStreams(environment, options, session);
-  return reported.find((one) => one.name === name);
 }
 
 /**

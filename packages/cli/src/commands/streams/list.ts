@@ -1,4 +1,3 @@
-import { streamId } from "@mosaik/primitives";
 import { formatBytes } from "@mosaik/primitives/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import {
@@ -18,6 +17,7 @@ import { CliError } from "../../errors.ts";
 import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
+import { chooseStream } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import {
   type Column,
@@ -64,15 +64,40 @@ export async function listStreams(environment: Environment, options: ListFlags):
 
 const streamColumns: readonly Column<StreamRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
-  { title: "ID", of: ({ stream }) => shortenId(stream), full: ({ stream }) => stream },
-  { title: "CODEC", of: ({ codec, version }) => `${codec} v${version}` },
-  { title: "PRODUCERS", of: ({ producers }) => String(producers), align: "right" },
-  { title: "CONSUMERS", of: ({ consumers }) => String(consumers), align: "right" },
-  { title: "ITEMS/S", of: ({ itemsPerSecond }) => String(itemsPerSecond), align: "right" },
-  { title: "BYTES/S", of: ({ bytesPerSecond }) => formatBytes(bytesPerSecond), align: "right" },
-  { title: "DROPPED", of: ({ dropped }) => String(dropped), align: "right" },
-  { title: "WAITING", of: ({ waitingItems }) => String(waitingItems), align: "right" },
-  { title: "REFUSED", of: ({ refusedSends }) => String(refusedSends), align: "right" },
+  {
+    title: "ID",
+    importance: 2,
+    of: ({ stream }) => shortenId(stream),
+    full: ({ stream }) => stream,
+  },
+  { title: "CODEC", importance: 1, of: ({ codec, version }) => `${codec} v${version}` },
+  { title: "PRODUCERS", importance: 3, of: ({ producers }) => String(producers), align: "right" },
+  { title: "CONSUMERS", importance: 3, of: ({ consumers }) => String(consumers), align: "right" },
+  {
+    title: "ITEMS/S",
+    importance: 3,
+    of: ({ itemsPerSecond }) => String(itemsPerSecond),
+    align: "right",
+  },
+  {
+    title: "BYTES/S",
+    importance: 1,
+    of: ({ bytesPerSecond }) => formatBytes(bytesPerSecond),
+    align: "right",
+  },
+  { title: "DROPPED", importance: 3, of: ({ dropped }) => String(dropped), align: "right" },
+  {
+    title: "WAITING",
+    importance: 3,
+    of: ({ waitingItems }) => String(waitingItems),
+    align: "right",
+  },
+  {
+    title: "REFUSED",
+    importance: 2,
+    of: ({ refusedSends }) => String(refusedSends),
+    align: "right",
+  },
 ];
 
 /** A producer and a consumer of a stream with their subscription, or the queue of a consumer group at a producer. */
@@ -119,11 +144,21 @@ export async function showStream(
   });
 }
 
-function findStream({ streams }: StreamFacts, name: string): ObservedStream {
-  const wanted = streamId(name);
-  const found = streams.find(
-    ({ id }) => id === wanted || (name.length >= 8 && id.startsWith(name)),
+/**
+ * The stream that has a name, id or id prefix, if any has.
+ *
+ * @throws `USAGE` if several have it.
+ */
+export function matchStream({ streams }: StreamFacts, text: string): ObservedStream | undefined {
+  const wanted = chooseStream(
+    streams.map(({ id }) => id),
+    text,
   );
+  return streams.find(({ id }) => id === wanted);
+}
+
+function findStream(facts: StreamFacts, name: string): ObservedStream {
+  const found = matchStream(facts, name);
   if (found !== undefined) return found;
   const message = `no stream '${name}' on any node that allows inspection`;
   throw new CliError("NOT_FOUND", message, { hint: "mosaik streams ls" });
@@ -211,22 +246,38 @@ const optionalTitles: ReadonlySet<string> = new Set([
 const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
   { title: "PRODUCER", of: ({ producer }) => labelOrNone(producer), style: () => "cyan" },
   { title: "CONSUMER", of: ({ consumer }) => labelOrNone(consumer), style: () => "cyan" },
-  { title: "STATE", of: ({ state }) => state },
+  { title: "STATE", holds: "prose", of: ({ state }) => state },
   { title: "GROUP", of: ({ group = "", required }) => (required ? `${group} (required)` : group) },
-  { title: "UNACKNOWLEDGED", of: (row) => formatCount(row.unacknowledged), align: "right" },
-  { title: "FILTER", of: ({ filter }) => filter ?? "" },
-  { title: "LAG", of: ({ lag }) => lag ?? "" },
-  { title: "ITEMS", of: ({ items }) => formatCount(items), align: "right" },
+  {
+    title: "UNACKNOWLEDGED",
+    importance: 2,
+    of: (row) => formatCount(row.unacknowledged),
+    align: "right",
+  },
+  { title: "FILTER", importance: 1, holds: "prose", of: ({ filter }) => filter ?? "" },
+  { title: "LAG", importance: 1, of: ({ lag }) => lag ?? "" },
+  { title: "ITEMS", importance: 3, of: ({ items }) => formatCount(items), align: "right" },
   {
     title: "BYTES",
+    importance: 1,
     of: (row) => (row.bytes === undefined ? "" : formatBytes(row.bytes)),
     align: "right",
   },
-  { title: "FILTERED", of: ({ filtered }) => formatCount(filtered), align: "right" },
-  { title: "DROPPED", of: ({ dropped }) => formatCount(dropped), align: "right" },
-  { title: "DEAD LETTERS", of: ({ deadLetters }) => formatCount(deadLetters), align: "right" },
-  { title: "WAITING", of: ({ waitingItems }) => formatCount(waitingItems), align: "right" },
-  { title: "SINCE", of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
+  { title: "FILTERED", importance: 1, of: ({ filtered }) => formatCount(filtered), align: "right" },
+  { title: "DROPPED", importance: 3, of: ({ dropped }) => formatCount(dropped), align: "right" },
+  {
+    title: "DEAD LETTERS",
+    importance: 3,
+    of: ({ deadLetters }) => formatCount(deadLetters),
+    align: "right",
+  },
+  {
+    title: "WAITING",
+    importance: 3,
+    of: ({ waitingItems }) => formatCount(waitingItems),
+    align: "right",
+  },
+  { title: "SINCE", importance: 1, of: ({ uptimeMs }) => formatDuration(uptimeMs), align: "right" },
 ];
 
 function labelOrNone(id: string): string {

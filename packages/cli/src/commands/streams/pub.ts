@@ -1,14 +1,17 @@
-import { type Codec, rawCodec } from "@mosaik/primitives";
+import { type Codec, isMosaikError, rawCodec } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { Producer } from "@mosaik/streams";
+import { countOf } from "mosaik/internal";
 import { readLines } from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
+import { CliError, whileWaiting } from "../../errors.ts";
 import { inspectablePeers } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
-import { Printer } from "../../output/printer.ts";
+import { peersOfStream } from "../../network/names.ts";
+import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { parsePayload } from "../../output/values.ts";
 import { definitionOf, type StreamFormat, startStreamNode } from "./definition.ts";
@@ -22,33 +25,48 @@ export type PubOptions = InspectFlags &
     readonly waitSubscribers?: number | undefined;
   };
 
+const zoneHint = "publish from a program that defines the zone";
+
 /** Publishes an item, or one for each line of standard input. */
 export async function publish(
   environment: Environment,
-  name: string,
+  nameOrId: string,
   given: string,
   options: PubOptions,
 ): Promise<void> {
-  checkZonePeer(name, undefined, "publish from a program that defines the zone");
+  checkZonePeer(nameOrId, undefined, zoneHint);
   const printer = new Printer(environment, options);
   await withCustomNode(
     environment,
     options,
     startStreamNode,
     async (session) => {
-      const definition = await definitionOf(environment, name, options, session);
-      const { codec } = definition;
+      const definition = await definitionOf(environment, nameOrId, options, session);
+      const { name, id, codec } = definition;
+      checkZonePeer(name, undefined, zoneHint);
       const item = options.size === undefined ? given : fillOf(options.size, codec);
       if (item !== "-") parsePayload(item, codec); // fails before the wait if the item is not valid
       await using producer = session.node.streams.produce(definition);
       const atLeast = options.waitSubscribers ?? 1;
       const subscribed = producer.when.subscribed({ atLeast, signal: session.deadline });
-      if (!(await waitAtMost(systemClock, dialledWithinMs, Promise.allSettled([subscribed]))))
+      const awaited = `${countOf(atLeast, "consumer")} of '${name}'`;
+      if (!(await waitAtMost(systemClock, dialledWithinMs, Promise.allSettled([subscribed])))) {
         connectToAll(session);
-      await subscribed;
+        // Consumers that only cannot dial the command come at once now.
+        if (peersOfStream(session.node, id, "consumer").length < atLeast)
+          notice(environment, options, `waiting for ${awaited}`);
+      }
+      await subscribed.catch((error: unknown) => {
+        const isUnknown = peersOfStream(session.node, id, "consumer").length === 0;
+        if (!isUnknown || !isMosaikError(error, "TIMEOUT")) throw whileWaiting(error, awaited);
+        const message = `no node consumes the stream '${name}', so nothing was sent`;
+        throw new CliError("NOT_FOUND", message, { hint: "mosaik streams ls" });
+      });
       const consumers = producer.consumers.filter(({ passive }) => !passive).length;
       const sent = await sendAll(environment, item, options, producer, session.signal);
-      await producer.flush({ signal: session.deadline });
+      await producer.flush({ signal: session.deadline }).catch((error: unknown) => {
+        throw whileWaiting(error, `the consumers of '${name}' to take the items`);
+      });
       printer.one({ stream: name, sent, consumers }, () => [
         [{ text: `${sent} items sent to ${consumers} consumers` }],
       ]);

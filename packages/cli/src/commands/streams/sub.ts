@@ -1,16 +1,23 @@
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
-import type { Codec, PeerId, Schema } from "@mosaik/primitives";
-import { onAbort, validate } from "@mosaik/primitives/internal";
+import { type Codec, isMosaikError, type PeerId, type Schema } from "@mosaik/primitives";
+import { onAbort, quoteForShell, validate } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError, messageOf } from "../../errors.ts";
+import { CliError, messageOf, whileWaiting } from "../../errors.ts";
 import { type CliNode, type NodeSession, withCustomNode } from "../../network/join.ts";
-import { isSelected, peerLabel } from "../../output/peer-label.ts";
+import {
+  argumentFor,
+  formatChoice,
+  type PeerChoice,
+  peersOfStream,
+  selectPeers,
+} from "../../network/names.ts";
+import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { printPayload } from "../../output/values.ts";
@@ -20,9 +27,8 @@ import { readStreams } from "./list.ts";
 
 /** Options of `streams sub`. */
 export type SubOptions = InspectFlags &
-  StreamFormat & {
-    readonly peer?: string | undefined;
-    readonly withTag?: readonly string[] | undefined;
+  StreamFormat &
+  PeerChoice & {
     readonly limit?: number | undefined;
     readonly filter?: readonly string[] | undefined;
     readonly schema?: string | undefined;
@@ -32,26 +38,35 @@ export type SubOptions = InspectFlags &
 /** Prints the matching items of a stream as they arrive, and gaps where it has missed items. */
 export async function subscribe(
   environment: Environment,
-  name: string,
+  nameOrId: string,
   options: SubOptions,
 ): Promise<void> {
-  checkZonePeer(name, options.peer);
+  checkZonePeer(nameOrId, options.peer);
   const printer = new Printer(environment, options, "ndjson");
   const conditions = (options.filter ?? []).map(parseFilter);
   const schema = options.schema === undefined ? undefined : schemaOf(environment, options.schema);
   await withCustomNode(environment, options, startStreamNode, async (session) => {
     const { node, signal } = session;
-    const definition = await definitionOf(environment, name, options, session);
+    const definition = await definitionOf(environment, nameOrId, options, session);
+    const { name, id } = definition;
+    checkZonePeer(name, options.peer);
+    const producers = peersOfStream(node, id, "producer");
     await using consumer = node.streams.consume(definition, {
-      peers: (peer) => isSelected(peer, options),
+      peers: selectPeers(producers, options),
       passive: options.consume !== true,
     });
+    if (producers.length === 0) notice(environment, options, `waiting for a producer of '${name}'`);
+    const { deadline } = session;
     await Promise.race([
-      consumer.when.subscribed({ signal: session.deadline }),
-      whenRefused(consumer, session.deadline, () =>
+      consumer.when.subscribed({ signal: deadline }),
+      whenRefused(consumer, options, deadline, () =>
         acceptedRoles(environment, options, session, name),
       ),
-    ]);
+    ]).catch((error: unknown) => {
+      if (!isMosaikError(error, "TIMEOUT")) throw error;
+      if (peersOfStream(node, id, "producer").length === 0) throw noProducer(definition, options);
+      throw whileWaiting(error, `a producer of '${name}' to accept the subscription`);
+    });
     notice(
       environment,
       options,
@@ -105,29 +120,46 @@ function watchOffline(consumer: Consumer<unknown>, tell: (text: string) => void)
 const otherProducersMs = 500;
 
 /**
- * Fails once all known producers have refused the subscription.
+ * Fails once all known producers have refused the subscription, or are not selected.
  *
- * @throws `NOT_ALLOWED`, which says what they would accept.
+ * @throws `NOT_ALLOWED`, which says what they would accept, or `NOT_FOUND` if the options select none.
  */
 async function whenRefused(
   consumer: Pick<Consumer<unknown>, "refusals" | "producers" | "definition">,
+  options: SubOptions,
   signal: AbortSignal,
   accepted: () => Promise<readonly string[]>,
 ): Promise<never> {
   for (;;) {
     await pause(otherProducersMs, signal);
-    const { refusals, producers, definition } = consumer;
+    const { producers, definition } = consumer;
+    if (producers.length > 0 || consumer.refusals.size === 0) continue;
+    // It is this command that does not want a producer.
+    const refusals = new Map([...consumer.refusals].filter(([, why]) => why !== "not-wanted"));
+    const hint = `mosaik streams show ${argumentFor(definition.name, definition.id)}`;
+    if (refusals.size === 0) throw noProducer(definition, options, hint);
     const reasons = new Set(refusals.values());
-    if (producers.length > 0 || refusals.size === 0) continue;
     const names = [...refusals.keys()].map(peerLabel).join(", ");
     const message = `${names} refused the subscription to '${definition.name}': ${[...reasons].join(", ")}`;
     const roles = reasons.has("not-allowed") ? await accepted() : [];
-    const hint =
-      roles.length === 0
-        ? `mosaik streams show ${definition.name}`
-        : `they accept ${roles.join(", ")}: add --tag ${roles[0]}`;
-    throw new CliError("NOT_ALLOWED", message, { hint });
+    const untried = roles.find((role) => !options.tag?.includes(role));
+    throw new CliError("NOT_ALLOWED", message, {
+      hint:
+        untried === undefined
+          ? hint
+          : `they accept ${roles.join(", ")}: add --tag ${quoteForShell(untried)}`,
+    });
   }
+}
+
+function noProducer(
+  { name }: { readonly name: string },
+  choice: PeerChoice,
+  hint = "mosaik streams ls",
+): CliError {
+  const given = formatChoice(choice);
+  const which = given === "" ? "" : ` that matches ${given}`;
+  return new CliError("NOT_FOUND", `no node${which} produces the stream '${name}'`, { hint });
 }
 
 /** The roles of the present consumers of a stream. */
