@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { streamId } from "@mosaik/primitives";
@@ -15,7 +16,11 @@ import { asAuthority, emptyFolder, type InvokeOptions, invoke } from "./invoke.t
 
 const Orders = defineStream<number>("orders");
 const Price = defineFunction<undefined, number>("price");
-const common = { network: "names", secret: "5".repeat(64), listen: ["127.0.0.1:0"] };
+const common = {
+  network: "names",
+  secret: randomBytes(32).toString("hex"),
+  listen: ["127.0.0.1:0"],
+};
 let shop: Node;
 let other: Node;
 let sending: NodeJS.Timeout;

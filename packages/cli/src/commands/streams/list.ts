@@ -51,11 +51,18 @@ export async function readStreams(
   return { streams: streamsOf(compareReports(reports, before?.reports)), reports, unseen };
 }
 
+/** The time between the two samples for the bytes of a busy stream, in milliseconds. */
+const byteRateSpanMs = 500;
+
 /** Lists the streams of the network. */
 export async function listStreams(environment: Environment, options: ListFlags): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
     const before = await readStreams(environment, options, session);
-    await pause(rateSpanMs, session.signal);
+    // Nodes of an earlier release do not report their rates.
+    const isReported = before.streams.every(({ producers }) =>
+      producers.every(({ recentPerSecond }) => recentPerSecond !== undefined),
+    );
+    await pause(isReported ? byteRateSpanMs : rateSpanMs, session.signal);
     const now = await readStreams(environment, options, session, before);
     printer.list("streams", now.streams.map(streamRow), streamColumns);
     if (now.unseen) notice(environment, options, now.unseen.text);

@@ -1,4 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
+import { quoteArguments } from "@mosaik/primitives/internal";
 import {
   changeIfUnchanged,
   describeCollection,
@@ -114,7 +115,7 @@ export const collectionProcedures = {
     );
     const [space, other] = spaces.filter((_, at) => found[at] !== undefined);
     if (other !== undefined) {
-      const message = `"${name}" is in the spaces "${space}" and "${other}", so nothing was dropped; choose one with mosaik collections drop --space`;
+      const message = `"${name}" is in the spaces "${space}" and "${other}", so nothing was dropped; choose one: mosaik collections drop --space SPACE ${quoteArguments(name)}`;
       throw new MosaikError("REJECTED", message);
     }
     return { isChanged: await dropByName(node.data, name, { space, signal }) };
