@@ -81,8 +81,8 @@ export function wrapLine(line: Line, columns: number): Line[] {
       continue;
     }
     const width = widthOf(text.slice(start, end));
-    // A long word gives up the indent to fit.
-    const margin = [indent, 2].find((one) => one <= indent && one + width <= columns) ?? 0;
+    // A long word gives up as much of the indent as it must.
+    const margin = Math.max(0, Math.min(indent, columns - width));
     parts.push({ margin, start, end });
     used = margin + width;
   }
