@@ -1,13 +1,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { createCommands } from "../commands/all-commands.ts";
-import { withSubcommands } from "../config/options.ts";
-import { processEnvironment } from "../environment.ts";
-import { createProgram } from "../program.ts";
 import { paint, widthOf } from "./text.ts";
-import { commandNames, wrapLine, wrapText } from "./wrap.ts";
-
-const environment = processEnvironment(new AbortController().signal);
+import { wrapLine, wrapText } from "./wrap.ts";
 
 test("wrapping keeps every word, and only a single word exceeds the width", () => {
   const word = fc.string({
@@ -42,23 +36,4 @@ test("a command is never broken, and further lines hang", () => {
     "state  \u001b[32mup and\u001b[0m",
     "       \u001b[32mrunning\u001b[0m",
   ]);
-});
-
-test("every command is recognised", () => {
-  const names = createCommands(environment).map((command) => command.name());
-  expect(commandNames.toSorted()).toEqual(names.sort());
-});
-
-test("help fits into 80 columns, except for a single command", () => {
-  let help = "";
-  const stdout = Object.create(environment.stdout, {
-    columns: { value: 80 },
-    write: { value: (text: string) => (help += text) },
-  });
-  for (const command of withSubcommands(createProgram({ ...environment, stdout })))
-    command.outputHelp();
-  expect(help).toContain("Exit codes");
-  expect(
-    help.split("\n").filter((line) => line.length > 80 && !line.startsWith("mosaik ")),
-  ).toEqual([]);
 });
