@@ -126,6 +126,19 @@ describe("the screen of top", () => {
     expect(lines.map((line) => line.split(" ")[0]?.at(-1))).toEqual(["1", "2"]);
   });
 
+  it("shows no green while a node is in doubt", () => {
+    const stylesOf = (access: "open" | "silent"): unknown[] => {
+      // Only a verdict that follows another one has grace periods.
+      const before = assessNetwork({ at: 0, nodes: [] });
+      const nodes = [{ peer: "a", tags: [], offers: {}, access }];
+      const rows = { ...rowsOf("ledger"), health: assessNetwork({ at: 1, nodes }, before) };
+      const lines = renderTop("n", rows, press1(initialState, "3"), { columns: 80, rows: 24 });
+      return lines.flat().map(({ style }) => style);
+    };
+    expect(stylesOf("open")).toContain("green");
+    expect(stylesOf("silent")).not.toContain("green");
+  });
+
   it("shows an added page as the last tab", () => {
     const page = {
       name: "processes",
