@@ -7,6 +7,8 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const entry = v.object({
   tags: v.array(text),
+  /** The tag that is its role. It is absent if it has none, or if it or the reporting node is of an earlier release. */
+  role: v.optional(text),
   addresses: v.array(text),
   /** Ids by the kind of offer. */
   offers: v.record(text, v.array(text)),
@@ -85,6 +87,8 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
     text,
     v.object({
       tags: v.array(text),
+      /** The tag that was its role, as in the catalog. */
+      role: v.optional(text),
       offers: v.record(text, v.array(text)),
       /** When the peer was found missing by the node's wall clock, in milliseconds since 1970. */
       at: v.number(),

@@ -26,9 +26,9 @@ export function tagsOf(peer: Peer | undefined): readonly string[] {
   return peer?.entry?.tags ?? sectionOf(peer, NodeSection)?.tags ?? [];
 }
 
-/** The role of a peer: its first tag that is not of the form `key=value`. */
+/** The role of a peer: the earliest tag of its program that is not of the form `key=value`. */
 export function roleOf(peer: Peer | undefined): string {
-  return sanitize(roleFrom(tagsOf(peer)));
+  return sanitize(roleFrom({ tags: tagsOf(peer), role: peer?.entry?.role }));
 }
 
 /** The name of a peer: from its tags, or else its shortened id. */
@@ -104,7 +104,10 @@ function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
   const found = new Map<string, Peer>(snapshot.departed.map((peer) => [peer.id, peer]));
   for (const peer of snapshot.peers.values()) {
     for (const [id, one] of Object.entries(sectionOf(peer, DisappearedSection) ?? {})) {
-      if (!found.has(id)) found.set(id, missingPeer({ peer: id, ...one, at: new Date(one.at) }));
+      // A witness of an earlier release does not know the role.
+      const isBetter = one.role !== undefined && found.get(id)?.entry?.role === undefined;
+      if (!found.has(id) || isBetter)
+        found.set(id, missingPeer({ peer: id, ...one, at: new Date(one.at) }));
     }
   }
   disappeared.set(snapshot, found);
@@ -115,12 +118,14 @@ function disappearedIn(snapshot: Snapshot): ReadonlyMap<string, Peer> {
 export function missingPeer({
   peer: id,
   tags,
+  role,
   offers,
   at,
 }: Omit<DisappearedNode, "aliveAt">): Peer {
   const owned = Object.entries(offers).map(([kind, ids]): [string, string[]] => [kind, [...ids]]);
   const entry = {
     tags: [...tags],
+    role,
     addresses: [],
     signedAt: at.getTime(),
     offers: Object.fromEntries(owned),

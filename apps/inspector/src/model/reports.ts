@@ -25,6 +25,7 @@ function observe(peer: Peer): ObservedNode {
   return {
     ...reportOf(peer),
     tags: tagsOf(peer),
+    role: entry?.role,
     offers: entry?.offers ?? {},
     hasNoAddress: entry?.addresses.length === 0,
     access: accessOf(peer),

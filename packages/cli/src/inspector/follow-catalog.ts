@@ -33,12 +33,13 @@ export async function followCatalog(
   let ownEntry = node.discovery.catalog.value.me;
 
   const enter = (signed: PeerEntry): void => {
-    const { peer, tags, addresses, at } = signed;
+    const { peer, tags, role, addresses, at } = signed;
     known.set(peer, isTrusted(node, signed));
     missing.delete(peer);
     const offered = trustedOffers(node, signed);
     const entry = {
       tags: [...tags],
+      ...(role !== undefined && { role }),
       addresses: [...addresses],
       offers: offered,
       signedAt: at.getTime(),

@@ -20,7 +20,7 @@ export type Access =
   | { readonly state: "failed"; readonly code: string; readonly why: string };
 
 /** The part of a catalog entry that the page shows. */
-export type ShownEntry = Pick<CatalogEntry, "tags" | "addresses" | "offers" | "signedAt">;
+export type ShownEntry = Pick<CatalogEntry, "tags" | "role" | "addresses" | "offers" | "signedAt">;
 
 /** What the server knows about its node's catalog. */
 export type CatalogNews =

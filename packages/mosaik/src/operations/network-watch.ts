@@ -159,6 +159,7 @@ export class NetworkWatch implements Disposable {
       return {
         ...withEarlier(report, window?.before),
         tags: [...(watched.entry?.tags ?? report.node?.tags ?? [])],
+        role: watched.entry?.role,
         offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
         hasNoAddress: watched.entry?.addresses.length === 0,
         access,

@@ -174,7 +174,7 @@ async function acceptedRoles(
   const subscriptions = streams.find((stream) => stream.name === name)?.subscriptions ?? [];
   const roles = subscriptions.flatMap(({ consumer }) => {
     const entry = peers.get(consumer as PeerId); // the section has peer ids
-    return entry === undefined ? [] : [roleFrom(entry.tags)];
+    return entry === undefined ? [] : [roleFrom(entry)];
   });
   return [...new Set(roles)].sort();
 }

@@ -9,7 +9,7 @@ import {
   type NetworkState,
   snapshotOf,
 } from "../snapshot/network-snapshot.ts";
-import { roleFrom } from "../snapshot/tags.ts";
+import { roleFrom, type TagsAndRole } from "../snapshot/tags.ts";
 import { countOf, formatMargin, listOf } from "./format.ts";
 import type { FoundProblem, Problem } from "./problem.ts";
 import { isKeyspace } from "./problems/groups.ts";
@@ -52,7 +52,7 @@ export interface NetworkHealth {
 
 /** The nodes of one role. */
 export interface RoleHealth {
-  /** The nodes' first tag that is not of the form `key=value`. */
+  /** The earliest tag that the nodes' program gave and that is not of the form `key=value`, or else `node`. */
   readonly role: string;
   /** The number of nodes that are present. */
   readonly now: number;
@@ -255,12 +255,12 @@ function remember(
 
 function rolesOf({ nodes, gone }: NetworkSnapshot): RoleHealth[] {
   const roles = new Map<string, { now: number; usual: number }>();
-  const count = (tags: readonly string[], now: number): void => {
-    const known = roles.get(roleFrom(tags)) ?? { now: 0, usual: 0 };
-    roles.set(roleFrom(tags), { now: known.now + now, usual: known.usual + 1 });
+  const count = (node: TagsAndRole, now: number): void => {
+    const known = roles.get(roleFrom(node)) ?? { now: 0, usual: 0 };
+    roles.set(roleFrom(node), { now: known.now + now, usual: known.usual + 1 });
   };
-  for (const { tags } of nodes) count(tags, 1);
-  for (const { tags } of gone) count(tags, 0);
+  for (const node of nodes) count(node, 1);
+  for (const node of gone) count(node, 0);
   return [...roles]
     .map(([role, counts]) => ({ role, ...counts }))
     .sort((a, b) => (a.role < b.role ? -1 : 1));

@@ -5,6 +5,8 @@ import type { ComparedReport } from "./rates.ts";
 /** A node's report, together with its catalog entry and what the reader knows about it. */
 export interface ObservedNode extends Omit<ComparedReport, "catalog"> {
   readonly tags: readonly string[];
+  /** The tag that its catalog entry names as its role. */
+  readonly role?: string | undefined;
   /** The ids of what the node offers according to its catalog entry, by kind of offer. */
   readonly offers: Readonly<Record<string, readonly string[]>>;
   /**

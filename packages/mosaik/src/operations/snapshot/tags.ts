@@ -1,16 +1,23 @@
-import { isTool, nodeName } from "@mosaik/primitives/internal";
+import { isRoleTag, isTool, nodeName } from "@mosaik/primitives/internal";
 
 /** Returns a peer's name, or the start of its id if its tags have none. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {
   return nodeName(tags, peer) ?? `${peer.slice(0, 8)}…`;
 }
 
+/** The tags of a node, and the one among them that it has announced as its role. */
+export interface TagsAndRole {
+  readonly tags: Iterable<string>;
+  readonly role?: string | undefined;
+}
+
 /**
- * Returns a node's role, which is its first tag that is not of the form `key=value`, or `node` if
- * there is none.
+ * Returns a node's role, which is the earliest tag that its program gave and that is not of the form `key=value`, or
+ * `node` if there is none. A node of an earlier release announces no role, so the first such tag in its list counts.
  */
-export function roleFrom(tags: Iterable<string>): string {
-  return [...tags].find((tag) => tag !== "" && !tag.includes("="))?.slice(0, 64) ?? "node";
+export function roleFrom({ tags, role }: TagsAndRole): string {
+  const plain = [...tags].filter(isRoleTag);
+  return plain.find((tag) => tag === role) ?? plain[0] ?? "node";
 }
 
 /** False for a tool that does not listen, because it cannot be dialled. */

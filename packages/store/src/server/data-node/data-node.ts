@@ -10,7 +10,7 @@ import type {
 } from "@mosaik/groups";
 import { defineRawMachine, peerOf, type RawMachine } from "@mosaik/groups/internal";
 import type { LogFacts, Watch } from "@mosaik/primitives";
-import { every, layout, OncePerTurn } from "@mosaik/primitives/internal";
+import { every, layout, loneFounderTag, OncePerTurn } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import type { LocalReader } from "../../client/local-readers.ts";
 import { dataNodeOffer, nodesOffering, spaceOffer } from "../../client/offers.ts";
@@ -68,12 +68,6 @@ const keyspaceTimings: Partial<GroupTimings> = {
 
 /** Founders that the default space has committed need not look around for others. */
 const committedTimings: Partial<GroupTimings> = { bootstrapDelayMs: placement.bootstrapDelayMs };
-
-/**
- * The name of the only founder, for `"this-node"` and `"another-node"`. Both must use the same name, because nodes that
- * disagree about their founders keep each other from starting a group.
- */
-const loneFounderTag = "mosaik-founder";
 
 /** What a data node is started with. */
 export interface DataNodeInit {
