@@ -33,17 +33,27 @@ test("each node reports what it adds, what it takes, and which data node it uses
   const { dataNode, flows } = await reportOf(web);
   expect(cluster.dataNodes.map(({ peer }) => peer)).toContain(dataNode);
   expect(flows).toEqual([
-    { name: "orders", kind: "queue", added: 3, taken: 0, workers: 0 },
-    { name: "payments", kind: "event-log", added: 1, taken: 1, workers: 0 },
+    { name: "orders", kind: "queue", added: 3, taken: 0, workers: 0, space: "default" },
+    { name: "payments", kind: "event-log", added: 1, taken: 1, workers: 0, space: "default" },
   ]);
   expect((await reportOf(worker)).flows).toEqual([
-    { name: "orders", kind: "queue", added: 0, taken: 3, workers: 1 },
-    { name: "payments#billing", kind: "queue", added: 0, taken: 1, workers: 1 },
-    { name: "labels", kind: "queue", added: 3, taken: 0, workers: 0 },
+    { name: "orders", kind: "queue", added: 0, taken: 3, workers: 1, space: "default" },
+    { name: "payments#billing", kind: "queue", added: 0, taken: 1, workers: 1, space: "default" },
+    { name: "labels", kind: "queue", added: 3, taken: 0, workers: 0, space: "default" },
   ]);
   await working.close();
   await cluster.advance(1_000);
   expect((await reportOf(worker)).flows[0]).toMatchObject({ name: "orders", workers: 0 });
+});
+
+test("a worker that has lost its registration in an outage is still reported", async () => {
+  await using cluster = await createTestCluster();
+  const worker = await cluster.addNode();
+  (await worker.open(Orders)).work(() => {});
+  await cluster.advance(1_000);
+  for (const node of cluster.dataNodes) cluster.crash(node);
+  await cluster.advance(60_000);
+  expect((await reportOf(worker)).flows).toMatchObject([{ workers: 0, unregistered: 1 }]);
 });
 
 test("a node reports its recorders until they close, and which events its views have read", async () => {

@@ -57,6 +57,10 @@ export interface ClientFlow {
   readonly folded?: number | undefined;
   /** The workers that it has registered at the moment. */
   readonly workers: number;
+  /** Its further workers that wait to be registered, as during an outage, if there are any. */
+  readonly unregistered?: number | undefined;
+  /** The space to which its calls go. It is absent on a node of a release that does not report it. */
+  readonly space?: string | undefined;
 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -96,6 +100,8 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
           taken: count,
           folded: v.optional(count),
           workers: count,
+          unregistered: v.optional(count),
+          space: v.optional(v.string()),
         }),
       ),
       v.maxLength(flowsMax),

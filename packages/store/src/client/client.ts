@@ -219,7 +219,8 @@ export class KeyspaceClient implements Executor {
     const [worst] = states.toSorted((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
     const { space: _, ...state } = worst ?? this.inSpace().report();
     const spaces = states.filter((one) => one.state !== "unused");
-    return { ...state, ...(states.length > 1 && { spaces }), ...this.usage.report() };
+    const usage = this.usage.report((collection) => this.spaceOf(collection));
+    return { ...state, ...(states.length > 1 && { spaces }), ...usage };
   }
 
   /** Carries out one call, as a linearizable read or as a write, and resolves with its output. */

@@ -1,8 +1,14 @@
 import { flowsMax } from "../config.ts";
 import type { Call, CollectionRef } from "../engine/operation.ts";
+import type { Placed } from "../engine/spaces/names.ts";
 import type { ClientFlow, ClientReport, ReportedRecorder } from "./client-section.ts";
 
-type UsageCounters = { -readonly [Field in keyof Omit<ClientFlow, "name">]: ClientFlow[Field] };
+type UsageCounters = {
+  -readonly [Field in keyof Omit<ClientFlow, "name" | "unregistered">]: ClientFlow[Field];
+} & {
+  /** The workers that have started and not ended, whether or not they are registered. */
+  started: number;
+};
 
 /** Counts what a client does with the key space, so that its diagnostics can say where jobs and events flow. */
 export class Usage {
@@ -26,7 +32,7 @@ export class Usage {
   }
 
   /** The counters of a queue or an event log. Keep them only while they count a worker, since others may be forgotten. */
-  of({ name, kind }: Pick<CollectionRef, "name" | "kind">): UsageCounters {
+  of({ name, kind, space }: Pick<CollectionRef, "name" | "kind" | "space">): UsageCounters {
     const known = this.#flows.get(name);
     if (known !== undefined) return known;
     const counters: UsageCounters = {
@@ -34,6 +40,8 @@ export class Usage {
       added: 0,
       taken: 0,
       workers: 0,
+      started: 0,
+      space,
     };
     if (this.#flows.size < flowsMax || this.#forgetOne()) this.#flows.set(name, counters);
     return counters;
@@ -41,10 +49,23 @@ export class Usage {
 
   /** Forgets the oldest counters without a worker. Returns false if all of them have a worker. */
   #forgetOne(): boolean {
-    for (const [name, { workers }] of this.#flows) {
-      if (workers === 0) return this.#flows.delete(name);
+    for (const [name, { workers, started }] of this.#flows) {
+      if (workers + started === 0) return this.#flows.delete(name);
     }
     return false;
+  }
+
+  /** Counts a worker of a queue, until the result is disposed of. */
+  addWorker(queue: CollectionRef): Disposable {
+    const counters = this.of(queue);
+    counters.started += 1;
+    let isCounted = true;
+    return {
+      [Symbol.dispose]: () => {
+        if (isCounted) counters.started -= 1;
+        isCounted = false;
+      },
+    };
   }
 
   /** Lists a recorder in the report, until the result is disposed of. */
@@ -54,8 +75,15 @@ export class Usage {
   }
 
   /** A copy of the counters, and the state of the recorders. */
-  report(): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders"> {
-    const flows = [...this.#flows].map(([name, counters]) => ({ name, ...counters }));
+  report(
+    spaceOf: (collection: Placed) => string,
+  ): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders"> {
+    const flows = [...this.#flows].map(([name, { started, space, ...counters }]) => ({
+      name,
+      ...counters,
+      ...(started > counters.workers && { unregistered: started - counters.workers }),
+      space: spaceOf({ name, space }),
+    }));
     const recorders = [...this.#recorders].map((describe) => describe());
     return { reads: this.#reads, writes: this.#writes, flows, recorders };
   }

@@ -5,6 +5,7 @@ import {
   closeOnAbort,
   detached,
   onAbort,
+  shortenNames,
   waitAtMost,
   waitOptions,
 } from "@mosaik/primitives/internal";
@@ -64,7 +65,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
   readonly #startDeadline: StartDeadline;
   readonly #events: WorkerEvents<EventValue>;
   readonly #problems: ProblemReporter;
-  /** The hooks through which the node and the `signal` option close the worker. */
+  /** The hooks through which the node and the `signal` option close the worker, and its place in the diagnostics. */
   readonly #closeHooks: Disposable[] = [];
   /** Changes whenever `close()` may be able to continue. */
   readonly #closeProgress = new WatchSource(0);
@@ -165,6 +166,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     this.#closeHooks.push(
       lifecycle.addWork(finish, `queue ${queue.name}`, () => this.#isCalledByHandler()),
       closeOnAbort(signal, this, log),
+      client.usage.addWorker(queue),
     );
   }
 
@@ -227,7 +229,10 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
   async #register(): Promise<void> {
     const { client, queue, leaseMs, rules, concurrency } = this.#init;
     const { names, peer } = client.context;
-    const name = names.of(peer).slice(0, queueLimits.workerNameLength).toWellFormed();
+    const { workerNameLength } = queueLimits;
+    // A long name keeps its end, in which the hosts of a cloud differ.
+    const [shortened = ""] = shortenNames([names.of(peer)], workerNameLength).values();
+    const name = shortened.slice(0, workerNameLength).toWellFormed();
     const profile = { name, concurrency };
     const { isEmpty: isNew, groupStart: start } = this.#history;
     const state = this.#currentState();

@@ -210,7 +210,8 @@ export class Children {
           { ...call(queue, startChild, start), alongside },
           { isInternal: true },
         );
-        client.usage.of({ name: start.queue.name, kind: "queue" }).added += 1;
+        const space = client.spaceOf(queue); // a child is in the space of its parent
+        client.usage.of({ name: start.queue.name, kind: "queue", space }).added += 1;
         // Waiting for this could change the order of the children. If it fails, the next child tries again.
         followDefinitions(client, [alongside])?.catch(() => {});
         return id;
