@@ -28,7 +28,7 @@ try {
   // By the twentieth report, the rates no longer show the backlog of the start.
   await page.getByText(/^[2-9]\d completed$/).waitFor();
   await page.getByText("no problems").waitFor();
-  const graph = await page.getByRole("region", { name: "Jobs, events and messages" }).boundingBox();
+  const graph = await page.getByRole("region", { name: "Data flow" }).boundingBox();
   if (graph === null) throw new Error("the Overview shows no graph");
   await page.screenshot({ path, clip: { x: 0, y: 0, width, height: graph.y + graph.height + 12 } });
   console.log(`wrote ${path}`);

@@ -1,6 +1,12 @@
 import { toolTag } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
-import { describeEvent, groupEvents, hidesOwnEvents, isOwnEvent } from "./event-groups.ts";
+import {
+  describeEvent,
+  type EventGroup,
+  groupEvents,
+  hidesOwnEvents,
+  isOwnEvent,
+} from "./event-groups.ts";
 import type { NodeEvent } from "./fact.ts";
 import { applyFacts, emptySnapshot } from "./snapshot.ts";
 
@@ -125,5 +131,65 @@ describe("events", () => {
     expect(hidesOwnEvents(lookingThrough([toolTag]), [own, other])).toBe(true);
     expect(hidesOwnEvents(lookingThrough([toolTag]), [own])).toBe(false);
     expect(hidesOwnEvents(lookingThrough(["web"]), [own, other])).toBe(false);
+  });
+});
+
+describe("the events of nodes that come and go", () => {
+  const since = (startedAt: number, event: NodeEvent): NodeEvent => ({ ...event, startedAt });
+  const found = (at: number, by: string, peer: string) =>
+    happened(at, by, "peer.discovered", { peer });
+  const lost = (at: number, by: string, peer: string) =>
+    happened(at, by, "peer.departed", { peer, reason: "unreachable" });
+  const linesOf = (groups: readonly EventGroup[]): string[] =>
+    groups.map((one) => `${one.subject[0]} ${describeEvent(one, emptySnapshot, [])}`).reverse();
+
+  it("say that a new node joined, and not the old ones that it found", () => {
+    const events = [
+      found(60_010, a, c),
+      since(60_000, found(60_020, c, a)),
+      since(60_000, found(60_030, c, b)), // b cannot be inspected
+    ];
+    expect(linesOf(groupEvents(events, 9))).toEqual(["c joined the network"]);
+  });
+
+  it("say that an old node joined again after it was cut off", () => {
+    const events = [since(5, lost(60_000, c, a)), since(5, found(90_000, c, a))];
+    const own = happened(1, a, "peer.updated", { peer: b });
+    expect(linesOf(groupEvents([own, ...events], 9, (event) => event !== own))).toEqual([
+      "a disappeared: unreachable",
+      "a joined the network",
+    ]);
+  });
+
+  const address = "/ip4/10.0.0.2/tcp/4180";
+  const entry = { tags: [], addresses: [address], signedAt: 0, offers: {} };
+  const snapshot = applyFacts(emptySnapshot, [
+    { at: 0, kind: "entry", peer: c, entry },
+    { at: 1, kind: "left", peer: c, reason: "unreachable" },
+  ]);
+  const crash = (at: number) => [
+    happened(at, a, "connection.closed", { peer: c, reason: "lost" }),
+    happened(at + 1, b, "stream.disconnected", { stream: "readings", producer: c }),
+    happened(at + 2, a, "dial.failed", { target: c }),
+    lost(at + 400, a, c),
+    lost(at + 15_000, b, c),
+    happened(at + 20_000, b, "dial.failed", { target: `${address}/p2p/12D3KooW` }),
+  ];
+
+  it("are one line for each crash", () => {
+    const events = [...crash(60_000), found(90_000, a, c), ...crash(95_000)];
+    expect(linesOf(groupEvents(events, 9, () => true, snapshot))).toEqual([
+      "c disappeared: unreachable",
+      "c joined the network",
+      "c disappeared: unreachable",
+    ]);
+  });
+
+  it("still show failed dials after a return, or to one who asks for them", () => {
+    const failed = happened(99_000, a, "dial.failed", { target: c });
+    const events = [...crash(60_000), found(90_000, a, c), failed];
+    expect(groupEvents(events, 9, () => true, snapshot)[0]?.event).toBe(failed);
+    const isDial = ({ name }: NodeEvent): boolean => name === "dial.failed";
+    expect(groupEvents(crash(60_000), 9, isDial, snapshot)).toHaveLength(2);
   });
 });

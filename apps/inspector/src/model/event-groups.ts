@@ -1,9 +1,10 @@
 import { isId, isTool } from "@mosaik/primitives/internal";
 import type { ObservedGroup } from "mosaik/internal";
+import { type Absence, Absences, formerOwnerOf } from "./absences.ts";
 import type { NodeEvent } from "./fact.ts";
 import { nameIn, peerOfMember, tagsOf } from "./identity.ts";
 import { sanitize } from "./sanitize.ts";
-import type { Snapshot } from "./snapshot.ts";
+import { emptySnapshot, type Snapshot } from "./snapshot.ts";
 
 /** An event that was reported by one or more nodes, once or more often. */
 export interface EventGroup {
@@ -28,22 +29,37 @@ type Draft = {
 const groupingMs = 10_000;
 const dialsMs = 120_000;
 
-/** Groups reports of the same event and returns the newest groups first. An election is one event. */
+/**
+ * Groups reports of the same event and returns the newest groups first. An election is one event, and so is a departure
+ * with all that follows from it. The nodes that a newcomer finds have not joined, so those reports are left out.
+ */
 export function groupEvents(
   events: readonly NodeEvent[],
   max: number,
   matches: (event: NodeEvent) => boolean = () => true,
+  snapshot: Snapshot = emptySnapshot,
 ): EventGroup[] {
   const elections = events.filter(({ name }) => name === "group.leader-changed");
   const found: Draft[] = [];
-  const open = new Map<string, Draft>();
+  const absences = new Absences(events, snapshot);
+  // A filter may hide a departure, and then shows what has followed from it.
+  const listed = new Set(
+    events
+      .filter((event) => event.name === "peer.departed" && matches(event))
+      .map((event) => absences.behind(event)),
+  );
+  const open = new Map<string | Absence, Draft>();
   for (let at = events.length - 1; at >= 0; at--) {
     const event = events[at];
     if (event === undefined || !matches(event) || isPartOfElection(event, elections)) continue;
-    const key = groupingKeyOf(event, subjectOf(event));
+    if (absences.isFinding(event)) continue;
+    const absence = absences.behind(event);
+    const isDeparture = event.name === "peer.departed";
+    if (absence !== undefined && !isDeparture && listed.has(absence)) continue;
+    const key = (isDeparture && absence) || groupingKeyOf(event, subjectOf(event));
     const known = open.get(key);
     const withinMs = event.name === "dial.failed" ? dialsMs : groupingMs;
-    if (known !== undefined && known.event.at - event.at < withinMs) {
+    if (known !== undefined && (key === absence || known.event.at - event.at < withinMs)) {
       known.by.add(event.peer);
       known.reports += 1;
       known.event = event;
@@ -234,12 +250,6 @@ export function describeEvent(
   );
   const phrase = phrases.get(event.name) ?? sanitize(event.name, 60);
   return parts.length === 0 ? phrase : `${phrase}: ${parts.join(", ")}`;
-}
-
-/** The departed peer that had an address. A running peer is never named, because it may have inherited the port. */
-function formerOwnerOf(target: string, { departed }: Snapshot): string | undefined {
-  const address = target.replace(/\/p2p\/\w+$/, "");
-  return departed.findLast(({ entry }) => entry?.addresses.includes(address))?.id;
 }
 
 function factOf(

@@ -1,7 +1,7 @@
 import { DisappearedSection } from "@mosaik/discovery/internal";
 import type { MemberId } from "@mosaik/groups";
 import { peerOf } from "@mosaik/groups/internal";
-import { isTool, nodeName } from "@mosaik/primitives/internal";
+import { isTool, nodeName, shortenNames } from "@mosaik/primitives/internal";
 import { NodeSection } from "@mosaik/transport";
 import { roleFrom } from "mosaik/internal";
 import type { DisappearedNode } from "mosaik/operations";
@@ -31,16 +31,40 @@ export function roleOf(peer: Peer | undefined): string {
   return sanitize(roleFrom({ tags: tagsOf(peer), role: peer?.entry?.role }));
 }
 
-/** The name of a peer: from its tags, or else its shortened id. */
+/** The most characters of a name or a tag, which is the limit of a tag. */
+export const tagLengthMax = 128;
+/** The most characters of a name in a table or a sentence, and in a narrow column. */
+export const nameLengths = { usual: 40, narrow: 24 } as const;
+
+/** The whole name of a peer: from its tags, or else its shortened id. */
 export function nameOf(peer: Peer | undefined, id = peer?.id ?? ""): string {
   const name = nodeName(tagsOf(peer), id);
-  return name === undefined ? shortOf(id) : sanitize(name, 48);
+  return name === undefined ? shortOf(id) : sanitize(name, tagLengthMax);
 }
 
-/** The name of a peer, which may have left. */
-export function nameIn(snapshot: Snapshot, id: string): string {
+/** The whole name of a peer, which may have left. */
+export function wholeNameIn(snapshot: Snapshot, id: string): string {
   const peer = peerIn(snapshot, id);
   return id === snapshot.me && peer && isInspector(peer) ? "this inspector" : nameOf(peer, id);
+}
+
+const shortNames = new WeakMap<Snapshot, Map<number, ReadonlyMap<string, string>>>();
+
+/** The name of a peer, which may have left. A long name is shortened so that it still differs from all others. */
+export function nameIn(snapshot: Snapshot, id: string, max: number = nameLengths.usual): string {
+  const name = wholeNameIn(snapshot, id);
+  if (name.length <= max) return name;
+  const byLength = shortNames.get(snapshot) ?? new Map<number, ReadonlyMap<string, string>>();
+  shortNames.set(snapshot, byLength);
+  const names = byLength.get(max) ?? shortenNames(namesIn(snapshot), max);
+  byLength.set(max, names);
+  return names.get(name) ?? name;
+}
+
+function namesIn(snapshot: Snapshot): string[] {
+  return [...snapshot.peers.values(), ...disappearedIn(snapshot).values()].map((peer) =>
+    nameOf(peer),
+  );
 }
 
 const order = new Intl.Collator("en", { numeric: true }).compare;

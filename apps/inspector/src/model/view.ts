@@ -22,8 +22,8 @@ export interface Assessment {
   readonly health: NetworkHealth;
 }
 
-/** Most characters of the evidence for a problem. */
-const evidenceMax = 300;
+/** Most characters of each text of a problem. It may list several names of up to 123 characters. */
+const textMax = 1_000;
 
 /** The data that screens show: a snapshot, its events, and values computed from them. */
 export class View {
@@ -101,8 +101,8 @@ export class View {
 function sanitized(problem: Problem): Problem {
   return {
     ...problem,
-    title: sanitize(problem.title),
-    evidence: sanitize(problem.evidence, evidenceMax),
-    remedy: sanitize(problem.remedy, evidenceMax),
+    title: sanitize(problem.title, textMax),
+    evidence: sanitize(problem.evidence, textMax),
+    remedy: sanitize(problem.remedy, textMax),
   };
 }

@@ -1,4 +1,5 @@
 import { describeEvent, type EventGroup } from "../model/event-groups.ts";
+import { nameLengths } from "../model/identity.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { view } from "../shell/app.ts";
 import { formatClock, formatMoment } from "./format.ts";
@@ -25,7 +26,7 @@ export function EventList({
           <time dateTime={formatMoment(group.event.at)} title={formatMoment(group.event.at)}>
             {formatClock(group.event.at)}
           </time>
-          <PeerLink id={group.subject} snapshot={snapshot} />
+          <PeerLink id={group.subject} snapshot={snapshot} max={nameLengths.narrow} />
           <span class="what">
             {describeEvent(group, snapshot, groups)}
             {group.reporters > 1 && group.event.name !== "dial.failed" && (

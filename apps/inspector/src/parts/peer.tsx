@@ -1,7 +1,16 @@
 import { NodeSection } from "@mosaik/transport";
 import { formatSpan } from "mosaik/internal";
 import type { ComponentChildren } from "preact";
-import { nameIn, peerIn, roleOf, roleStyle, type Shape, tagsOf } from "../model/identity.ts";
+import {
+  nameIn,
+  peerIn,
+  roleOf,
+  roleStyle,
+  type Shape,
+  tagLengthMax,
+  tagsOf,
+  wholeNameIn,
+} from "../model/identity.ts";
 import { type Peer, type Snapshot, sectionOf } from "../model/snapshot.ts";
 import { view } from "../shell/app.ts";
 import { go, hrefOf, type Route } from "../shell/route.ts";
@@ -72,7 +81,14 @@ export function Link(props: {
 }
 
 /** A link to the screen of a peer, with its mark and name. */
-export function PeerLink({ id, snapshot }: { readonly id: string; readonly snapshot: Snapshot }) {
+export function PeerLink(props: {
+  readonly id: string;
+  readonly snapshot: Snapshot;
+  /** The most characters of the name. */
+  readonly max?: number;
+}) {
+  const { id, snapshot, max } = props;
+  const [name, whole] = [nameIn(snapshot, id, max), wholeNameIn(snapshot, id)];
   return (
     <Link
       screen="node"
@@ -80,7 +96,7 @@ export function PeerLink({ id, snapshot }: { readonly id: string; readonly snaps
       class={snapshot.peers.has(id) || id === snapshot.me ? "peer" : "peer gone"}
     >
       <RoleMark role={roleOf(peerIn(snapshot, id))} />
-      <bdi>{nameIn(snapshot, id)}</bdi>
+      <bdi title={name === whole ? undefined : whole}>{name}</bdi>
     </Link>
   );
 }
@@ -118,7 +134,7 @@ export function PeerFacts({ peer }: { readonly peer: Peer }) {
 export function Tags({ of }: { readonly of: readonly string[] }) {
   return of.map((tag) => (
     <span key={tag} class="tag">
-      <SafeText text={tag} max={60} />
+      <SafeText text={tag} max={tagLengthMax} />
     </span>
   ));
 }
@@ -131,7 +147,7 @@ export function peerColumn<Field extends string>(
   return {
     name,
     title,
-    by: (row) => nameIn(view.value.snapshot, row[name]),
+    by: (row) => wholeNameIn(view.value.snapshot, row[name]),
     cell: (row) => <PeerLink id={row[name]} snapshot={view.value.snapshot} />,
   };
 }

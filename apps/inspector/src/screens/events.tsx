@@ -6,7 +6,7 @@ import {
   toneOf,
 } from "../model/event-groups.ts";
 import type { NodeEvent } from "../model/fact.ts";
-import { nameIn, peersOf } from "../model/identity.ts";
+import { nameIn, nameLengths, peersOf, wholeNameIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
 import type { Snapshot } from "../model/snapshot.ts";
 import { EventList } from "../parts/event-list.tsx";
@@ -28,9 +28,11 @@ export function Events() {
     !(hidesOwn && isOwnEvent(event, snapshot.me)) &&
     (screenState["area"] ? areaOf(event) === screenState["area"] : !isRoutine(event)) &&
     (wanted === "" ||
-      [event.name, nameIn(snapshot, event.peer), ...Object.values(event.facts).map(String)].some(
-        (text) => text.toLowerCase().includes(wanted),
-      ));
+      [
+        event.name,
+        wholeNameIn(snapshot, event.peer),
+        ...Object.values(event.facts).map(String),
+      ].some((text) => text.toLowerCase().includes(wanted)));
   const shown = events.filter(matches);
   return (
     <ScreenFrame title="Events" tools={<Tools areas={areas} />}>
@@ -48,7 +50,7 @@ export function Events() {
           </p>
           <div class="card">
             <EventList
-              eventGroups={groupEvents(shown, shownMax)}
+              eventGroups={groupEvents(events, shownMax, matches, snapshot)}
               snapshot={snapshot}
               label="Events, newest first"
             />
@@ -110,7 +112,7 @@ function Lanes({
     <figure class="lanes">
       <ul aria-hidden="true">
         {lanes.map((id) => (
-          <li key={id}>{nameIn(snapshot, id)}</li>
+          <li key={id}>{nameIn(snapshot, id, nameLengths.narrow)}</li>
         ))}
       </ul>
       <svg

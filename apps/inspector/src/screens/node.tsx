@@ -11,7 +11,7 @@ import {
 } from "@mosaik/transport/internal";
 import { useSignal } from "@preact/signals";
 import { clockAheadMs } from "mosaik/internal";
-import { nameIn, peersOf, tagsOf } from "../model/identity.ts";
+import { nameIn, peersOf, tagsOf, wholeNameIn } from "../model/identity.ts";
 import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
@@ -63,7 +63,10 @@ export function NodeScreen() {
   }
   const peer = snapshot.peers.get(selected);
   return (
-    <ScreenFrame title={nameIn(snapshot, selected)} tools={<Link screen="node">All nodes</Link>}>
+    <ScreenFrame
+      title={wholeNameIn(snapshot, selected)}
+      tools={<Link screen="node">All nodes</Link>}
+    >
       {peer === undefined ? (
         <Absent id={selected} />
       ) : (

@@ -1,7 +1,7 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
 import { isTool } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
-import { earliestStart, formatMargin, formatSpan, hasMargin } from "mosaik/internal";
+import { earliestStart, formatMargin, formatSpan, hasMargin, isChecking } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { useEffect, useRef } from "preact/hooks";
 import { hasDataNodes } from "../model/data.ts";
@@ -39,7 +39,8 @@ export function Overview() {
   const { problems, health, snapshot } = view.value;
   const { reach } = snapshot;
   const alarm = problems.find(({ severity }) => severity !== "notice");
-  const worst = reach === "connected" ? (alarm?.severity ?? "well") : "unknown";
+  const calm = isChecking(health) ? "checking" : "well";
+  const worst = reach === "connected" ? (alarm?.severity ?? calm) : "unknown";
   const since = earliestStart(problems);
   const hasData = hasDataNodes(snapshot);
   const listing = useRead("queues.list", { minutes: chosenPeriod().minutes }, { isOn: hasData });
@@ -315,6 +316,7 @@ function RecentEvents() {
     events,
     eventsShown,
     (event) => !isRoutine(event) && !(hidesOwn && isOwnEvent(event, snapshot.me)),
+    snapshot,
   );
   if (groups.length === 0) return null;
   return (

@@ -10,7 +10,7 @@ const reconnect = { firstMs: 250, longestMs: 3_000 };
 const silentSecondsMax = 5;
 
 const noAnswer =
-  "The page keeps trying to connect. If it came from a mosaik inspect that has ended, run that again and open its new URL. A proxy in between must not buffer responses.";
+  "The page keeps trying to connect. If its server has ended, run mosaik inspect, and open the new URL. A proxy in between must not buffer responses.";
 
 /** The page's side of the feed. */
 export interface FeedListener {

@@ -2,6 +2,7 @@ import { dataNodeOffer } from "@mosaik/store/internal";
 import { expect, it } from "vitest";
 import {
   consumedStream,
+  membership,
   producedStream,
 } from "../../../../packages/mosaik/test/operations/sections.ts";
 import type { Fact } from "../../src/model/fact.ts";
@@ -222,9 +223,85 @@ it("long names that differ only at their end look different", async () => {
   await expect
     .poll(() => titles.allTextContents())
     .toEqual([
-      "com.example.payments…nt.events.completed",
-      "com.example.payments…nt.events.requested",
+      "com.example.payment…ent.events.completed",
+      "com.example.payment…ent.events.requested",
     ]);
   const isCut = (all: Element[]) => all.some((one) => one.scrollWidth > one.clientWidth);
   expect(await titles.evaluateAll(isCut)).toBe(false);
+});
+
+it("shows roles and groups, marks a queue whose space cannot commit, and tells long names apart", async () => {
+  const host = "gke-production-europe-west4-default-pool-3fa9c2e0-worker-node-";
+  const client = (flow: object) => {
+    const flows = [{ name: "orders", kind: "queue", added: 0, taken: 0, workers: 0, ...flow }];
+    return { "keyspace.client": { state: "waiting", reads: 0, writes: 0, flows } };
+  };
+  const withRole = (name: string, role: string): Fact => {
+    const tags = ["aws", `name=${name}`, role];
+    const entry = { tags, role, addresses: ["10.0.0.1:4180"], offers: {}, signedAt: start };
+    return { at: start, kind: "entry", peer: idOf(name), entry };
+  };
+  const workers = ["w1", "w2"];
+  const voters = ["db-1", "db-2", "db-3"].map(idOf);
+  const members = Object.fromEntries(
+    voters.map((peer, at) => [`${peer}#1`, { peer, kind: "data", voting: true, bonded: at === 0 }]),
+  );
+  const stopped = { machine: "mosaik/keyspace", online: false, leader: undefined, members };
+  const { page, faults, tell } = await rig.show([
+    began,
+    ...node("ann", client({ added: 3, space: "default" })),
+    withRole("ann", "shop"),
+    ...workers.flatMap((name, at) => [
+      ...node(name, {
+        ...client({ unregistered: 1, space: "default" }),
+        groups: { ledger: membership(idOf(name), workers.map(idOf)) },
+      }),
+      { ...withRole(`${host}${at + 1}`, "worker"), peer: idOf(name) },
+    ]),
+    ...node("db-1", { groups: { keyspace: membership(idOf("db-1"), voters, stopped) } }),
+  ]);
+  const graph = graphOf(page);
+  await graph.getByText("cannot commit").waitFor();
+  const linesOf = (hasText: string) =>
+    graph.locator(".box", { hasText }).locator("> *").allTextContents();
+  expect(await linesOf("ann")).toEqual(["shop", "ann"]);
+  expect(await linesOf("worker × 2")).toEqual([
+    "worker × 2",
+    "in group ledger",
+    "gke-production-euro…a9c2e0-worker-node-1",
+    "gke-production-euro…a9c2e0-worker-node-2",
+  ]);
+  expect(await graph.locator(".arrow").count()).toBe(2);
+
+  const event = {
+    at: start,
+    kind: "event",
+    sequence: 1,
+    startedAt: 0,
+    name: "peer.departed",
+  } as const;
+  tell(
+    workers.map((name, at) => ({
+      ...event,
+      sequence: at,
+      peer: idOf("ann"),
+      facts: { peer: idOf(name) },
+    })),
+  );
+  await expect
+    .poll(() => page.locator(".events .peer bdi").allTextContents())
+    .toEqual(["gke-product…orker-node-2", "gke-product…orker-node-1"]);
+  await expectTidy(page, "graph-stalled");
+  expect(faults).toEqual([]);
+});
+
+it("the verdict is not green while a missing node is in its grace period", async () => {
+  const { page, tell } = await rig.show([began, ...node("api-1", {}), ...node("api-2", {})]);
+  const dot = page.getByTestId("verdict").locator(".dot");
+  const colour = () => dot.evaluate((one) => getComputedStyle(one).backgroundColor);
+  await page.getByTestId("verdict").getByText("no problems").waitFor();
+  const green = await colour();
+  tell(crash("api-1", ["api-2"]));
+  await page.getByTestId("verdict").getByText("checking").waitFor();
+  expect(await colour()).not.toBe(green);
 });

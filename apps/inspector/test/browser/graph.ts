@@ -8,8 +8,7 @@ const windowHeight = 860;
 const readablePx = 11;
 
 /** The frame of the graph on the Overview. */
-export const graphOf = (page: Page) =>
-  page.getByRole("region", { name: "Jobs, events and messages" });
+export const graphOf = (page: Page) => page.getByRole("region", { name: "Data flow" });
 
 /** The rectangles of the boxes, or of other parts of the graph, in pixels from the corner of their frame. */
 export function boxesOf(page: Page, parts = ".box") {

@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 
 const drawing = (name: string): Locator => page.getByRole("region", { name });
-const flows = (): Locator => drawing("Jobs, events and messages");
+const flows = (): Locator => drawing("Data flow");
 
 /** Opens the topology, and waits until every node of the shop is in it with its rates. */
 async function openTopology(): Promise<void> {

@@ -1,5 +1,5 @@
 import { MetricsSection } from "@mosaik/transport/internal";
-import { nameOf, peersOf } from "../../model/identity.ts";
+import { nameIn, peersOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
 import { formatZone } from "../../parts/format.ts";
@@ -39,7 +39,7 @@ export function Metrics() {
   const isCounter = metric.kind !== "gauge";
   const peers = peersOf(snapshot).slice(0, linesMax);
   const lines = peers.map((peer) => ({
-    name: nameOf(peer),
+    name: nameIn(view.value.snapshot, peer.id),
     samples: history.map((past) => sampleOf(past.peers.get(peer.id), name)),
   }));
   const times = history.map(({ at }) => at / 1_000);

@@ -1,6 +1,6 @@
 import { CatalogSection } from "@mosaik/discovery/internal";
 import { explainConnectivity } from "../../model/connectivity.ts";
-import { nameOf, peersOf } from "../../model/identity.ts";
+import { nameIn, peersOf } from "../../model/identity.ts";
 import { SafeText } from "../../parts/text.tsx";
 import { useSections } from "../../parts/use-section.ts";
 import { view } from "../../shell/app.ts";
@@ -25,7 +25,7 @@ export function WhyNotConnected({ id }: { readonly id: string }) {
           <option value="">choose a node</option>
           {others.map((peer) => (
             <option key={peer.id} value={peer.id}>
-              {nameOf(peer)}
+              {nameIn(view.value.snapshot, peer.id)}
             </option>
           ))}
         </select>

@@ -156,7 +156,7 @@ function Why({ job }: { readonly job: Job }) {
             <>
               on{" "}
               <strong>
-                <SafeText text={worker} max={60} />
+                <SafeText text={worker} />
               </strong>
             </>
           )}
@@ -184,7 +184,7 @@ function Attempts({ attempts }: Pick<Job, "attempts">) {
             <strong>#{attempt}</strong>
             <State of={outcome} />
             <span>
-              {worker === undefined ? "without a run" : <SafeText text={worker} max={60} />}{" "}
+              {worker === undefined ? "without a run" : <SafeText text={worker} />}{" "}
               {startedAt !== undefined && endedAt !== undefined && (
                 <small>in {formatDuration(endedAt.getTime() - startedAt.getTime())}</small>
               )}

@@ -1,24 +1,22 @@
 import { useSignal } from "@preact/signals";
 import { useId, useLayoutEffect, useMemo } from "preact/hooks";
+import { tagLengthMax } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatRate } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { type Arrow, type Box, type Diagram, endsIn } from "./diagram.ts";
-import type { End, Note } from "./flows.ts";
+import type { End } from "./flows.ts";
 import { layOut, type Outline, type Size } from "./layout.ts";
+import { type Lines, linesOf, shortenerOf } from "./lines.ts";
 import { MarkLink, markOf } from "./marks.tsx";
 import { isMissing } from "./missing.ts";
 import { Viewer } from "./viewer.tsx";
 
-/** The most nodes that a box names. */
-const namesMax = 4;
-/** The most characters of a name. A longer name loses its middle, because similar names mostly differ at the end. */
-const nameMax = 40;
 /** The height of a line in a box, and the most width of a box, in pixels. */
 const lineHeight = 18;
 const boxWidthMax = 440;
 /** The room for the mark of a problem. It lies on the upper edge of its box, so that nothing moves when it appears. */
-const markSize = { width: 110, height: 20 };
+const markSize = { width: 124, height: 20 };
 
 /** A diagram as a drawing. It runs from left to right, or from top to bottom if it is clearly larger that way. */
 export function Drawing(props: {
@@ -38,9 +36,13 @@ export function Drawing(props: {
     addEventListener("resize", measure);
     return () => removeEventListener("resize", measure);
   }, []);
-  const boxes = diagram.boxes.map((box) => ({ box, ...sizeOf(box) }));
+  const shorten = shortenerOf(diagram.boxes);
+  const boxes = diagram.boxes.map((box) => {
+    const lines = linesOf(box, shorten);
+    return { box, lines, ...sizeOf(lines) };
+  });
   const outline = {
-    boxes: boxes.map(({ box, ...size }) => ({ key: box.key, ...size })),
+    boxes: boxes.map(({ box, width, height }) => ({ key: box.key, width, height })),
     arrows: diagram.arrows.map(({ key, from, to, verb }) => ({
       key,
       from,
@@ -119,7 +121,7 @@ export function Drawing(props: {
           )
         );
       })}
-      {boxes.map(({ box, width, height }) => {
+      {boxes.map(({ box, lines, width, height }) => {
         const { x = 0, y = 0 } = layout.boxes.get(box.key) ?? {};
         const point = (key: string) => () => {
           pointed.value = key;
@@ -135,9 +137,9 @@ export function Drawing(props: {
             onPointerLeave={point("")}
           >
             {"folded" in box ? (
-              <FoldedBox box={box} onClick={() => onUnfold(box.key)} />
+              <FoldedBox box={box} lines={lines} onClick={() => onUnfold(box.key)} />
             ) : (
-              <BoxContent box={box} />
+              <BoxContent box={box} lines={lines} />
             )}
           </foreignObject>
         );
@@ -163,45 +165,15 @@ export function Drawing(props: {
   );
 }
 
-/** The lines of a box: what it is, its title, and the nodes in it if there are several. */
-function linesOf(box: Box) {
-  if ("channel" in box)
-    return { kind: box.channel.kind, title: shorten(box.channel.name), named: [], more: 0 };
-  if ("folded" in box) {
-    const [{ kind, name }] = box.folded;
-    const title = `${box.folded.length} ${kind}s`;
-    return { kind: `${shorten(name)} and others`, title: `${title} ▸`, named: [], more: 0 };
-  }
-  const { nodes } = box;
-  const [{ part, name, program }] = nodes;
-  const unseen = nodes.filter(({ state }) => state === "unseen").length;
-  const hidden = unseen === nodes.length ? "not inspected" : `${unseen} not inspected`;
-  const kind = [part, unseen > 0 ? hidden : undefined].filter(Boolean).join(", ");
-  if (nodes.length === 1) return { kind, title: shorten(name), named: [], more: 0 };
-  const missingFirst = nodes.toSorted((a, b) => Number(isMissing(b)) - Number(isMissing(a)));
-  const named = nodes.length > namesMax ? missingFirst.slice(0, namesMax - 1) : nodes;
-  return {
-    kind,
-    title: `${shorten(program)} × ${nodes.length}`,
-    named,
-    more: nodes.length - named.length,
-  };
-}
-
-function shorten(name: string): string {
-  const letters = [...sanitize(name)];
-  if (letters.length > nameMax) letters.splice(20, letters.length - nameMax + 1, "…");
-  return letters.join("");
-}
-
-function notesIn(box: Box): readonly Note[] {
-  return "channel" in box ? (box.channel.notes ?? []) : [];
-}
-
 type Folded = Extract<Box, { folded: unknown }>;
 
-function FoldedBox({ box, onClick }: { readonly box: Folded; readonly onClick: () => void }) {
-  const { kind, title } = linesOf(box);
+function FoldedBox(props: {
+  readonly box: Folded;
+  readonly lines: Lines;
+  readonly onClick: () => void;
+}) {
+  const { box, lines, onClick } = props;
+  const { kind, title } = lines;
   return (
     <button
       type="button"
@@ -221,8 +193,8 @@ function FoldedBox({ box, onClick }: { readonly box: Folded; readonly onClick: (
   );
 }
 
-function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
-  const { kind, title, named, more } = linesOf(box);
+function BoxContent({ box, lines }: { readonly box: Exclude<Box, Folded>; readonly lines: Lines }) {
+  const { kind, title, notes, named, more } = lines;
   const first = "channel" in box ? box.channel : box.nodes[0];
   const ends = endsIn(box);
   const tone = ends.every(isMissing) ? "missing" : first.kind.replace(" ", "-");
@@ -234,18 +206,22 @@ function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
     >
       {kind !== "" && <small>{kind}</small>}
       <strong
-        title={first.kind === "node" && named.length > 0 ? first.program : sanitize(first.name)}
+        title={
+          first.kind === "node" && named.length > 0
+            ? first.program
+            : sanitize(first.name, tagLengthMax)
+        }
       >
         {named.length === 0 ? <EndLink end={first} text={title} /> : <bdi>{title}</bdi>}
       </strong>
-      {notesIn(box).map(({ text, isBad }) => (
+      {notes.map(({ text, isBad }) => (
         <span key={text} class={isBad ? "bad" : undefined}>
           {text}
         </span>
       ))}
-      {named.map((node) => (
+      {named.map(({ node, text }) => (
         <span key={node.id} title={node.name} class={isMissing(node) ? "missing" : undefined}>
-          <EndLink end={node} text={shorten(node.name)} />
+          <EndLink end={node} text={text} />
         </span>
       ))}
       {more > 0 && first.kind === "node" && (
@@ -261,7 +237,7 @@ function BoxContent({ box }: { readonly box: Exclude<Box, Folded> }) {
 
 /** The name of a node or a channel, as a link to its screen if it has one. */
 export function EndLink({ end, text }: { readonly end: End; readonly text?: string }) {
-  const name = <bdi>{text ?? sanitize(end.name, 60)}</bdi>;
+  const name = <bdi>{text ?? sanitize(end.name, tagLengthMax)}</bdi>;
   const address = end.kind === "node" ? { screen: "node", selected: end.id } : end.address;
   if (address === undefined) return name;
   const screenState = "group" in address && address.group ? { group: address.group } : {};
@@ -280,23 +256,14 @@ function measureRoom(): Size {
   return { width: width - 42, height: Math.max(240, innerHeight - 300) };
 }
 
-function sizeOf(box: Box): Size {
-  const { kind, title, named, more } = linesOf(box);
+function sizeOf({ kind, title, notes, named, more, longest }: Lines): Size {
   const small = [
     kind,
     // A figure always gets the same room, so that nothing moves when it changes.
-    ...notesIn(box).map(({ text }) => text.replace(/^\d\S*/, "000,000")),
-    ...named.map(({ name }) => shorten(name)),
+    ...notes.map(({ text }) => text.replace(/^\d\S*/, "000,000")),
+    ...named.map(({ text }) => text),
     more > 0 ? `and ${more} more` : "",
   ].filter(Boolean);
-  // Which nodes are named depends on which are missing, and the width must not.
-  const longest =
-    "nodes" in box
-      ? box.nodes
-          .map(({ name }) => shorten(name))
-          .toSorted((a, b) => b.length - a.length)
-          .slice(0, namesMax)
-      : [];
   const widest = Math.max(
     widthOf(title, "600 14px"),
     ...[...small, ...longest].map((line) => widthOf(line, "12px")),

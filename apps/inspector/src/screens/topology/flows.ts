@@ -18,7 +18,7 @@ import {
   perSecond,
   sumOf,
 } from "mosaik/internal";
-import { nameOf, peerIn, peersOf, roleOf, tagsOf } from "../../model/identity.ts";
+import { nameOf, peerIn, peersOf, roleOf, tagLengthMax, tagsOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "../../model/snapshot.ts";
 import { type ConsumerGroup, consumerGroupsOf } from "../../model/streams.ts";
@@ -66,6 +66,10 @@ export interface NodeEnd {
   readonly name: string;
   /** The name that it shares with the other instances of its program, such as `worker`. */
   readonly program: string;
+  /** Its role, if it has a tag for that. */
+  readonly role?: string;
+  /** The application's replicated groups of which it is a member, unless the diagram is about groups. */
+  readonly groups?: readonly string[];
   /** What it is in this diagram, such as `leader`, if that is not obvious. */
   readonly part?: string;
   /** Nodes with the same box are drawn as one. */
@@ -117,7 +121,8 @@ export function nodeEnd(snapshot: Snapshot, id: string): NodeEnd {
   const peer = peerIn(snapshot, id);
   const program = programOf(peer);
   const state = isUnseen(peer) ? "unseen" : "seen";
-  return { kind: "node", id, name: nameOf(peer, id), program, box: program, state };
+  const role = roleOf(peer) === "node" ? {} : { role: program };
+  return { kind: "node", id, name: nameOf(peer, id), program, ...role, box: program, state };
 }
 
 /** The flows of jobs, events, items of streams, messages of topics and calls of functions. Tools have none. */
@@ -134,19 +139,37 @@ export function messageFlows(view: View): Flow[] {
   ].filter(({ from, to }) =>
     [from, to].every(({ kind, id }) => kind !== "node" || present.has(id)),
   );
-  return [...reported, ...offeredFlows(snapshot, peers.filter(isUnseen), reported)];
+  const offered = offeredFlows(snapshot, peers.filter(isUnseen), reported);
+  return withGroups([...reported, ...offered], view.groups);
+}
+
+/** Tells the nodes at the ends of flows their groups. The members of a group also know those that are missing. */
+function withGroups(flows: readonly Flow[], groups: readonly ObservedGroup[]): Flow[] {
+  const memberships = groups
+    .filter(({ name }) => spaceOfMachine(name) === undefined)
+    .flatMap(({ name, members }) => members.map(({ peer }) => ({ name, peer })));
+  const byPeer = Map.groupBy(memberships, ({ peer }) => peer);
+  const named = (end: End): End => {
+    const names = byPeer.get(end.id)?.map(({ name }) => name);
+    return end.kind === "node" && names !== undefined ? { ...end, groups: names } : end;
+  };
+  return flows.map((flow) => ({ ...flow, from: named(flow.from), to: named(flow.to) }));
 }
 
 function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
   const node = nodeEnd(snapshot, peer.id);
   const earlier = earlierOf(peer, ClientSection);
   const before = new Map(earlier?.value.flows.map((flow) => [flow.name, flow]));
-  return (sectionOf(peer, ClientSection)?.flows ?? []).flatMap((flow) => {
+  const client = sectionOf(peer, ClientSection);
+  return (client?.flows ?? []).flatMap((flow) => {
     const was = before.get(flow.name);
     const rate = (count: (flow: ClientFlow) => number): number | undefined =>
       perSecond(count(flow), was && count(was), earlier?.elapsedMs);
     const channel = storedChannel(flow);
     const isLog = flow.kind === "event-log";
+    // A node of an earlier release names no space, and does not count the workers that wait for their data nodes.
+    const mayWait = flow.space === undefined && client?.state === "waiting" && flow.taken > 0;
+    const hasWorkers = flow.workers > 0 || flow.unregistered !== undefined || mayWait;
     const flows: Flow[] = [];
     if (flow.added > 0)
       flows.push({
@@ -155,7 +178,7 @@ function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
         verb: isLog ? "appends" : "adds",
         perSecond: rate(({ added }) => added),
       });
-    if (isLog ? takenDirectly(flow) > 0 : flow.workers > 0)
+    if (isLog ? takenDirectly(flow) > 0 : hasWorkers)
       flows.push({
         from: channel,
         to: node,
@@ -163,7 +186,7 @@ function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
         perSecond: rate(takenDirectly),
       });
     const log = parseGroupName(flow.name)?.log;
-    if (log !== undefined && flow.workers > 0)
+    if (log !== undefined && hasWorkers)
       flows.push({ from: storedChannel({ name: log, kind: "event-log" }), to: channel, verb: "" });
     return flows;
   });
@@ -174,7 +197,8 @@ function takenDirectly({ taken, folded = 0 }: ClientFlow): number {
   return taken - folded;
 }
 
-function storedChannel({ name, kind }: Pick<ClientFlow, "name" | "kind">): Channel {
+/** The channel of a queue, an event log or one of its consumer groups. */
+export function storedChannel({ name, kind }: Pick<ClientFlow, "name" | "kind">): Channel {
   const id = `${kind} ${name}`;
   if (kind === "event-log")
     return { kind: "event log", id, name, address: { screen: "logs", selected: name } };
@@ -465,7 +489,7 @@ function groupChannel({ id }: ObservedGroup, name: string): Channel {
 function memberEnd(snapshot: Snapshot, { leader }: ObservedGroup, member: ObservedMember): NodeEnd {
   const { peer, kind, voting, bonded, own, isReplaced } = member;
   const node = nodeEnd(snapshot, peer);
-  const name = sanitize(member.name ?? node.name, 48);
+  const name = sanitize(member.name ?? node.name, tagLengthMax);
   const follower = voting ? "voter" : kind === "observer" ? kind : "spare";
   const role = peer === leader ? "leader" : follower;
   const isMissing = !bonded && own === undefined;

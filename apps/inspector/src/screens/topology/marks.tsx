@@ -1,8 +1,10 @@
+import { defaultSpace, spaceOfMachine } from "@mosaik/store/internal";
 import type { Problem } from "mosaik/operations";
 import { Link } from "../../parts/peer.tsx";
 import { view } from "../../shell/app.ts";
 import type { End } from "./flows.ts";
 import { isMissing } from "./missing.ts";
+import { stalledChannels } from "./stalled.ts";
 
 /** What is wrong with some ends. `problem` is undefined if the verdict does not list it, as for a function without a handler. */
 export interface Mark {
@@ -22,12 +24,23 @@ export function markOf(ends: readonly End[]): Mark | undefined {
     const text = ends.length === 1 ? "missing" : `${missing.length} missing`;
     return { text, severity: "error", problem };
   }
+  const [space] = ends.flatMap(({ id }) => stalledChannels(view.value).get(id) ?? []);
+  if (space !== undefined)
+    return { text: "cannot commit", severity: "error", problem: problemOfSpace(space) };
   const lacks = ends.flatMap((end) => (end.kind === "node" ? [] : (end.lacks ?? [])));
   if (lacks.length > 0) {
     const text = ends.length === 1 ? `no ${lacks[0]}` : `${lacks.length} unserved`;
     return { text, severity: problem?.severity ?? "warning", problem };
   }
   return problem && { text: problem.severity, severity: problem.severity, problem };
+}
+
+function problemOfSpace(space: string): Problem | undefined {
+  const { problems, groups } = view.value;
+  const group = groups.find(({ name }) => spaceOfMachine(name) === space);
+  return problems.find(({ subject: { kind, id } }) =>
+    kind === "data" ? (id || defaultSpace) === space : kind === "group" && id === group?.id,
+  );
 }
 
 function endIdOf({ kind, id }: Problem["subject"]): string {

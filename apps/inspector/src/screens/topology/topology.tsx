@@ -28,7 +28,7 @@ const arrowsMax = 150;
 const idleMax = 12;
 
 const parts = [
-  { name: "messages", title: "Jobs, events and messages", flowsOf: messageFlows },
+  { name: "messages", title: "Data flow", flowsOf: messageFlows },
   { name: "storage", title: "Clients and data nodes", flowsOf: storageFlows },
   { name: "groups", title: "Replicated groups", flowsOf: groupFlows },
 ] as const;

@@ -89,7 +89,7 @@ async function watchRemoval(path: string) {
     const message =
       `the data folder ${path} was ${now === undefined ? "removed" : "replaced"} while this node runs: ` +
       "what the node stores is lost when it stops; save groups without other members with " +
-      "'mosaik groups backup', then restart the node";
+      "mosaik groups backup GROUP FILE, then restart the node";
     resolve(new MosaikError("STORAGE_FAILED", message, { detail: "removed" }));
   }, watchEveryMs).unref();
   return { removed, stop: () => clearInterval(timer) };
