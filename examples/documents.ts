@@ -4,7 +4,7 @@ import { createNode, defineStream, rawCodec } from "mosaik";
 import { applyUpdate, Doc, encodeStateAsUpdate } from "yjs";
 
 const Edits = defineStream("edits", { codec: rawCodec });
-const node = await createNode({ network: "notes", seeds: process.argv.slice(2) });
+const node = await createNode({ network: "notes", tags: ["editor"], seeds: process.argv.slice(2) });
 
 const notes = new Doc();
 const lines = notes.getArray<string>("lines");

@@ -3,7 +3,7 @@ import { createNode, defineStream } from "mosaik";
 import { z } from "zod";
 
 const Hello = defineStream("hello", { schema: z.object({ pid: z.number(), at: z.date() }) });
-const node = await createNode({ network: "quickstart" }); // no address, and no broker
+const node = await createNode({ network: "quickstart", tags: ["greeter"] }); // no address or broker
 
 const greetings = node.streams.produce(Hello);
 setInterval(() => greetings.trySend({ pid: process.pid, at: new Date() }), 1_000);

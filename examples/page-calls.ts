@@ -10,12 +10,17 @@ const Quote = defineFunction("pricing.quote", {
 if ("document" in globalThis) {
   // In the browser: join the network and call the function.
   const invite = decodeURIComponent(location.hash.slice(1));
-  const node = await createNode({ network: "page-calls", seeds: [invite] });
+  const node = await createNode({ network: "page-calls", tags: ["page"], seeds: [invite] });
   const { cents } = await node.functions.call(Quote, { sku: "nail" });
   document.body.append(`a nail costs ${cents} cents`);
 } else {
   // In Node.js: serve the function, and a page that has this same file as its script.
-  const node = await createNode({ network: "page-calls", listen: ["ws://127.0.0.1:0"] });
+  const node = await createNode({
+    network: "page-calls",
+    tags: ["pricing"],
+    listen: ["ws://127.0.0.1:0", "127.0.0.1:0"],
+    mdns: true, // lets the tools on this machine find the node
+  });
   node.functions.serve(Quote, ({ sku }, { caller }) => {
     console.log(`${node.nameOf(caller.peer)} asks for the price of a ${sku}`);
     return { cents: sku.length };

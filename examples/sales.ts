@@ -12,9 +12,9 @@ const Revenue = defineView("revenue", {
   reduce: (total, { cents }) => total + cents,
 });
 
-const role = process.argv[2];
+const role = process.argv[2] ?? "dashboard";
 const storage = role === "recorder" ? { dir: "./sales" } : {};
-const node = await createNode({ network: "sales", ...storage });
+const node = await createNode({ network: "sales", tags: [role], ...storage });
 
 if (role === "shop") {
   const sales = node.streams.produce(Sales, { recent: { items: 1_000 } });

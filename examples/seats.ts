@@ -16,7 +16,9 @@ const Seats = defineMachine("seats", {
 });
 
 const guest = process.argv[2] ?? "ann";
-const node = await createNode({ network: "quickstart", dir: `./seats/${guest}`, data: false });
+const tags = ["box-office", `name=${guest}`];
+const dir = `./seats/${guest}`;
+const node = await createNode({ network: "quickstart", tags, dir, data: false });
 const key = parseGroupKey(`mosaik-key:${"0".repeat(32)}`); // in production, use a secret key
 const seats = await node.groups.join(Seats, { key, founders: 3 });
 void seats.lead(async ({ signal }) => {

@@ -5,9 +5,9 @@ import { createGroupKey, createNode, formatGroupKey } from "mosaik";
 import { issueTicket } from "mosaik/tickets";
 
 const nodes = [
-  { name: "builder-1", tags: ["builder", "region=east"], address: "127.0.0.1:4181" },
-  { name: "builder-2", tags: ["builder", "region=west"], address: "127.0.0.1:4182" },
-  { name: "builder-3", tags: ["builder", "region=north"], address: "127.0.0.1:4183" },
+  { name: "builder-1", tags: ["builder", "region=east"], address: "127.0.0.1:4191" },
+  { name: "builder-2", tags: ["builder", "region=west"], address: "127.0.0.1:4192" },
+  { name: "builder-3", tags: ["builder", "region=north"], address: "127.0.0.1:4193" },
   { name: "simulator-1", tags: ["simulator", "region=east"] },
   { name: "simulator-2", tags: ["simulator", "region=west"] },
   { name: "source-1", tags: ["source"] },
@@ -42,7 +42,7 @@ for (const { name, tags, address = "127.0.0.1:0" } of nodes) {
     `MOSAIK_SECRET=${secret}`,
     `MOSAIK_SEED=${nodes.flatMap((seed) => seed.address ?? [])}`,
     `MOSAIK_LISTEN=${address}`,
-    `MOSAIK_TAG=${tags}`,
+    `MOSAIK_TAG=${tags},name=${name}`,
     `MOSAIK_KEY_FILE=${save(`${name}.key`, secretKey.toString("hex"))}`,
     `FLOW_ISSUER=${issuer}`,
   ];
