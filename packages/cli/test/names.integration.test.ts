@@ -66,13 +66,13 @@ test("commands accept ids as tables print them", async () => {
 test("an error repeats a mistyped name", async () => {
   const errors = await Promise.all([
     errorOf("streams", "sub", "ordres", "--timeout", "3s"),
-    errorOf("streams", "pub", "ordres", "1", "--timeout", "3s"),
+    errorOf("streams", "pub", "odrers", "1", "--timeout", "3s"),
     errorOf("streams", "sub", "orders", "--peer", "shop-7"),
     errorOf("functions", "call", "price", "--peer", "shop-7"),
   ]);
   expect(errors.map(({ code, message }) => `${code}: ${message}`)).toEqual([
     "NOT_FOUND: no node produces the stream 'ordres'",
-    "NOT_FOUND: no node consumes the stream 'ordres', so nothing was sent",
+    "NOT_FOUND: no node consumes the stream 'odrers', so nothing was sent",
     "NOT_FOUND: no node that matches --peer shop-7 produces the stream 'orders'",
     "NOT_FOUND: no node serves the function 'price' among those that match --peer shop-7",
   ]);
