@@ -295,13 +295,18 @@ it("shows roles and groups, marks a queue whose space cannot commit, and tells l
   expect(faults).toEqual([]);
 });
 
-it("the verdict is not green while a missing node is in its grace period", async () => {
-  const { page, tell } = await rig.show([began, ...node("api-1", {}), ...node("api-2", {})]);
+it("the verdict is not green while a silent node is in its grace period", async () => {
+  const { page, tell } = await rig.show([
+    began,
+    ...node("api-1", { connections: {} }),
+    ...node("api-2", {}),
+  ]);
   const dot = page.getByTestId("verdict").locator(".dot");
   const colour = () => dot.evaluate((one) => getComputedStyle(one).backgroundColor);
   await page.getByTestId("verdict").getByText("no problems").waitFor();
   const green = await colour();
-  tell(crash("api-1", ["api-2"]));
+  const access = { state: "failed", code: "TIMEOUT", why: "no answer" } as const;
+  tell([{ at: start + 1_000, kind: "access", peer: idOf("api-2"), access }]);
   await page.getByTestId("verdict").getByText("checking").waitFor();
   expect(await colour()).not.toBe(green);
 });
