@@ -33,7 +33,7 @@ test("every command in a hint, a remedy or a message parses, and its values are 
   const sources = globSync("{packages,apps}/*/src/**/*.{ts,tsx}", { cwd: root })
     .filter((file) => !withoutHints.test(file))
     .map((file) => [join(root, file), readFileSync(join(root, file), "utf8")] as const)
-    .filter(([, code]) => /mosaik [a-z]|quoteForShell/.test(code));
+    .filter(([, code]) => /mosaik [a-z]|quoteForShell|quoteArguments/.test(code));
   const commands = commandsOf(new Map(sources)).filter(
     ({ file, command }) => !lookalikes.some((one) => one.test(`${file}: ${command}`)),
   );

@@ -105,14 +105,16 @@ class Expansion {
     return isSum(node) ? combine([this.of(node.left), this.of(node.right)]) : undefined;
   }
 
-  #ofCall({ expression: callee, arguments: [first] }: ts.CallExpression): string[] | undefined {
+  #ofCall({ expression: callee, arguments: given }: ts.CallExpression): string[] | undefined {
+    if (callee.getText() === "quoteArguments")
+      return [given.map((one) => (ts.isStringLiteral(one) ? one.text : safeValue)).join(" ")];
     if (!ts.isPropertyAccessExpression(callee) || callee.name.text !== "join")
       return this.#resultsOf(callee);
     // In `list.map(format).join(" ")`, one element stands for all.
     const list = ts.isIdentifier(callee.expression)
       ? this.#definitionOf(callee.expression)
       : callee.expression;
-    if (list === undefined || first === undefined || !ts.isCallExpression(list)) return undefined;
+    if (list === undefined || !ts.isCallExpression(list)) return undefined;
     const [format] = list.arguments;
     return list.expression.getText().endsWith(".map") && format
       ? this.#resultsOf(format)
