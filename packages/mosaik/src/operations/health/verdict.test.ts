@@ -259,6 +259,17 @@ test("a program without a name is not missing after any number of restarts, but 
   expect(missing({ a: runs.a, b: ranBetween(58, 40, { foundAt: undefined }) })).toEqual(["a"]);
 });
 
+test("a run that was replaced is no problem while the reader's catalog still has it", () => {
+  const old = node("old", { tags: ["worker"], access: "silent" });
+  const seed = node("seed", { connections: {}, disappeared: { old: ranBetween(90, 12) } });
+  const worker = node("new", { tags: ["worker"], ...runningSince(now - 10_000) });
+  const isCounted = (...nodes: ObservedNode[]) =>
+    snapshotOf({ at: now, nodes }).nodes.includes(old);
+  expect(isCounted(seed, old, worker)).toBe(false);
+  expect(isCounted(seed, old)).toBe(true);
+  expect(isCounted(node("seed", { connections: {} }), old, worker)).toBe(true);
+});
+
 test.each([[["worker"]], [["name=pricer-1"]]])(
   "dismissing %j brings back no earlier crash",
   (tags) => {

@@ -67,6 +67,26 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   return { gone: gone.sort((a, b) => a.at - b.at), departures };
 }
 
+/**
+ * Leaves out the runs of programs that have ended and were replaced, but are still in the reader's catalog. A reader that
+ * has just joined can get such an entry from a node that has not noticed the end yet.
+ */
+export function withoutReplaced(nodes: readonly ObservedNode[]): readonly ObservedNode[] {
+  const missed = new Set(nodes.flatMap(({ disappeared = {} }) => Object.keys(disappeared)));
+  const ended = new Set(
+    nodes
+      .filter(({ peer, access }) => access === "silent" && missed.has(peer))
+      .filter(({ tags, offers }) => !isTool(tags) && !("group.member" in offers))
+      .map(({ peer }) => peer),
+  );
+  if (ended.size === 0) return nodes;
+  for (const { connections = {} } of nodes.filter(({ access }) => access === "open"))
+    for (const peer of Object.keys(connections)) ended.delete(peer);
+  const { gone } = findGone(nodes.filter(({ peer }) => !ended.has(peer)));
+  for (const { peer } of gone) ended.delete(peer);
+  return nodes.filter(({ peer }) => !ended.has(peer));
+}
+
 /** A run of a program that may have taken the place of an earlier run. */
 interface Successor {
   readonly peer: string;

@@ -1,7 +1,7 @@
 import { isTool } from "@mosaik/primitives/internal";
 import { defaultSpace } from "@mosaik/store/internal";
 import type { EventFact } from "@mosaik/transport/internal";
-import { type Disappearances, findGone } from "./disappeared.ts";
+import { type Disappearances, findGone, withoutReplaced } from "./disappeared.ts";
 import { groupsOf, type ObservedGroup } from "./groups.ts";
 import { findLostGroups, type KnownGroup, type LostGroup } from "./lost-groups.ts";
 import type { ObservedNode } from "./observed-node.ts";
@@ -61,9 +61,10 @@ export interface NetworkSnapshot extends Disappearances {
 
 /** Prepares the state of a network for the checks. `knownGroups` gives lost groups their names. */
 export function snapshotOf(
-  { at, nodes, events = [] }: NetworkState,
+  { at, nodes: listed, events = [] }: NetworkState,
   knownGroups: readonly KnownGroup[] = [],
 ): NetworkSnapshot {
+  const nodes = withoutReplaced(listed);
   const { gone, departures } = findGone(nodes);
   const tags = new Map([...gone, ...nodes].map((node) => [node.peer, node.tags]));
   const producers = new Map<string, string[]>();
