@@ -135,6 +135,8 @@ export class ConnectionHistory {
     const refusal = { at: this.#clock.now(), peer, address, reason: name, ...more };
     this.#refusals = [...this.#refusals, refusal].slice(-refusalsMax);
     this.#meter.counter(transportMetrics.refused, name).add();
+    // Nobody has refused a peer that leaves during the handshake, as a command does once it has its answer.
+    if (name === "lost" || name === "going-away") return;
     // Strangers cause these events, so they must neither displace other events nor fill the log.
     if (!this.#refusalEvents.take(this.#clock.monotonic())) return;
     this.#diagnostics.emit("connection.refused", { peer, address, reason: name });
