@@ -13,7 +13,7 @@ export const GroupHalted = defineProblem<{ group: string; machine: string }>("gr
 export const GroupSplit = defineProblem<{ group: string; machine: string }>("group.split", {
   severity: "warning",
   title: ({ machine }, node) => `${node} has met another instance of ${machine}`,
-  remedy: "choose the part to keep with `mosaik groups keep GROUP INSTANCE`",
+  remedy: "choose the part to keep with `mosaik groups keep GROUP INSTANCE --save FILE`",
   logLevel: "info", // After a recovery, a former member meets the new instance and follows it within seconds.
 });
 

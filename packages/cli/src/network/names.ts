@@ -162,5 +162,5 @@ export function peersOfStream(node: CliNode, id: string, side: "producer" | "con
 
 /** The word by which a hint names something: its name, or its id if the name would be read as an option. */
 export function argumentFor(name: string, id: string): string {
-  return name.startsWith("-") ? id.slice(0, 8) : quoteForShell(name);
+  return quoteForShell(name.startsWith("-") ? id.slice(0, 8) : name);
 }

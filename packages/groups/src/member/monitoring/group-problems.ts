@@ -102,7 +102,7 @@ function splitText({ instance, conflicts }: GroupStatus, machine: string): strin
   const cause = conflicts.some((other) => areTooFarApart(instance, other))
     ? `, and a member follows at most ${ancestorsMax} restores or recoveries that it has missed`
     : "";
-  return `a group has split in two (split brain)${cause}: choose the part to keep with \`mosaik groups keep ${quoteArguments(machine, "INSTANCE")}\``;
+  return `a group has split in two (split brain)${cause}: choose the part to keep with \`mosaik groups keep --save FILE ${quoteArguments(machine, "INSTANCE")}\``;
 }
 
 /** The cause and the remedy for an observer that has found no group. */
