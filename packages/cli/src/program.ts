@@ -10,6 +10,7 @@ import { optionGroups, withSubcommands } from "./config/options.ts";
 import { fillFromSources } from "./config/sources.ts";
 import type { Environment } from "./environment.ts";
 import { exitCodes } from "./exit.ts";
+import { notice } from "./output/printer.ts";
 import { wrapFor } from "./output/wrap.ts";
 import { version } from "./version.ts";
 
@@ -23,7 +24,9 @@ export function createProgram(environment: Environment): AnyCommand {
     program.addCommand(command, { hidden: command.name() === "names" }); // only completion calls it
   }
   program.hook("preAction", (_, command) => refuseEmptyArguments(command));
-  program.hook("preAction", (_, command) => fillFromSources(environment, command));
+  program.hook("preAction", (_, command) =>
+    fillFromSources(environment, command, (text) => notice(environment, {}, text)),
+  );
   for (const command of withSubcommands(program)) {
     command
       .configureHelp({ groupItems: ownFirst, minWidthToWrap: 20 })

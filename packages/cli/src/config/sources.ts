@@ -9,7 +9,6 @@ import {
 import { checkOptions, checkVariables } from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, messageOf, systemCodeOf } from "../errors.ts";
-import { notice } from "../output/printer.ts";
 import { allSources, type SourceKind, sourcesFor } from "./inheritance.ts";
 import { collect, programOf, secretOf, withSubcommands } from "./options.ts";
 
@@ -254,7 +253,11 @@ function selectionFile(environment: Environment): string {
  * Fills options that are missing on the command line from the environment, config file or context,
  * as far as {@link sourcesFor} allows.
  */
-export async function fillFromSources(environment: Environment, command: Command): Promise<void> {
+export async function fillFromSources(
+  environment: Environment,
+  command: Command,
+  warn: (text: string) => void,
+): Promise<void> {
   const isGiven = (option: Option): boolean =>
     command.getOptionValueSource(option.attributeName()) === "cli";
   const given = command.options.filter(isGiven);
@@ -292,13 +295,13 @@ export async function fillFromSources(environment: Environment, command: Command
   for (const [option, { value, source }] of best.values()) {
     command.setOptionValueWithSource(option.attributeName(), value, source);
   }
-  const warn = (what: string, better: string): void =>
-    void notice(environment, {}, `warning: ${what} is visible in process lists; use ${better}`);
+  const warnOf = (what: string, better: string): void =>
+    warn(`warning: ${what} is visible in process lists; use ${better}`);
   for (const option of given) {
     if (secretOf(option) === undefined || option.long !== `--${secretOf(option)}`) continue;
-    if (option.attributeName() in command.opts()) warn(option.long, `${option.long}-file`);
+    if (option.attributeName() in command.opts()) warnOf(option.long, `${option.long}-file`);
   }
-  if (await hasSecretInvite(command, given)) warn("the secret in this invite", "MOSAIK_NETWORK");
+  if (await hasSecretInvite(command, given)) warnOf("the secret in this invite", "MOSAIK_NETWORK");
 }
 
 /** True if an invite on the command line contains a secret. */
