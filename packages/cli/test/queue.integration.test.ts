@@ -136,6 +136,7 @@ test("a workflow is restarted, and one whose steps were undone is not retried", 
     run("retry", "trips", "rome"),
     run("retry", "trips"),
     run("restart", "trips", "rome", "--from-step", "car"),
+    run("restart", "trips", "rome", "--from-step", "undo:flight"),
     { args: ["queues", "restart", "trips", "rome", ...asAuthority] },
     run("restart", "trips", "rome"),
   );

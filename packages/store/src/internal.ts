@@ -126,6 +126,7 @@ export { queueMetrics } from "./work/jobs/metrics.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
 export { jobStates } from "./work/jobs/queue/operations/records/job-record.ts";
 export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
+export { undoPrefix } from "./work/jobs/workflow/define-signal.ts";
 export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
 export { sampleTimeline } from "./work/jobs/workflow/timeline.ts";
 export { clusterIdOf } from "./work/outbox/cluster-id.ts";

@@ -1,6 +1,6 @@
 import { isMosaikError } from "@mosaik/primitives";
 import { quoteArguments } from "@mosaik/primitives/internal";
-import { type NamedQueue, parseTypedValue, signalsOf } from "@mosaik/store/internal";
+import { type NamedQueue, parseTypedValue, signalsOf, undoPrefix } from "@mosaik/store/internal";
 import type { RemovedJob } from "mosaik";
 import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
@@ -168,6 +168,13 @@ export async function restartFailedJob(
   options: ActFlags & { readonly fromStep?: string | undefined },
 ): Promise<void> {
   const { fromStep } = options;
+  if (fromStep?.startsWith(undoPrefix)) {
+    const message = `'${fromStep}' is a compensation, and a job cannot restart from one`;
+    const job = quoteArguments(name, id);
+    throw new CliError("REJECTED", message, {
+      hint: `if it has failed, run mosaik queues retry ${job}; to run all steps again, run mosaik queues restart ${job}`,
+    });
+  }
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const queue = await reachQueue(environment, options, session, name, "act");
