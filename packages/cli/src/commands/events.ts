@@ -1,6 +1,7 @@
 import type { PeerEntry } from "@mosaik/discovery";
 import { isMosaikError, type PeerId } from "@mosaik/primitives";
 import { isTool } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { DiagnosticEvent, MissedEvents } from "@mosaik/transport";
 import type { EventFact } from "@mosaik/transport/internal";
 import { inspectPeer } from "mosaik/internal";
@@ -9,6 +10,7 @@ import type { Environment } from "../environment.ts";
 import { hintFor } from "../error-pages.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, withNode } from "../network/join.ts";
+import { DepartureFilter } from "../output/departures.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { notice, Printer } from "../output/printer.ts";
 import { whenAborted } from "../output/repeat.ts";
@@ -29,11 +31,18 @@ export async function followEvents(
   await withNode(environment, options, async ({ node, signal }) => {
     const readKey = await readKeyOf(environment, options);
     const following = new Set<PeerId>();
-    const follow = ({ peer, tags }: PeerEntry): void => {
+    const kinds = options.kind ?? [];
+    // Programs get every report, and so does a person who has asked for kinds of events.
+    const isFolded = printer.format === "table" && kinds.length === 0;
+    using departures = new DepartureFilter(systemClock);
+    const follow = ({ peer, tags, addresses }: PeerEntry): void => {
+      departures.learnAddresses(peer, addresses);
       if (following.has(peer) || isTool(tags)) return;
       following.add(peer);
       followNode(node, peer, { readKey, signal, old: options.old === true }, (event) => {
-        if (isWanted(event, options.kind ?? [])) print(printer, peer, event);
+        const show = (): void => print(printer, peer, event);
+        if (isFolded && event.kind !== "missed") departures.add(peer, event, show);
+        else if (isWanted(event, kinds)) show();
         return printer.drained();
       })
         .catch((error: unknown) => {
