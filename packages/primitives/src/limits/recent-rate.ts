@@ -16,12 +16,14 @@ export class RecentRate {
     this.#startedAtMs = startedAtMs;
   }
 
+  /** Counts something that has happened `count` times just now. */
   add(count: number, nowMs: number): void {
     this.#advance(nowMs);
     const at = this.#second % this.#counts.length;
     this.#counts[at] = (this.#counts[at] ?? 0) + count;
   }
 
+  /** The average over the recent seconds. During the first second, it is the count so far. */
   perSecond(nowMs: number): number {
     this.#advance(nowMs);
     const seconds = (nowMs - this.#startedAtMs) / 1_000 - Math.max(0, this.#second - secondsKept);
