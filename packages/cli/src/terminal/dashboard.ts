@@ -1,10 +1,10 @@
 import { isTool } from "@mosaik/primitives/internal";
-import { watchNetwork } from "mosaik/operations";
+import { advanceWindow, type RateWindow } from "mosaik/internal";
+import { type NodeReport, watchNetwork } from "mosaik/operations";
 import { pause } from "../output/repeat.ts";
 import { paint } from "../output/text.ts";
-import { RecentReports } from "./recent-reports.ts";
 import { openScreen, type Screen } from "./screen.ts";
-import { initialState, press, rowsOf, type TopRows, type TopState } from "./state.ts";
+import { initialState, press, rowsOf, type TopRows, type TopState, timeBetween } from "./state.ts";
 import { type DashboardPage, renderTop } from "./view.ts";
 
 /** Options of {@link showDashboard}. */
@@ -43,7 +43,7 @@ export async function showDashboard(
   using dashboard = new Dashboard(node.network, options);
   using _ = readKeys(options.input, (pressed) => dashboard.press(pressed));
   const signal = AbortSignal.any([options.signal, dashboard.closed]);
-  const recent = new RecentReports();
+  let windows: Windows = new Map();
   try {
     for (;;) {
       // As in the verdict, every node counts unless it is a tool, even the dashboard's own node.
@@ -54,7 +54,8 @@ export async function showDashboard(
       const reports = network.reports.filter(
         (report) => !tools.has(report.peer) && !isTool(report.node?.tags ?? []),
       );
-      const before = recent.add(reports);
+      windows = advanceWindows(windows, reports);
+      const before = [...windows.values()].map((window) => window.before);
       const health = network.assess();
       // Nodes that cannot be inspected never answer, and the verdict says why.
       const hasAnswer =
@@ -67,6 +68,19 @@ export async function showDashboard(
     if (dashboard.end === undefined) throw error;
     return dashboard.end;
   }
+}
+
+/** The earlier reports of each node, from which its rates are computed. */
+type Windows = ReadonlyMap<string, RateWindow<NodeReport>>;
+
+function advanceWindows(windows: Windows, reports: readonly NodeReport[]): Windows {
+  const read = reports.filter(({ readAt }) => readAt !== undefined);
+  return new Map(
+    read.map((report) => [
+      report.peer,
+      advanceWindow(windows.get(report.peer), report, (earlier) => timeBetween(earlier, report)),
+    ]),
+  );
 }
 
 /** The screen of the dashboard, with its rows and the selected view. */

@@ -7,14 +7,11 @@ import {
   nameFrom,
   type ObservedGroup,
   perSecond,
+  rateSpanMs,
   streamsOf,
 } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
 import { type StreamRow, streamRow } from "../output/stream-row.ts";
-import { timeBetween } from "./recent-reports.ts";
-
-/** Items are counted for at least this many milliseconds. In less time, one item a second can round to 0 or 2. */
-const countingMinMs = 3_000;
 
 /** The tables that `top` can show. */
 export const tabs = ["overview", "peers", "streams", "groups"] as const;
@@ -94,7 +91,7 @@ export function rowsOf(
   const compared = compareReports(reports, before);
   const earlier = new Map(before.map((report) => [report.peer, report]));
   const counted = compared.map((report) =>
-    timeBetween(earlier.get(report.peer), report) >= countingMinMs
+    timeBetween(earlier.get(report.peer), report) >= rateSpanMs
       ? report
       : { ...report, earlier: undefined },
   );
@@ -200,4 +197,10 @@ function pressInFilter(state: TopState, key: string): TopState {
   if (key === "\u007f" || key === "\b") return { ...state, filter: filter.slice(0, -1), scroll: 0 };
   if (/^\P{C}+$/u.test(key)) return { ...state, filter: (filter + key).slice(0, 64), scroll: 0 };
   return state;
+}
+
+/** The milliseconds between two readings of a node, or 0 if one of them is missing. */
+export function timeBetween(earlier: NodeReport | undefined, later: NodeReport): number {
+  if (earlier?.readAt === undefined || later.readAt === undefined) return 0;
+  return later.readAt.getTime() - earlier.readAt.getTime();
 }
