@@ -1,4 +1,5 @@
 // The problems that the members of groups report. Each title has a row in docs/operations/monitoring.md.
+import { quoteArguments } from "@mosaik/primitives/internal";
 import { defineProblem } from "@mosaik/transport";
 
 /** The member has stopped after an error. `group` is the id of its group, and `machine` the name of the state machine. */
@@ -13,7 +14,8 @@ export const GroupHalted = defineProblem<{ group: string; machine: string }>("gr
 export const GroupSplit = defineProblem<{ group: string; machine: string }>("group.split", {
   severity: "warning",
   title: ({ machine }, node) => `${node} has met another instance of ${machine}`,
-  remedy: "choose the part to keep with `mosaik groups keep GROUP INSTANCE --save FILE`",
+  remedy: ({ group }) =>
+    `choose the part to keep with mosaik groups keep --save FILE ${quoteArguments(group.slice(0, 8), "INSTANCE")}`,
   logLevel: "info", // After a recovery, a former member meets the new instance and follows it within seconds.
 });
 
@@ -57,8 +59,8 @@ export const GroupMixedStorage = defineProblem<{ group: string; machine: string 
     severity: "error",
     title: ({ machine }, node) =>
       `${node} has met a member of ${machine} with another kind of storage`,
-    remedy:
-      "to keep the group on disks, save its state with `mosaik groups backup GROUP FILE`, stop all members in memory, and run `mosaik groups restore GROUP FILE`; if the state may be lost, choose memory on all members",
+    remedy: ({ machine }) =>
+      `to keep the group on disks, save its state with mosaik groups backup ${quoteArguments(machine, "FILE")}, stop all members in memory, and run mosaik groups restore ${quoteArguments(machine, "FILE")}; if the state may be lost, choose memory on all members`,
   },
 );
 
@@ -68,8 +70,8 @@ export const GroupDiverged = defineProblem<{ group: string; machine: string; sub
   {
     severity: "error",
     title: ({ machine }) => `The members of ${machine} disagree`,
-    remedy:
-      "fix the machine, and give all members one member's state with `mosaik groups backup GROUP FILE` and `mosaik groups restore GROUP FILE`",
+    remedy: ({ machine }) =>
+      `fix the machine, save one member's state with mosaik groups backup ${quoteArguments(machine, "FILE")}, and give it to all members with mosaik groups restore ${quoteArguments(machine, "FILE")}`,
   },
 );
 

@@ -1,5 +1,5 @@
 // The problems that the outbox reports. Each title has a row in docs/operations/monitoring.md.
-import { defineProblem } from "mosaik/internal/adapters";
+import { defineProblem, quoteForShell } from "mosaik/internal/adapters";
 
 export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", {
   severity: "error",
@@ -11,15 +11,16 @@ export const OutboxStalled = defineProblem<{ table: string }>("outbox.stalled", 
 export const OutboxRefused = defineProblem<{ table: string; space: string }>("outbox.refused", {
   severity: "error",
   title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
-  remedy: "give each application its own table, or run `mosaik outbox bind --table TABLE`",
+  remedy: ({ table }) =>
+    `give each application its own table, or run mosaik outbox bind --table ${quoteForShell(table)}`,
   logLevel: "warn", // The rows are safe in the table.
 });
 
 export const OutboxCopied = defineProblem<{ table: string }>("outbox.copied", {
   severity: "error",
   title: ({ table }) => `A relay of the outbox ${table} cannot deliver`,
-  remedy:
-    "its database is a copy; to use it, run `mosaik outbox bind --table TABLE --waiting-rows ACTION`, where the action is run or discard",
+  remedy: ({ table }) =>
+    `its database is a copy; to use it, run mosaik outbox bind --table ${quoteForShell(table)} --waiting-rows ACTION, where the action is run or discard`,
   logLevel: "warn", // The rows are safe in the table.
 });
 

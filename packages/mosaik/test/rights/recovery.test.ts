@@ -68,7 +68,7 @@ test("the survivor's user recovers a group in memory, as the warnings advise", (
     const newcomers = [await startMember(scene), await startMember(scene)];
     await scene.world.sleep(15_000);
     const advice =
-      /only if the missing voters have stopped, run `mosaik groups recover \S+`.*`secretKey`/;
+      /only if the missing voters have stopped, run mosaik groups recover \S+, .*`secretKey`/;
     expect(warningOf(node)).toContain("new nodes have appeared");
     for (const member of [{ node }, ...newcomers]) expect(warningOf(member.node)).toMatch(advice);
 

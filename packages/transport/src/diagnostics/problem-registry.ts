@@ -2,7 +2,13 @@ import { type Clock, type Infer, type Logger, WatchSource } from "@mosaik/primit
 import { diagnosticsLimits } from "../config.ts";
 import type { ProblemsSection } from "./built-in-sections.ts";
 import type { NodeProblem, NodeStatus } from "./diagnostics.ts";
-import { hasFacts, type ProblemDefinition, type ProblemReporter, severities } from "./problem.ts";
+import {
+  hasFacts,
+  type ProblemDefinition,
+  type ProblemReporter,
+  remedyOf,
+  severities,
+} from "./problem.ts";
 
 interface OpenProblem {
   readonly definition: ProblemDefinition;
@@ -111,7 +117,7 @@ export function describeProblems(
     since: sinceMs,
     title: cut(definition.title(shown.facts, peer)),
     message: cut(shown.message),
-    remedy: cut(definition.remedy),
+    remedy: cut(remedyOf(definition, shown.facts)),
     facts: Object.fromEntries(
       Object.entries(shown.facts).map(([name, fact]) => [
         name,

@@ -21,8 +21,9 @@ export interface ProblemDefinition<Facts extends ProblemFacts = ProblemFacts> {
    * of the reporting node. Problems with the same title are shown as one, even from several nodes.
    */
   title(facts: Facts, node: string): string;
-  /** What an operator should do about it. */
-  readonly remedy: string;
+  /** What an operator should do about it: a text, or a function that fills in the facts. */
+  // The function is typed as a method, like `title`, so that a definition fits where any kind of problem is wanted.
+  readonly remedy: string | { fill(facts: Facts): string }["fill"];
   /** The name of the affected queue, to which the inspector links. Without one, it links to the node. */
   queue?(facts: Facts): string | undefined;
   /** The level at which the problem is logged. Default: `"error"` for an error, and otherwise `"warn"`. */
@@ -100,8 +101,17 @@ export function defineProblem<Facts extends ProblemFacts = Record<string, never>
   const { severity, title, remedy } = options;
   checkType("severity", '"error", "warning" or "notice"', severity, severities.includes(severity));
   checkType("title", "a function", title, typeof title === "function");
-  checkType("remedy", "a string", remedy, typeof remedy === "string");
+  const isRemedy = typeof remedy === "string" || typeof remedy === "function";
+  checkType("remedy", "a string or a function", remedy, isRemedy);
   return { name, ...options };
+}
+
+/** The remedy of a problem with these facts. */
+export function remedyOf<Facts extends ProblemFacts>(
+  { remedy }: ProblemDefinition<Facts>,
+  facts: NoInfer<Facts>,
+): string {
+  return typeof remedy === "string" ? remedy : remedy(facts);
 }
 
 /** True if the facts of a problem include all the wanted facts. */

@@ -1,6 +1,7 @@
 import type { GroupId, Timer, Watch } from "@mosaik/primitives";
 import { quoteArguments } from "@mosaik/primitives/internal";
 import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
+import { remedyOf } from "@mosaik/transport/internal";
 import { notBegunReportMs, offlineReportMs } from "../../config.ts";
 import type { GroupMember, GroupStatus } from "../../groups.ts";
 import {
@@ -78,7 +79,7 @@ export class GroupProblems {
     const [inMemory, onDisk] = hasDisk
       ? [peerOf(other), "this node"]
       : ["this node", peerOf(other)];
-    const text = `${inMemory} keeps the group of '${this.#facts.machine}' in memory, so ${onDisk}, which has a disk, does not join it: ${GroupMixedStorage.remedy}`;
+    const text = `${inMemory} keeps the group of '${this.#facts.machine}' in memory, so ${onDisk}, which has a disk, does not join it: ${remedyOf(GroupMixedStorage, this.#facts)}`;
     this.#problems.set(GroupMixedStorage, this.#facts, this.#context.names.inText(text));
   }
 
@@ -148,7 +149,7 @@ export function offlineText(
   const hasNewNodes = bonds.some((bond) => members.every(({ peer }) => peer !== bond));
   const remedy =
     hasNewNodes && isMemoryInstance(instance)
-      ? `new nodes have appeared, but cannot vote: ${recoveryAdvice(`\`mosaik groups recover ${quoteArguments(machine)}\``)}`
+      ? `new nodes have appeared, but cannot vote: ${recoveryAdvice(`mosaik groups recover ${quoteArguments(machine)}`)}`
       : "start the others";
   const why =
     present.length * 2 > voters.length

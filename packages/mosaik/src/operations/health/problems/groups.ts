@@ -9,6 +9,7 @@ import {
 } from "@mosaik/groups/internal";
 import { quoteForShell } from "@mosaik/primitives/internal";
 import { defaultSpace, SpaceSplit, spaceOfMachine } from "@mosaik/store/internal";
+import { remedyOf } from "@mosaik/transport/internal";
 import { doesWithout, type ObservedGroup } from "../../snapshot/groups.ts";
 import { type NetworkSnapshot, withNames } from "../../snapshot/network-snapshot.ts";
 import { countOf, formatCatchUp, formatMargin, listOf } from "../format.ts";
@@ -116,7 +117,7 @@ function diverged(group: ObservedGroup): FoundProblem[] {
       title: `${group.name} has diverged`,
       explains: [symptom(GroupDiverged, { group: group.id })],
       evidence: "members have different states at the same log position",
-      remedy: GroupDiverged.remedy,
+      remedy: remedyOf(GroupDiverged, { group: group.id, machine: group.name, subject: "states" }),
     }),
   ];
 }
@@ -362,7 +363,7 @@ function withoutQuorum(snapshot: NetworkSnapshot, groups: GroupsWithSamePeers): 
     .filter(([peer, { preference }]) => preference !== "observer" && !members.includes(peer))
     .map(([peer]) => snapshot.nameOf(peer));
   const appeared = `; new nodes have appeared, but cannot vote: ${listOf(newNodes)}`;
-  const forEach = groups.length > 1 ? ", and likewise for the other groups," : "";
+  const forEach = groups.length > 1 ? ", and likewise for the other groups" : "";
   return found({
     ...about("stopped", first, "error"),
     explains: groups.map(({ id }) => symptom(GroupOffline, { group: id })),
