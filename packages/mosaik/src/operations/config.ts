@@ -31,6 +31,8 @@ export const networkWatchLimits = {
   doubtMs: 20_000,
   /** How long `whyNotStop` waits by default, in milliseconds. An idle disk is written at least every 5 s. */
   stopMs: 10_000,
+  /** How long the data nodes must have answered before `whyNotStop` gives up on an unknown name, in milliseconds. */
+  unknownMs: 3_000,
   /** How often `settle` looks while it waits, in milliseconds. */
   pollMs: 200,
   /** The maximum number of nodes that are read at the same time, which bounds the load. More nodes take turns. */

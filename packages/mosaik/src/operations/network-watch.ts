@@ -12,7 +12,8 @@ import {
 import type { DiagnosticsClient } from "@mosaik/transport";
 import { networkWatchLimits } from "./config.ts";
 import { resolveDoubts } from "./doubts.ts";
-import { StopCheck } from "./health/stop-check.ts";
+import { isKeyspace } from "./health/problems/groups.ts";
+import { StopCheck, unknownNodeReason } from "./health/stop-check.ts";
 import { assessNetwork, type NetworkHealth } from "./health/verdict.ts";
 import { checkNode } from "./node.ts";
 import {
@@ -215,7 +216,8 @@ export class NetworkWatch implements Disposable {
    * relay that connects the majority of any space. Nothing is reserved, so stop one node at a time.
    *
    * @param name - The name of the data node, or at least eight digits of its peer id.
-   * @returns `undefined` as soon as it can be stopped, or else the reason after `timeoutMs` (default: 10,000).
+   * @returns `undefined` as soon as it can be stopped, or else the reason after `timeoutMs` (default: 10,000). A name
+   *   that no node has is refused as soon as the data nodes have answered for three seconds.
    * @throws `CLOSED` if the watch or its node is closed, and the reason of `signal` if it aborts.
    * @example
    * ```ts
@@ -238,14 +240,21 @@ export class NetworkWatch implements Disposable {
     const fromMs = this.#clock.now();
     const untilMs = this.#clock.monotonic() + timeoutMs;
     const check = new StopCheck(name);
+    let unknownSinceMs: number | undefined;
     for (;;) {
       const { at, nodes } = this.#state();
       // A report from before the call may be the last one of a node that has failed since.
       const fresh = nodes.map((node) =>
         (node.readAt?.getTime() ?? 0) >= fromMs ? node : { ...node, groups: undefined },
       );
-      const obstacle = check.obstacle(snapshotOf({ at, nodes: fresh }));
-      if (obstacle === undefined || this.#clock.monotonic() >= untilMs) return obstacle;
+      const snapshot = snapshotOf({ at, nodes: fresh });
+      const obstacle = check.obstacle(snapshot);
+      const nowMs = this.#clock.monotonic();
+      if (obstacle === undefined || nowMs >= untilMs) return obstacle;
+      // The data nodes know each other, so waiting does not help with a name that they do not know.
+      const isUnknown = obstacle === unknownNodeReason(name) && snapshot.groups.some(isKeyspace);
+      unknownSinceMs = isUnknown ? (unknownSinceMs ?? nowMs) : undefined;
+      if (nowMs - (unknownSinceMs ?? nowMs) >= networkWatchLimits.unknownMs) return obstacle;
       await sleep(this.#clock, networkWatchLimits.pollMs, signal);
     }
   }

@@ -56,6 +56,18 @@ test("a data node that holds nothing can be stopped, even beside a holder that i
   expect(await whyNotStop(empty)).toBeUndefined();
 });
 
+test("a name of 63 characters can be stopped, and an unknown one is refused without waiting", async () => {
+  const cluster = await startCluster();
+  const name = "n".repeat(63);
+  await cluster.addNode({ tags: [`name=${name}`], space: "default" });
+  const watch = await observe(cluster);
+  expect(await cluster.advanceUntil(watch.whyNotStop(name))).toBeUndefined();
+  const refusal = watch.whyNotStop(name.slice(1), { timeoutMs: 300_000 });
+  expect(await cluster.advanceUntil(refusal, { withinMs: 10_000 })).toBe(
+    `no present or disappeared node has the name or id '${name.slice(1)}'`,
+  );
+});
+
 test.each(["default", "events"])(
   "the space %s is an error without its holders, although they left gracefully and no client waits",
   async (space) => {

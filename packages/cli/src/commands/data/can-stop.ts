@@ -1,3 +1,4 @@
+import { unknownNodeReason } from "mosaik/internal";
 import { watchNetwork } from "mosaik/operations";
 import { type InspectFlags, timeoutDefaultMs } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -6,7 +7,7 @@ import { readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { notice, Printer } from "../../output/printer.ts";
 
-/** Waits until writes would go on without a data node; exits with 7 if `--timeout` expires first. */
+/** Waits until writes would go on without a data node; exits with 7 if `--timeout` expires first. An unknown name is `NOT_FOUND`. */
 export async function canStop(
   environment: Environment,
   name: string,
@@ -19,6 +20,8 @@ export async function canStop(
     if (printer.format === "table")
       notice(environment, options, `waiting until the data nodes can do without ${name}`);
     const obstacle = await watch.whyNotStop(name, { timeoutMs, signal });
+    if (obstacle === unknownNodeReason(name))
+      throw new CliError("NOT_FOUND", obstacle, { hint: "list the nodes with mosaik peers ls" });
     if (obstacle !== undefined) {
       throw new CliError("UNHEALTHY", `do not stop ${name}: ${obstacle}`, {
         hint: "see the data nodes with mosaik data status, and their problems with mosaik doctor",

@@ -13,6 +13,11 @@ import { type RelayedVoters, relayedVotersOf } from "./relayed-voters.ts";
 /** A shorter text is not taken for the start of a peer id, because a name such as `db` could match by chance. */
 const idDigitsMin = 8;
 
+/** The reason of {@link StopCheck} for a name that no present or disappeared node has. */
+export function unknownNodeReason(name: string): string {
+  return `no present or disappeared node has the name or id '${name}'`;
+}
+
 /**
  * Decides whether writes would go on if a data node were stopped. That takes a majority of other voters that are
  * healthy and connected to each other, without this node as their relay. The health of the node itself does not count:
@@ -38,7 +43,8 @@ export class StopCheck {
       .find((space) => !all.some(({ name }) => spaceOfMachine(name) === space));
     if (unseen !== undefined) return "the data nodes do not answer, or do not allow inspection";
     if (!all.some(({ members }) => members.some(isIt))) {
-      if (!known.some(isDataNode)) return "no data node of that name is known";
+      if (known.length === 0) return unknownNodeReason(this.#name);
+      if (!known.some(isDataNode)) return "no data node has that name, only another kind of node";
       // No group lists the node as a member. A running node has to confirm that, because it may just have got a replica.
       if (running.some(isAwaited)) return "it has not said yet what it holds";
     }
