@@ -99,6 +99,11 @@ export const DisappearedSection = defineSection("catalog.disappeared", {
       aliveAt: v.optional(v.number()),
       /** When the node first learned of it, by the same clock. A partial catalog learns of peers late, and leaves it out. */
       foundAt: v.optional(v.number()),
+      /**
+       * The peers with the same name, or without a name and with the same tags, that have left gracefully since one of them
+       * disappeared: when the node first learned of each, and when it left. A partial catalog leaves them out.
+       */
+      left: v.optional(v.record(text, v.object({ foundAt: v.number(), at: v.number() }))),
       /** True after the action `catalog.dismiss`. */
       dismissed: v.optional(v.boolean()),
       /** False if the peer lacks the grant `keep:data`, so that it is no data node, whatever it has offered. */

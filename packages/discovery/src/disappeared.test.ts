@@ -4,7 +4,7 @@ import { disappearedLimits } from "./config.ts";
 import { DisappearedPeers } from "./disappeared.ts";
 import type { DepartureReason, PeerEntry } from "./discovery.ts";
 
-const entryOf = (peer: string) => ({ peer }) as unknown as PeerEntry;
+const entryOf = (peer: string) => ({ peer, tags: new Set() }) as unknown as PeerEntry;
 const never = () => false;
 
 function disappeared(reasons: Readonly<Record<string, DepartureReason>>) {

@@ -49,14 +49,16 @@ export class OutagesRun implements WorkloadRun {
   async act(): Promise<void> {
     using watch = watchNetwork(processOf(this.#operator).node);
     await this.#expect(watch, "the start", []);
-    // It comes first, because a crash counts again for as long as the node that replaced it is away.
-    await this.#deploy(watch);
     const stories = [this.#restartWorker, this.#loseHandler, this.#loseGroup, this.#loseData];
     while (stories.length > 0) {
       const story = this.#dice.pick(stories);
       stories.splice(stories.indexOf(story), 1);
       await story.call(this, watch);
     }
+    // The nodes that have replaced crashed ones leave, which must not bring those crashes back.
+    await this.#deploy(watch);
+    await Promise.all([...this.#workers, ...this.#members].map((machine) => machine.stop()));
+    await this.#expect(watch, "a scale-down", []);
   }
 
   async settle(): Promise<void> {}
@@ -89,6 +91,8 @@ export class OutagesRun implements WorkloadRun {
     }
     if (losesSibling) {
       await this.#expect(watch, "the loss of one worker", [/^\S+ disappeared$/]);
+      await worker.restart("close", this.#dice.between(0, 2_000));
+      await this.#expect(watch, "a deploy beside a lost worker", [/^\S+ disappeared$/]);
       await sibling.start();
     }
     await this.#expect(watch, "the restarts of a worker", []);

@@ -22,6 +22,13 @@ export const plantedBugs: readonly PlantedBug[] = [
     seed: 3,
   },
   {
+    name: "leaves-are-forgotten",
+    bug: "a crash counts again once the node that replaced it has left",
+    patches: [{ from: "const runs = [...gone, ...left]", to: "const runs = [...gone]" }],
+    violation: /during a deploy|after a (deploy|scale-down)/,
+    seed: 12,
+  },
+  {
     name: "no-problems-in-grace",
     bug: "the summary gives an all-clear while the loss of the data node is in its grace period",
     patches: [{ from: 'isUnsure ? "checking" : "no problems"', to: '"no problems"' }],

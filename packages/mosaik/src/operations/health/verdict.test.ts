@@ -166,6 +166,9 @@ test("a node without a name is replaced by one with the same tags that started s
 
 test("a voter that was replaced under its name is a problem for as long as it has a vote", () => {
   const member = { kind: "data", voting: true, bonded: true };
+  // The replacement has been deployed since, so the crash itself no longer counts.
+  const left = { next: { foundAt: now - 55_000, at: now - 20_000 } };
+  const disappeared = { old: ranBetween(90, 60, { tags: ["name=db-3"], left }) };
   const problemsWith = (old: object) => {
     const members = {
       "db-1#1": { ...member, peer: "db-1" },
@@ -174,7 +177,7 @@ test("a voter that was replaced under its name is a problem for as long as it ha
       "old#1": { ...member, peer: "old", name: "db-3", bonded: false, ...old },
     };
     const nodes = ["db-1", "db-2", "db-3"].map((name) =>
-      node(name, { groups: { g: membership(name, ["db-1"], { members }) } }),
+      node(name, { disappeared, groups: { g: membership(name, ["db-1"], { members }) } }),
     );
     return assessNetwork({ at: now, nodes }).problems.map(({ title }) => title);
   };
@@ -268,6 +271,24 @@ test("a run that was replaced is no problem while the reader's catalog still has
   expect(isCounted(seed, old, worker)).toBe(false);
   expect(isCounted(seed, old)).toBe(true);
   expect(isCounted(node("seed", { connections: {} }), old, worker)).toBe(true);
+});
+
+test.each([[["worker"]], [["name=pricer-1"]]])(
+  "a crash of %j stays replaced when its replacement leaves, but not when a sibling does",
+  (tags) => {
+    const missing = (foundAt: number): string[] => {
+      const a = ranBetween(90, 60, { tags, left: { b: { foundAt, at: now - 20_000 } } });
+      return assess([node("seed", { disappeared: { a } })]).missing.map(({ peer }) => peer);
+    };
+    expect(missing(now - 55_000)).toEqual([]);
+    expect(missing(now - 80_000)).toEqual(["a"]);
+  },
+);
+
+test("the deploy of one worker does not make up for the loss of another", () => {
+  const a = ranBetween(90, 60, { left: { b: { foundAt: now - 80_000, at: now - 20_000 } } });
+  const worker = node("new", { tags: ["worker"], ...runningSince(now - 20_100) });
+  expect(assess([node("seed", { disappeared: { a } }), worker]).missing).toHaveLength(1);
 });
 
 test.each([[["worker"]], [["name=pricer-1"]]])(
@@ -372,7 +393,7 @@ test("a group in memory names its new nodes, and is to be recovered only if the 
   const newcomer = node("aggregator-4", { groups: { g: membership("aggregator-4", [], waiting) } });
   const missing = "1 of 3 voters are present; missing: aggregator-2 and aggregator-3";
   const remedy = expect.stringMatching(
-    /only if the missing voters have stopped, run mosaik groups recover g .*fixed `secretKey`/,
+    /only if the missing voters have stopped, run mosaik groups recover g, .*fixed `secretKey`/,
   );
   expect(assess(survivor).problems).toMatchObject([{ evidence: missing, remedy }]);
   expect(assess([newcomer, ...survivor]).problems).toMatchObject([
@@ -761,6 +782,24 @@ test("if two of three disks hang, their data nodes can be stopped, and the third
   expect(obstacles).toEqual([undefined, undefined, expect.stringContaining("a disk that hangs")]);
 });
 
+test("names of 63 characters are told apart, and a part of one is unknown", () => {
+  const names = [1, 2, 3].map((place) => `${"n".repeat(61)}-${place}`);
+  const nodes = members(trio, [], { ready: true, machine: "mosaik/keyspace" }).map((one, at) => ({
+    ...one,
+    tags: [`name=${names[at]}`],
+    ...(at === 0 && { groups: undefined }),
+  }));
+  const obstacleOf = (name: string) => new StopCheck(name).obstacle(snapshotOf({ at: now, nodes }));
+  const silent = `${names[0]} does not answer`;
+  expect(names.map(obstacleOf)).toEqual([
+    undefined,
+    expect.stringContaining(silent),
+    expect.stringContaining(silent),
+  ]);
+  for (const name of ["n".repeat(61), `${"n".repeat(61)}-4`])
+    expect(obstacleOf(name)).toBe(`no present or disappeared node has the name or id '${name}'`);
+});
+
 test("a voter whose files were removed does not allow another to be stopped", () => {
   const problems = reported("aggregator-1", (own) =>
     own.set(FilesRemoved, { code: "STORAGE_FAILED" }, "they are gone"),
@@ -797,6 +836,16 @@ test("a group that has stopped explains the reports about itself, but not those 
   });
   const health = assess([...members(trio, trio.slice(1)), node("web", { problems })]);
   expect(titles(health)).toEqual(["ledger cannot commit", "web is offline in stock"]);
+});
+
+test("a remedy is filled in from the facts", () => {
+  const Jammed = defineProblem<{ door: number }>("door.jammed", {
+    severity: "error",
+    title: () => "A door is jammed",
+    remedy: ({ door }) => `oil door ${door}`,
+  });
+  const problems = reported("web", (own) => own.set(Jammed, { door: 7 }, "it does not move"));
+  expect(assess([node("web", { problems })]).problems).toMatchObject([{ remedy: "oil door 7" }]);
 });
 
 test("a node sends its most severe problems, each kind in turn, and the verdict counts the rest", () => {

@@ -1,11 +1,11 @@
-import { givenName, isTool, withoutHost } from "@mosaik/primitives/internal";
+import { givenName, isTool, programOf } from "@mosaik/primitives/internal";
 import { driftMs, noticeMs } from "../config.ts";
 import type { NodeReport } from "../report.ts";
 import { clockAheadMs, type ObservedNode, startOf } from "./observed-node.ts";
 import { isDataNode } from "./spaces.ts";
 
 /** A node that disappeared without leaving gracefully: it crashed, froze or was cut off. */
-export interface DisappearedNode extends Omit<GoneNode, "at" | "aliveAt" | "foundAt"> {
+export interface DisappearedNode extends Omit<GoneNode, "at" | "aliveAt" | "foundAt" | "left"> {
   /** When another node first noticed it, by the reader's clock. */
   readonly at: Date;
   /** When that node last had a sign of life from it, by that node's clock. */
@@ -57,11 +57,11 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   // bring back an earlier one.
   const latest = [...new Map(all.map((one) => [keyOf(one), one])).values()];
   const names = new Set(nodes.flatMap(({ tags }) => (isTool(tags) ? [] : (givenName(tags) ?? []))));
-  const unnamed = latest.filter(({ tags }) => givenName(tags) === undefined);
-  const replaced = findReplaced(nodes, unnamed, dismissed);
+  const left = findLeft(nodes, reports).filter(({ peer }) => !first.has(peer));
+  const replaced = findReplaced(nodes, latest, left, dismissed);
   const isBack = ({ peer, tags }: GoneNode): boolean => {
     const name = givenName(tags);
-    return name === undefined ? replaced.has(peer) : names.has(name);
+    return replaced.has(peer) || (name !== undefined && names.has(name));
   };
   const gone = latest.filter((one) => !dismissed.has(one.peer) && !isBack(one));
   return { gone: gone.sort((a, b) => a.at - b.at), departures };
@@ -87,6 +87,32 @@ export function withoutReplaced(nodes: readonly ObservedNode[]): readonly Observ
   return nodes.filter(({ peer }) => !ended.has(peer));
 }
 
+/** A run of a program that has ended, at a time by the reader's clock. */
+type EndedRun = Pick<GoneNode, "peer" | "tags" | "at">;
+
+/** How long a leave message may take to reach a node, in milliseconds. The next run may start meanwhile. */
+const leaveMs = 1_000;
+
+/** Finds the runs that left gracefully after another run of their program had disappeared. Only `records` are believed. */
+function findLeft(
+  nodes: readonly ObservedNode[],
+  records: readonly (readonly [string, Omit<GoneNode, "peer">])[],
+): EndedRun[] {
+  const believed = new Set(records.map(([, { left }]) => left));
+  const runs = new Map<string, EndedRun>();
+  for (const node of nodes) {
+    for (const { tags, left } of Object.values(node.disappeared ?? {})) {
+      if (left === undefined || !believed.has(left)) continue;
+      for (const [peer, one] of Object.entries(left)) {
+        const at = one.at - (clockAheadMs(node) ?? 0);
+        if (at < (runs.get(peer)?.at ?? Number.POSITIVE_INFINITY))
+          runs.set(peer, { peer, tags, at });
+      }
+    }
+  }
+  return [...runs.values()];
+}
+
 /** A run of a program that may have taken the place of an earlier run. */
 interface Successor {
   readonly peer: string;
@@ -97,42 +123,48 @@ interface Successor {
 }
 
 /**
- * Finds the nodes without a given name that were replaced. A replacement has the same tags and started after the
+ * Finds the nodes that were replaced. A replacement is a run of the same program that started after the
  * failure: a node that ran beside it is a sibling, and the network is still one node short. Each run replaces only one
- * other, but it may have disappeared in its turn, as when a program is restarted several times.
+ * other, but it may have disappeared in its turn, as when a program is restarted several times, or have left. A run
+ * that has left takes a replacement too, so that a deploy does not make up for a lost sibling.
  */
 function findReplaced(
   nodes: readonly ObservedNode[],
   gone: readonly GoneNode[],
+  left: readonly EndedRun[],
   dismissed: ReadonlySet<string>,
 ): ReadonlySet<string> {
   const replaced = new Set<string>();
   if (gone.length === 0) return replaced;
   const aliveAt = lastSignsOfLife(nodes);
-  const foundAt = firstSignsOfLife(nodes);
+  const witnesses = nodes.map(foundTimesOf).filter(({ size }) => size > 0);
+  const foundAt = firstSignsOfLife(witnesses);
+  const runs = [...gone, ...left].sort((a, b) => a.at - b.at);
   const running = nodes.flatMap((node): Successor[] => {
     const startedAt = startOf(node);
     if (startedAt === undefined || isTool(node.tags)) return [];
-    return [{ peer: node.peer, kind: kindOf(node), startedAt, isRunning: true }];
+    return [{ peer: node.peer, kind: programOf(node.tags), startedAt, isRunning: true }];
   });
-  const ended = gone.flatMap((one): Successor[] => {
+  const ended = runs.flatMap((one): Successor[] => {
     const startedAt = foundAt.get(one.peer);
     if (startedAt === undefined) return [];
-    return [{ peer: one.peer, kind: kindOf(one), startedAt, isRunning: false }];
+    return [{ peer: one.peer, kind: programOf(one.tags), startedAt, isRunning: false }];
   });
   const successors = [...running, ...ended].sort((a, b) => a.startedAt - b.startedAt);
   // Only a node that knew the earlier run can tell that the later one did not run beside it.
   const wasFoundAfter = (later: string, earlier: string): boolean =>
-    nodes.some(({ disappeared = {} }) => {
-      const [before, after] = [disappeared[earlier]?.foundAt, disappeared[later]?.foundAt];
+    witnesses.some((times) => {
+      const [before, after] = [times.get(earlier), times.get(later)];
       return before !== undefined && after !== undefined && after > before;
     }) && (foundAt.get(later) ?? 0) > (foundAt.get(earlier) ?? 0);
   // The latest failure chooses first, so that a sibling that was lost long ago stays the one that is missing.
-  for (const one of gone.toReversed()) {
+  for (const one of runs.toReversed()) {
     if (dismissed.has(one.peer)) continue;
     // The replacement may have started before the disappearance was noticed.
-    const failedAfter = Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
-    const wanted = kindOf(one);
+    const failedAfter = left.includes(one)
+      ? one.at - leaveMs
+      : Math.max(one.at - noticeMs, aliveAt.get(one.peer) ?? 0);
+    const wanted = programOf(one.tags);
     const place = successors.findIndex(
       ({ peer, kind, startedAt, isRunning }) =>
         kind === wanted && startedAt > failedAfter && (isRunning || wasFoundAfter(peer, one.peer)),
@@ -144,20 +176,24 @@ function findReplaced(
   return replaced;
 }
 
-function kindOf({ tags }: Pick<ObservedNode, "tags">): string {
-  return tags.map(withoutHost).sort().join();
+/** When a node first learned of each peer that has disappeared or left, by the reader's clock. */
+function foundTimesOf(node: ObservedNode): ReadonlyMap<string, number> {
+  const aheadMs = clockAheadMs(node) ?? 0;
+  const records = Object.entries(node.disappeared ?? {});
+  const left = records.flatMap(([, one]) => Object.entries(one.left ?? {}));
+  const times = new Map<string, number>();
+  for (const [peer, { foundAt }] of [...records, ...left])
+    if (foundAt !== undefined) times.set(peer, foundAt - aheadMs);
+  return times;
 }
 
-/** The first time at which any node knew of each disappeared peer, by the reader's clock. */
-function firstSignsOfLife(nodes: readonly ObservedNode[]): ReadonlyMap<string, number> {
+/** The first time at which any of the witnesses knew of each peer. */
+function firstSignsOfLife(
+  witnesses: readonly ReadonlyMap<string, number>[],
+): ReadonlyMap<string, number> {
   const times = new Map<string, number>();
-  for (const node of nodes) {
-    const aheadMs = clockAheadMs(node) ?? 0;
-    for (const [peer, { foundAt }] of Object.entries(node.disappeared ?? {})) {
-      if (foundAt === undefined) continue;
-      times.set(peer, Math.min(times.get(peer) ?? Number.POSITIVE_INFINITY, foundAt - aheadMs));
-    }
-  }
+  for (const [peer, at] of witnesses.flatMap((found) => [...found]))
+    times.set(peer, Math.min(times.get(peer) ?? at, at));
   return times;
 }
 
