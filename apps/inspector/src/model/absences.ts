@@ -1,4 +1,5 @@
 // Many nodes report many things when one node comes or goes. This file finds the reports that say nothing new.
+import { formatAddress } from "@mosaik/transport/internal";
 import type { NodeEvent } from "./fact.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -89,7 +90,7 @@ export class Absences {
   /** The departed peer that had an address, unless a running peer had taken it over by that time. */
   #absentOwnerOf(target: string, at: number): string | undefined {
     const heirs = [...this.#snapshot.peers.values()].filter(({ entry }) =>
-      entry?.addresses.includes(addressIn(target)),
+      isAmong(target, entry?.addresses),
     );
     // A node that has restarted with its key is its own heir, and its absence says when it was gone.
     const returned = heirs.find(({ id }) => this.#absences.has(id));
@@ -107,9 +108,10 @@ function isYounger(starts: ReadonlySet<number> | undefined, { at, startedAt }: N
 
 /** The departed peer that had an address. A running peer is never named, because it may have inherited the port. */
 export function formerOwnerOf(target: string, { departed }: Snapshot): string | undefined {
-  return departed.findLast(({ entry }) => entry?.addresses.includes(addressIn(target)))?.id;
+  return departed.findLast(({ entry }) => isAmong(target, entry?.addresses))?.id;
 }
 
-function addressIn(target: string): string {
-  return target.replace(/\/p2p\/\w+$/, "");
+/** True if a dial went to one of the addresses. A seed is reported as the user wrote it, such as `10.0.0.2:4180`. */
+function isAmong(target: string, addresses: readonly string[] = []): boolean {
+  return addresses.map(formatAddress).includes(formatAddress(target));
 }

@@ -66,19 +66,21 @@ describe("events", () => {
     expect(described(failed(1, a))).toEqual([[a, `cannot reach ${target}: 1 node tried once`]]);
   });
 
-  it("about failed dials to the address of a node that has gone name that node", () => {
-    const address = "/ip4/10.0.0.2/tcp/4180";
-    const entry = { tags: ["name=converter-1"], addresses: [address], signedAt: 0, offers: {} };
-    const snapshot = applyFacts(emptySnapshot, [
-      { at: 0, kind: "entry", peer: c, entry },
-      { at: 1, kind: "left", peer: c, reason: "unreachable" },
-    ]);
-    const target = `${address}/p2p/12D3KooW`;
-    const groups = groupEvents([happened(2, a, "dial.failed", { target })], 9);
-    expect(groups.map((one) => describeEvent(one, snapshot, []))).toEqual([
-      "cannot reach converter-1: 1 node tried once",
-    ]);
-  });
+  it.each(["/ip4/10.0.0.2/tcp/4180/p2p/12D3KooW", "10.0.0.2:4180"])(
+    "about failed dials to %s, the address of a node that has gone, name that node",
+    (target) => {
+      const address = "/ip4/10.0.0.2/tcp/4180";
+      const entry = { tags: ["name=converter-1"], addresses: [address], signedAt: 0, offers: {} };
+      const snapshot = applyFacts(emptySnapshot, [
+        { at: 0, kind: "entry", peer: c, entry },
+        { at: 1, kind: "left", peer: c, reason: "unreachable" },
+      ]);
+      const groups = groupEvents([happened(2, a, "dial.failed", { target })], 9);
+      expect(groups.map((one) => describeEvent(one, snapshot, []))).toEqual([
+        "cannot reach converter-1: 1 node tried once",
+      ]);
+    },
+  );
 
   it("from both ends of a subscription are one, with the producer as the subject", () => {
     const subscribed = happened(2, a, "stream.subscribed", { stream: "orders", consumer: b });

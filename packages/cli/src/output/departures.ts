@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import type { DiagnosticEvent } from "@mosaik/transport";
+import { formatAddress } from "@mosaik/transport/internal";
 
 /** How long a report waits for the departure that would explain it, in milliseconds. */
 const holdMs = 10_000;
@@ -49,7 +50,7 @@ export class DepartureFilter implements Disposable {
 
   /** Notes whose addresses these are now, because a failed dial may name only the address. */
   learnAddresses(peer: string, addresses: readonly string[]): void {
-    for (const address of addresses) this.#owners.set(withoutPeer(address), peer);
+    for (const address of addresses) this.#owners.set(formatAddress(address), peer);
     for (const oldest of this.#owners.keys()) {
       if (this.#owners.size <= keptMax) break;
       this.#owners.delete(oldest);
@@ -105,7 +106,7 @@ export class DepartureFilter implements Disposable {
   #otherNodeOf({ name, facts }: Report): string | undefined {
     const other = facts[otherNodes.get(name) ?? ""];
     if (typeof other !== "string" || facts["reason"] === "idle") return undefined;
-    return /[0-9a-f]{64}/.exec(other)?.[0] ?? this.#owners.get(withoutPeer(other));
+    return /[0-9a-f]{64}/.exec(other)?.[0] ?? this.#owners.get(formatAddress(other));
   }
 
   #hold(peer: string, at: number, print: () => void): void {
@@ -121,8 +122,4 @@ export class DepartureFilter implements Disposable {
     held.timer.cancel();
     this.#held.delete(held);
   }
-}
-
-function withoutPeer(address: string): string {
-  return address.replace(/\/p2p\/\w+$/, "");
 }
