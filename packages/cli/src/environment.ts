@@ -1,3 +1,5 @@
+import type { CommandUnknownOpts as AnyCommand } from "@commander-js/extra-typings";
+
 /** A stream that a command writes to. */
 export type Sink = NodeJS.WritableStream & {
   readonly isTTY?: boolean;
@@ -17,6 +19,8 @@ export interface Environment {
   readonly cwd: string;
   /** Aborts to stop the command. The reason is an `Interrupted`. */
   readonly signal: AbortSignal;
+  /** Returns the command that runs, once its options have been parsed. */
+  readonly runningCommand?: () => AnyCommand | undefined;
 }
 
 /** The environment of this process. */

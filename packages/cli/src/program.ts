@@ -71,10 +71,11 @@ const footer =
   "Exit codes: 0 ok, 1 failed, 2 usage, 3 not found, 4 unreachable, 5 no quorum, 6 refused, " +
   "7 unhealthy, 124 timed out, 130 interrupted, 143 terminated.";
 
-/** Runs a command and returns its exit code. It reads and writes only through `environment`. */
-export async function run(args: readonly string[], environment: Environment): Promise<number> {
+/** Runs a command and returns its exit code. It reads and writes only through `given`. */
+export async function run(args: readonly string[], given: Environment): Promise<number> {
+  let begun: AnyCommand | undefined;
+  const environment: Environment = { ...given, runningCommand: () => begun };
   const program = createProgram(environment);
-  let begun: { opts(): object } | undefined;
   program.hook("preAction", (_, command) => {
     begun = command;
   });

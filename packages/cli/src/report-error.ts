@@ -5,6 +5,7 @@ import type { PrintFlags } from "./config/options.ts";
 import type { Environment } from "./environment.ts";
 import { hintFor } from "./error-pages.ts";
 import { CliError, Exit, exitCodes, Interrupted, messageOf } from "./errors.ts";
+import { completeAdvice } from "./output/advice.ts";
 import { wrapFor } from "./output/wrap.ts";
 
 const exitCodeByCode: Readonly<Partial<Record<ErrorCode, number>>> = {
@@ -50,7 +51,8 @@ export function reportError(
   invocation: Invocation,
 ): void {
   if (error instanceof Exit || error instanceof Interrupted) return;
-  const { code, detail, message, hint } = describe(error);
+  const { code, detail, message, hint: advice } = describe(error);
+  const hint = completeAdvice(environment, advice);
   if (isJson(environment, invocation)) {
     const output = { v: 1, error: { code, message, detail, try: hint } };
     environment.stderr.write(`${sanitizeJson(JSON.stringify(output))}\n`);

@@ -59,7 +59,20 @@ async function transcript(site: Site, run: Run): Promise<string> {
   const args = run.args.includes("--network") ? run.args : withOptions(run.args, site.join);
   const env = { NO_COLOR: "1", ...run.env };
   const invoked = await invoke(args, { ...run, env });
-  return `$ mosaik ${normalised(shown, site.nodes)}\n${text(site, run, invoked)}`;
+  return `$ mosaik ${normalised(shown, site.nodes)}\n${text(site, run, withoutRepeated(invoked, args))}`;
+}
+
+/** Removes the connection options that advised commands repeat, since a transcript does not show how a site is joined. */
+function withoutRepeated(invoked: Invoked, args: readonly string[]): Invoked {
+  const isRepeated = /^--(network|seed|authority|(secret|read-key|key|ticket)-file|authority-key)$/;
+  const repeated = args.flatMap((arg, at) =>
+    isRepeated.test(arg) ? [` ${arg} ${args[at + 1]}`] : [],
+  );
+  const strip = (output: string): string =>
+    output.replaceAll(/\bmosaik [a-z].*/g, (rest) =>
+      repeated.reduce((left, option) => left.replaceAll(option, ""), rest),
+    );
+  return { ...invoked, out: strip(invoked.out), err: strip(invoked.err) };
 }
 
 /** Inserts options before `--`, since the arguments after it belong to another command. */
@@ -108,6 +121,7 @@ export function normalised(text: string, nodes: readonly Named[]): string {
     .replaceAll(/"clients":\d+,"watches"/g, '"clients":0,"watches"')
     .replaceAll(/"origin":"[^"]+"/g, '"origin":"<instance>"')
     .replaceAll(/\bterm \d+/g, "term N")
+    .replaceAll(" once, last result", " N times, last result")
     .replaceAll(/\b\d+ times\b/g, "N times")
     .replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, "DATE")
     .replaceAll(/\b\d{13}\.\d+\b/g, "VERSION")

@@ -8,7 +8,7 @@ import { readSecretKey } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { findPeer } from "../network/names.ts";
+import { findPeer, refuseShortId } from "../network/names.ts";
 import { confirm } from "../output/confirm.ts";
 import { peerLabel } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
@@ -24,6 +24,7 @@ export async function banPeer(
       ? (named as PeerId) // checked
       : await findPeer(environment, options, session, named);
     const name = peerLabel(peer);
+    refuseShortId(named, name);
     if (options.lift) return { of: { peer }, done: `${name} may join again` };
     await confirm(environment, options, `ban ${name} (${peer}) from the network?`);
     return { of: { peer }, done: `${name} is banned` };

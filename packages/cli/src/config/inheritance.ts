@@ -16,7 +16,7 @@ export const sharedSources: readonly SourceKind[] = ["environment", "config-file
 export const allSources: readonly SourceKind[] = [...sharedSources, "context"];
 
 /** The commands that are themselves the node which the environment describes. */
-const nodeCommands = ["node", "relay", "gateway"];
+export const nodeCommands: readonly string[] = ["node", "relay", "gateway"];
 
 /**
  * The options that say who a node is and where it is reached. With the key of a running node, a

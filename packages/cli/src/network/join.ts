@@ -23,7 +23,7 @@ import { learnNames } from "../output/peer-label.ts";
 import { whenAborted } from "../output/repeat.ts";
 import { jsonLog } from "../output/stderr-log.ts";
 import { admissionOf, rememberRevocations, warnIfAdmittingAll } from "./admission.ts";
-import { withFittingHint } from "./refusal-hints.ts";
+import { withFittingHint, withNetworkName } from "./refusal-hints.ts";
 
 /** Options of a node without its services. */
 export type BaseInit = Omit<ComposeNodeOptions<object>, "services"> & {
@@ -286,7 +286,7 @@ export async function withCustomNode<Node extends CliNode>(
     });
   } catch (error) {
     environment.signal.throwIfAborted(); // the interruption caused the error
-    throw withFittingHint(error, options);
+    throw withFittingHint(withNetworkName(error, init.network), options);
   } finally {
     await node.close();
   }

@@ -84,6 +84,18 @@ export function choosePeer(
   throw new CliError("USAGE", message, { hint });
 }
 
+/**
+ * Guards a command that changes something against a mistyped name, such as `DB`, that starts an id by chance.
+ *
+ * @param name - the name of what `text` has matched.
+ * @throws `USAGE` if the text is not that name, and has fewer than four digits.
+ */
+export function refuseShortId(text: string, name: string | undefined): void {
+  if (text === name || !/^#?[0-9a-f]{1,3}[…~]?$/i.test(text)) return;
+  const message = `'${text}' is not a name, and too short for an id, so nothing has changed`;
+  throw new CliError("USAGE", message, { hint: "use the name, or at least four digits of the id" });
+}
+
 function matches(peers: readonly PeerId[], text: string): readonly PeerId[] {
   return matchName(peers, text, (id) => ({ id, name: learnedName(id) }));
 }

@@ -15,6 +15,14 @@ export function withFittingHint(error: unknown, options: Partial<InspectFlags>):
   return new CliError(code, message, { cause: error, detail, data, hint });
 }
 
+/** Repeats the name that a peer of another network has refused, so that a typing error can be seen. */
+export function withNetworkName(error: unknown, network: string): unknown {
+  if (!isMosaikError(error) || error.detail !== "different-network") return error;
+  const { code, detail, data } = error;
+  const message = `the peer belongs to another network than '${network}': check the network name of both`;
+  return new CliError(code, message, { cause: error, detail, data });
+}
+
 /** The advice for nodes that refuse the read key which was given. */
 export const wrongReadKeyHint =
   "the given read key is not that of the node: use the one that it was started with";

@@ -7,6 +7,7 @@ import {
 } from "@mosaik/primitives/internal";
 import type { formats, PrintFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
+import { completeAdvice } from "./advice.ts";
 import { type Column, gap, layOutTable, leftOutLines } from "./table.ts";
 import { cell, type Line, paint, widthOf } from "./text.ts";
 import { wrapFor, wrapLine } from "./wrap.ts";
@@ -236,5 +237,6 @@ export function notice(
   options: { readonly quiet?: true | undefined },
   text: string,
 ): void {
-  if (options.quiet !== true) environment.stderr.write(`${wrapFor(environment.stderr, text)}\n`);
+  if (options.quiet === true) return;
+  environment.stderr.write(`${wrapFor(environment.stderr, completeAdvice(environment, text))}\n`);
 }

@@ -47,3 +47,14 @@ test.each([80, Number.POSITIVE_INFINITY])(
     expect(shown([reason, name], width, rows).join("").length).toBeLessThan(30_000);
   },
 );
+
+test.each(["0", ""])("a column of %j gives way to one that says something", (text) => {
+  const idle: Column<Row> = { title: "RUNNING", of: () => text, importance: 3 };
+  expect(shown([name, idle, { ...items, importance: 1 }], 22)[0]).toBe("NAME           ITEMS");
+});
+
+test("a lesser column does not take the place of a more important one", () => {
+  expect(shown([name, { ...items, importance: 1 }, { ...reason, importance: 3 }], 30)[0]).toBe(
+    "NAME",
+  );
+});

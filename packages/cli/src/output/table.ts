@@ -11,7 +11,8 @@ export interface Column<Row> {
   readonly full?: (row: Row) => string;
   /**
    * Lets a table that does not fit leave this column out. The room goes to the highest importance first, and among
-   * equals to the leftmost column. A column without an importance is essential.
+   * equals to the leftmost column. A column whose cells are all empty or zero comes last, and no column takes the place
+   * of a more important one. A column without an importance is essential.
    */
   readonly importance?: 1 | 2 | 3;
   /**
@@ -66,9 +67,14 @@ export function layOutTable<Row>(
     return { lines: blocksOf(rows, all, terminal), leftOut: [], hasBlocks: true };
 
   const optional = all.filter((one) => !kept.has(one));
-  optional.sort((a, b) => (b.column.importance ?? 0) - (a.column.importance ?? 0));
-  for (const one of optional) {
-    if (one.width + gap.length > room) continue;
+  let rankMin = Number.NEGATIVE_INFINITY;
+  for (const one of optional.toSorted((a, b) => rankOf(b) - rankOf(a))) {
+    if (rankOf(one) < rankMin) break;
+    if (one.width + gap.length > room) {
+      // Lesser columns in its place would make the table look complete.
+      rankMin = rankOf(one);
+      continue;
+    }
     kept.add(one);
     room -= one.width + gap.length;
   }
@@ -81,6 +87,12 @@ export function layOutTable<Row>(
     leftOut: leftOut.map(({ column }) => column.title),
     hasBlocks: false,
   };
+}
+
+/** The importance of a column, which is below that of all others if its cells are all empty or zero. */
+function rankOf<Row>({ column, texts }: Measured<Row>): number {
+  const importance = column.importance ?? 0;
+  return texts.every((text) => /^(-|0( \S+)?)$/.test(text)) ? importance - 3 : importance;
 }
 
 /** The line below a table that names the columns that it lacks, if there are any. */

@@ -36,12 +36,9 @@ export const commandNames: readonly string[] = [
   "names",
 ];
 
-/** A command reaches to its closing quote, or else to the end of its clause. */
-const command = [
-  "`mosaik [^`]*`",
-  "'mosaik [^']*'",
-  String.raw`\bmosaik (?:${commandNames.join("|")})\b(?:'[^']*'|"[^"]*"|\\.|[^ ,;.)]|[,;.](?! )| (?=\S))*`,
-].join("|");
+/** The pattern of a command without quotes around it, which reaches to the end of its clause. */
+export const bareCommand: string = String.raw`\bmosaik (?:${commandNames.join("|")})\b(?:'[^']*'|"[^"]*"|\\.|[^\s,;.)\x60]|(?<= )\.|[,;.](?=\S)| (?=\S))*`;
+const command = ["`mosaik [^`]*`", "'mosaik [^']*'", bareCommand].join("|");
 /** A name in quotes may contain spaces. */
 const quoted = String.raw`(?<!\w)'[^' ][^']{0,62}'(?!\w)|(?<!\w)"[^" ][^"]{0,62}"(?!\w)`;
 /** A quantity stays with its unit. */

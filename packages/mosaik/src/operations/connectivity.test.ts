@@ -101,9 +101,9 @@ const cases: readonly (readonly [
   [
     "disappeared",
     "a node that is gone",
-    { disappeared: { two: { tags: [], offers: {}, at: 960_000 } } },
+    { disappeared: { two: { tags: ["name=db-2"], offers: {}, at: 960_000 } } },
     { node: undefined },
-    /disappeared 40 s ago/,
+    /^db-2 disappeared 40 s ago/,
   ],
   [
     "different-network",

@@ -1,4 +1,4 @@
-import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
+import { checkOptions, nodeName, type OptionNames } from "@mosaik/primitives/internal";
 import type { ProducedStream } from "@mosaik/streams/internal";
 import type { DialAttempt } from "@mosaik/transport/internal";
 import { driftMs } from "./config.ts";
@@ -203,11 +203,12 @@ function absence({ node, disappeared }: NodeReport, to: NodeReport): Connectivit
   const gone = to.node === undefined ? disappeared?.[to.peer] : undefined;
   if (gone === undefined || node === undefined) return [];
   const ago = durationOf(Math.max(0, node.now - gone.at));
+  const name = nodeName(gone.tags, to.peer) ?? to.peer.slice(0, 8);
   return [
     {
       kind: "disappeared",
       certainty: "certain",
-      text: `one of them disappeared ${ago} ago without leaving gracefully: it crashed, froze or was cut off`,
+      text: `${name} disappeared ${ago} ago without leaving gracefully: it crashed, froze or was cut off`,
       remedy:
         "start it again, or check its connection; if it was stopped on purpose, pass `closeOnSignals: true` to createNode",
     },

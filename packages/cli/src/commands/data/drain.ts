@@ -6,7 +6,7 @@ import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
-import { choosePeer, readDisappeared } from "../../network/names.ts";
+import { choosePeer, readDisappeared, refuseShortId } from "../../network/names.ts";
 import { learnNames, peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
@@ -79,7 +79,9 @@ async function findDataNode(
     `${peer}, which ${placement.machines.some((one) => one.peer === peer) ? "is running" : "does not answer"}`;
   for (const peers of lists) {
     const peer = choosePeer([...new Set(peers)], name, describe);
-    if (peer !== undefined) return peer;
+    if (peer === undefined) continue;
+    refuseShortId(name, peerLabel(peer));
+    return peer;
   }
   const message = `no data node has the name or id prefix '${name}'`;
   throw new CliError("NOT_FOUND", message, { hint: "mosaik data status" });

@@ -5,10 +5,10 @@ import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
-import { choosePeer, readDisappeared } from "../../network/names.ts";
+import { choosePeer, readDisappeared, refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
-import { peerLabel } from "../../output/peer-label.ts";
-import { Printer } from "../../output/printer.ts";
+import { learnedName, peerLabel } from "../../output/peer-label.ts";
+import { Printer, shortenId } from "../../output/printer.ts";
 import {
   chooseSpaces,
   connectToSpaces,
@@ -48,9 +48,10 @@ export async function endChosenLeases(
       all.length > 1 || options.space
         ? await findSpace(session, spaces, choice, subject)
         : undefined;
+    const named = peer === undefined ? undefined : holderLabel(peer);
     const question = force
-      ? `take ${subject} from its holder now? The holder may go on working, and only fencing tokens protect its writes`
-      : `end the lease on ${subject}?`;
+      ? `take ${subject} from ${named ?? "its holder"} now? The holder may go on working, and only fencing tokens protect its writes`
+      : `end the lease ${named === undefined ? "" : `of ${named} `}on ${subject}?`;
     await confirm(environment, options, question);
     const ended = await endLeases(data, { ...choice, space }, { signal: session.deadline });
     if (ended === 0) {
@@ -64,6 +65,12 @@ export async function endChosenLeases(
       : `revoked ${what}; a lease passes on when its holder has been told, or when its time is over`;
     printer.one({ ...choice, space, ended }, () => [[{ text }]]);
   });
+}
+
+/** Names a holder, of which only the start of the id may be known. */
+function holderLabel(peer: string): string {
+  const name = learnedName(peer);
+  return name === undefined ? shortenId(peer) : `${name} (${shortenId(peer)})`;
 }
 
 function hintToList({ kind }: EndLeaseFlags): string {
@@ -96,6 +103,7 @@ async function findHolder(
   const describe = (peer: PeerId): string =>
     `${peer}, which ${present.has(peer) ? "is running" : "has disappeared"}`;
   const found = choosePeer(holders, text, describe) ?? meant[0];
+  refuseShortId(text, found && peerLabel(found));
   if (found !== undefined) return found;
   // A lease can outlast the network's memory of its holder, and then tables show the start of its id.
   const [, digits] = /^#?([0-9a-f]{1,64})[…~]?$/i.exec(text) ?? [];

@@ -6,6 +6,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
+import { completeAdvice } from "../../output/advice.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { Printer } from "../../output/printer.ts";
@@ -41,7 +42,14 @@ export async function recreate(
           text: `the space '${space}' starts again without data, once it has its founders${space === defaultSpace ? ", which must run without --join-only" : ""}`,
         },
       ],
-      [{ text: "watch it with mosaik data status, and restore a backup when it is ready" }],
+      [
+        {
+          text: completeAdvice(
+            environment,
+            "watch it with mosaik data status, and restore a backup when it is ready",
+          ),
+        },
+      ],
     ]);
   });
 }

@@ -8,6 +8,7 @@ import type { Environment } from "../../environment.ts";
 import { hintFor } from "../../error-pages.ts";
 import { CliError, Exit, exitCodes } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
+import { completeAdvice } from "../../output/advice.ts";
 import { Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
 import { type Finding, failed, findingLines, passed, warning } from "./finding.ts";
@@ -47,8 +48,11 @@ export async function doctor(
   if (!findings.some(({ check }) => check === "listen"))
     findings.push(...(await portChecks(nodeAddresses)));
   environment.signal.throwIfAborted();
-  if (printer.format === "table") printer.lines(findingLines(findings));
-  else printer.list("findings", findings, [{ title: "LEVEL", of: ({ level }) => level }]);
+  const shown = findings.map((one) =>
+    one.remedy === undefined ? one : { ...one, remedy: completeAdvice(environment, one.remedy) },
+  );
+  if (printer.format === "table") printer.lines(findingLines(shown));
+  else printer.list("findings", shown, [{ title: "LEVEL", of: ({ level }) => level }]);
   if (findings.some(({ level }) => level === "fail")) throw new Exit(exitCodes.unhealthy);
 }
 

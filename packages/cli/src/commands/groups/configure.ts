@@ -5,6 +5,7 @@ import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
+import { refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
 import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
@@ -28,6 +29,7 @@ export async function configureGroup(
   const wanted = settingsOf(options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    refuseShortId(nameOrId, group.name);
     if (Object.keys(wanted).length === 0) return print(printer, group, knownSettings(group));
     await confirm(environment, options, `change the settings of ${shortenId(group.id)}?`);
     const peer = leaderOf(group) ?? group.best.peer;

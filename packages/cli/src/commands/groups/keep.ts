@@ -9,6 +9,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
@@ -63,6 +64,7 @@ export async function keepInstance(
   const file = resolve(environment.cwd, requireOption(options.save, "--save"));
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    refuseShortId(nameOrId, group.name);
     const instances = instancesOf(group);
     const kept = instanceOf(instances, instance);
     const others = instances.filter((one) => one !== kept);
@@ -127,6 +129,7 @@ function instanceOf(instances: readonly GroupInstance[], digits: string): GroupI
     const message = `unknown instance "${digits}": expected one of ${known}`;
     throw new CliError("NOT_FOUND", message, { hint: "mosaik doctor" });
   }
+  refuseShortId(digits, undefined);
   if (second === undefined) return first;
   throw new CliError("USAGE", `the ids of ${found.length} instances begin with "${digits}"`, {
     hint: "use more digits of the id",

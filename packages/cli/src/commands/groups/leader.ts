@@ -5,7 +5,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
-import { findPeer } from "../../network/names.ts";
+import { findPeer, refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
@@ -52,12 +52,15 @@ export async function stepDown(
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
     const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    refuseShortId(nameOrId, group.name);
     const leader = leaderOf(group);
     if (leader === undefined) throw noLeader(group);
-    const transferee =
-      options.to === undefined
-        ? undefined
-        : memberOf(group, await findPeer(environment, options, session, options.to));
+    const findMember = async (text: string) => {
+      const peer = await findPeer(environment, options, session, text);
+      refuseShortId(text, peerLabel(peer));
+      return memberOf(group, peer);
+    };
+    const transferee = options.to === undefined ? undefined : await findMember(options.to);
     const question = `transfer the leadership of ${shortenId(group.id)} from ${peerLabel(leader)}?`;
     await confirm(environment, options, question);
     await using inspection = await inspectToWrite(environment, options, session, leader);

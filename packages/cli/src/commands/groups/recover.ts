@@ -20,6 +20,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError, messageOf } from "../../errors.ts";
 import { inspectToRead, inspectToWrite } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
+import { refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer, shortenId } from "../../output/printer.ts";
@@ -52,6 +53,7 @@ export async function recoverIn(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+  refuseShortId(nameOrId, group.name);
   const halted = haltedAtEnd([...group.reports.values()]);
   if (halted) return discardUnapplied(environment, options, session, group, halted);
   const view = longestLogOf(group.name, group.reports);
@@ -287,6 +289,7 @@ export async function restoreGroup(
   await withNode(environment, options, async (session) => {
     const groups = await readGroupViews(environment, options, session);
     const group = findGroup(groups, nameOrId);
+    refuseShortId(nameOrId, group.name);
     if (head.machine !== group.name) {
       const message = `${path} is a snapshot of '${head.machine}', not '${group.name}'`;
       throw new CliError("USAGE", message, { hint: "mosaik groups ls" });

@@ -138,7 +138,8 @@ function memberRows({ members }: GroupView): MemberRow[] {
   return rows.sort((a, b) => (a.peer < b.peer ? -1 : 1));
 }
 
-function memberRow(member: ObservedMember): MemberRow {
+/** The row of a member in `groups status`. */
+export function memberRow(member: ObservedMember): MemberRow {
   const { peer, role, voting, bonded, lag, own } = member;
   const inside = own && {
     term: own.term,
@@ -156,7 +157,8 @@ function memberRow(member: ObservedMember): MemberRow {
     role,
     voting,
     bonded,
-    ...(lag === undefined ? {} : { trails: lag }),
+    // The leader remembers how far a member was when it was last heard, which says nothing about now.
+    ...(lag === undefined || (!bonded && own === undefined) ? {} : { trails: lag }),
     ...inside,
   };
 }

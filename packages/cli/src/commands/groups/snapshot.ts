@@ -12,6 +12,7 @@ import { CliError, systemCodeOf, unwritable } from "../../errors.ts";
 import { inspectToRead } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { findPeer } from "../../network/names.ts";
+import { completeAdvice } from "../../output/advice.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer, shortenId } from "../../output/printer.ts";
 import { ByteProgress } from "../../output/progress.ts";
@@ -58,7 +59,10 @@ export async function backUpGroup(
         [{ text: `${file}: ${formatBytes(size)}, ${what}` }],
         [
           {
-            text: `restore it with mosaik groups restore ${groupArgument(group)} ${quoteForShell(file)}, or read it with readSnapshot() from @mosaik/groups`,
+            text: completeAdvice(
+              environment,
+              `restore it with mosaik groups restore ${groupArgument(group)} ${quoteForShell(file)}, or read it with readSnapshot() from @mosaik/groups`,
+            ),
           },
         ],
       ],

@@ -8,6 +8,7 @@ import type { Environment } from "../../environment.ts";
 import { inspectNodes, inspectToRead, readKeyOf } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { chooseStream, findPeer } from "../../network/names.ts";
+import { completeAdvice } from "../../output/advice.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { type Column, formatDuration, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
@@ -91,7 +92,9 @@ export async function why(
     const causes = explainDisconnect(reportOf(peers[0]), reportOf(peers[1]), { stream });
     printer.list(
       "causes",
-      causes.map((cause): CauseRow => ({ ...cause })),
+      causes.map(
+        (cause): CauseRow => ({ ...cause, remedy: completeAdvice(environment, cause.remedy) }),
+      ),
       causeColumns,
     );
   });

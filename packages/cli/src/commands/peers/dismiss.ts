@@ -5,7 +5,7 @@ import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToWrite, trustedFirst } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
-import { findPeer } from "../../network/names.ts";
+import { findPeer, refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { Printer } from "../../output/printer.ts";
@@ -21,6 +21,7 @@ export async function dismissPeer(
     const peer = await findPeer(environment, options, session, text);
     const { peers } = session.node.discovery.catalog.value;
     const name = peerLabel(peer);
+    refuseShortId(text, name);
     if (peers.has(peer)) {
       const message = `${name} is still in the network: only a peer that disappeared can be dismissed`;
       throw new CliError("USAGE", message, {

@@ -141,7 +141,8 @@ function insideLines({ inside, refusal, missingSince }: PeerFacts): (readonly [s
 function dialText(by: PeerId, attempts: Dials["attempts"]): string {
   const last = attempts.at(-1);
   const outcome = last?.ok ? "connected" : (last?.reason ?? "failed");
-  return `by ${peerLabel(by)} ${attempts.length} times, last result: ${outcome}`;
+  const count = attempts.length === 1 ? "once" : `${attempts.length} times`;
+  return `by ${peerLabel(by)} ${count}, last result: ${outcome}`;
 }
 
 function tally(words: readonly string[]): Readonly<Record<string, number>> {

@@ -128,12 +128,15 @@ function logLines({ lines, dropped }: JobLog): Line[] {
   ];
 }
 
-/** It comes last, so that it stays on the screen. */
-function errorLines(error: string | undefined): Line[] {
+/** The last error of a job, whose stack frames are never wrapped. It comes last, so that it stays on the screen. */
+export function errorLines(error: string | undefined): Line[] {
   if (error === undefined) return [];
   const lines = error
     .split("\n")
-    .map((text): Line => [{ text, style: /^ +at /.test(text) ? "dim" : "red" }]);
+    .map(
+      (text): Line =>
+        /^ +at /.test(text) ? [{ text, style: "dim", isWhole: true }] : [{ text, style: "red" }],
+    );
   return [[{ text: "LAST ERROR", style: "bold" }], ...lines];
 }
 
