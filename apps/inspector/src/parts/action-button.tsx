@@ -1,7 +1,8 @@
-import { useSignal } from "@preact/signals";
+import { signal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useId, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
+import { hrefOf, route } from "../shell/route.ts";
 
 /** What a button does and says. */
 export interface ActionProps {
@@ -11,8 +12,10 @@ export interface ActionProps {
   readonly question?: string | undefined;
   /** Makes the action dangerous, and says what is lost for good: "all 1,200 entries of orders". */
   readonly discards?: string | undefined;
-  /** Disables the button, and says why. */
+  /** Disables the button. The text stands beside it, and gives the reason and the remedy. */
   readonly disabledBecause?: string | undefined;
+  /** What the action is about, if the route does not say it, such as a typed key. A result is shown only with its subject. */
+  readonly subject?: string | undefined;
   /** Inputs of the action, which stand before the button. */
   readonly children?: ComponentChildren;
 }
@@ -26,12 +29,15 @@ type Progress =
   | { readonly state: "done" | "failed"; readonly text: string };
 
 /**
- * A button that runs an action. It shows the text that `run` resolves with, or the error. A dangerous action belongs
- * in a {@link DangerZone}.
+ * A button that runs an action. It shows the text that `run` resolves with, or the error, until the route or the
+ * `subject` changes. A dangerous action belongs in a {@link DangerZone}.
  */
 export function ActionButton(props: Action) {
   const { label, question, discards, disabledBecause, children } = props;
-  const progress = useSignal<Progress>({ state: "idle" });
+  const subject = `${hrefOf(route.value.screen, route.value)} ${props.subject ?? ""}`;
+  // Each subject has its own signal, so an action that ends late cannot report to the next subject.
+  const progress = useMemo(() => signal<Progress>({ state: "idle" }), [subject]);
+  const reasonId = useId();
   const act = async ({ run }: Action): Promise<void> => {
     progress.value = { state: "running" };
     try {
@@ -60,12 +66,19 @@ export function ActionButton(props: Action) {
         type="button"
         class={discards === undefined ? undefined : "danger"}
         disabled={disabledBecause !== undefined || now.state === "running"}
-        title={disabledBecause}
+        aria-describedby={disabledBecause === undefined ? undefined : reasonId}
         onClick={press}
       >
         {label}
       </button>
-      {discards !== undefined && <span class="discards">Discards {discards}.</span>}
+      {disabledBecause !== undefined && (
+        <span id={reasonId} class="why-disabled">
+          {disabledBecause}
+        </span>
+      )}
+      {discards !== undefined && disabledBecause === undefined && (
+        <span class="discards">Discards {discards}.</span>
+      )}
       <span role="status" class={now.state}>
         {now.state === "running" ? "…" : "text" in now && sanitize(now.text, 1_000)}
       </span>
