@@ -26,7 +26,7 @@ describe("continuous commands", () => {
     const shown = await interrupted(args, 1, { columns: 240, env: { NO_COLOR: "1" } });
     expect(shown.exitCode).toBe(130);
     expect(normalised(shown.out, cluster.nodes)).toMatch(
-      /^CLOCK member-\d group\.leader-changed .*leader=member-\d\n/,
+      /^CLOCK {2}member-\d group\.leader-changed .*leader=member-\d\n/,
     );
     const reported = await interrupted([...args, "-o", "json"], 1);
     expect(normalised(reported.out, cluster.nodes)).toMatch(

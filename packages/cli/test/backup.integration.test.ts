@@ -18,7 +18,10 @@ let seed: Node;
 let client: Node;
 let dataNodes: Node[];
 
-/** Only the first data node obeys the authority, as the others must follow a restore without being asked. */
+/**
+ * Only the first data node obeys the authority, as the others must follow a restore without being asked. They have
+ * another authority, because a node without any would obey the user who runs the tests.
+ */
 function createDataNodes(names: readonly string[]): Promise<Node[]> {
   return Promise.all(
     names.map((name, at) =>
@@ -27,7 +30,7 @@ function createDataNodes(names: readonly string[]): Promise<Node[]> {
         seeds: seed.addresses,
         dir: join(folder, name),
         founders: 3,
-        ...(at === 0 && { authorities }),
+        authorities: at === 0 ? authorities : [seed.peer],
       }),
     ),
   );

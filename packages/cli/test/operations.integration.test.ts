@@ -52,7 +52,7 @@ test("the data survives the loss of two of three disks, as the guides say", asyn
     const adapted = command
       .replaceAll("\\\n", "")
       .replace("--dir data", `--dir ${disk}`)
-      .replace('"name=$(hostname)"', `name=${disk}`)
+      .replace('"name=$(hostname -s)"', `name=${disk}`)
       .replaceAll(/db-\d:4180/g, address)
       .replaceAll(/[\d.]+:(4180|8080|9464)\b/g, "127.0.0.1:0");
     const [child] = await run([

@@ -1,4 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
+import { quoteForShell } from "@mosaik/primitives/internal";
 import {
   type Call,
   call,
@@ -83,7 +84,7 @@ function missing(request: PromiseLike<unknown>): PromiseLike<unknown> {
     () => "allowed",
     (error) => {
       if (!isMosaikError(error, "NOT_ALLOWED", "grant")) throw error;
-      expect(error.message).toContain(`--grant '${error.data["grant"]}'`);
+      expect(error.message).toContain(`--grant ${quoteForShell(String(error.data["grant"]))}`);
       return error.data["grant"];
     },
   );

@@ -128,15 +128,14 @@ function logLines({ lines, dropped }: JobLog): Line[] {
   ];
 }
 
-/** The last error of a job, whose stack frames are never wrapped. It comes last, so that it stays on the screen. */
+/** The last error of a job. It comes last, so that it stays on the screen. */
 export function errorLines(error: string | undefined): Line[] {
   if (error === undefined) return [];
-  const lines = error
-    .split("\n")
-    .map(
-      (text): Line =>
-        /^ +at /.test(text) ? [{ text, style: "dim", isWhole: true }] : [{ text, style: "red" }],
-    );
+  const lines = error.split("\n").map((text): Line => {
+    // Beside a long path, the "at" of a stack frame would be wrapped onto a line of its own.
+    const frame = text.replace(/^ +at /, "    ");
+    return frame === text ? [{ text, style: "red" }] : [{ text: frame, style: "dim" }];
+  });
   return [[{ text: "LAST ERROR", style: "bold" }], ...lines];
 }
 
