@@ -27,6 +27,7 @@ export {
   pageEntriesMax,
   quotaBytesDefault,
   quotaBytesMin,
+  scheduleLateMs,
 } from "./config.ts";
 export type { CollectionLimit } from "./engine/bounds.ts";
 export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
@@ -125,6 +126,7 @@ export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error
 export { queueMetrics } from "./work/jobs/metrics.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
 export { jobStates } from "./work/jobs/queue/operations/records/job-record.ts";
+export { scheduledJobId } from "./work/jobs/schedule/record-operations.ts";
 export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
 export { undoPrefix } from "./work/jobs/workflow/define-signal.ts";
 export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";

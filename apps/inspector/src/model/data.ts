@@ -1,6 +1,6 @@
 import type { CatchUpProgress } from "@mosaik/groups";
 import { GroupsSection } from "@mosaik/groups/internal";
-import { type DataNodeReport, dataNodeOffer, defaultSpace } from "@mosaik/store/internal";
+import { type DataNodeReport, defaultSpace } from "@mosaik/store/internal";
 import {
   dataNodesOf,
   type HeldReplica,
@@ -9,6 +9,7 @@ import {
   placementOf,
   spacesOffered,
 } from "mosaik/internal";
+import { absentDataNodesIn, isStoreDown } from "./outage.ts";
 import { observedNodesOf } from "./reports.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
 import type { View } from "./view.ts";
@@ -39,9 +40,9 @@ export function hasDataNodes(snapshot: Snapshot): boolean {
   return observedNodesOf(snapshot).some(({ dataNode }) => dataNode !== undefined);
 }
 
-/** True if a data node has disappeared. */
-export function hasMissingDataNodes({ health }: View): boolean {
-  return health.missing.some(({ offers }) => dataNodeOffer.kind in offers);
+/** True if a data node is down. */
+export function hasMissingDataNodes(view: View): boolean {
+  return absentDataNodesIn(view).length > 0 || isStoreDown(view);
 }
 
 /** A space with its data nodes. It is lost if none of them is running. */

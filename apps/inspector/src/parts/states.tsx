@@ -4,6 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useEffect } from "preact/hooks";
 import { peersOf } from "../model/identity.ts";
 import { clock, serverTrouble, view } from "../shell/app.ts";
+import { StoreOutage } from "./outage.tsx";
 import type { SectionState } from "./use-section.ts";
 
 /** Data that is older than this counts as stale, ms. */
@@ -138,6 +139,7 @@ function Notices() {
   }
   return (
     <div class="notices">
+      <StoreOutage />
       {heard > 0 && ageMs > staleMs && (
         <p class="notice warning">No data for {formatSpan(ageMs)}: the display may be stale.</p>
       )}

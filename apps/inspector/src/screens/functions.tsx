@@ -1,7 +1,9 @@
 import { sumOf } from "mosaik/internal";
 import type { RemoteFunction } from "../model/functions.ts";
+import { downChannelsIn } from "../model/outage.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatRate, formatRtt } from "../parts/format.ts";
+import { DownChannels } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -77,14 +79,17 @@ export function Functions() {
   const one = functions.find(({ id }) => id === selected);
   if (one !== undefined) return <FunctionDetail key={one.id} of={one} />;
   const rows = functions.filter(({ name }) => name.toLowerCase().includes(query.toLowerCase()));
+  const down = downChannelsIn(view.value, "functions");
   return (
     <ScreenFrame title="Functions">
-      {functions.length === 0 ? (
+      <DownChannels rows={down} />
+      {functions.length + down.length === 0 && (
         <Empty title="No functions">
           None of the inspected nodes serves or calls a function. Serve a function with{" "}
           <code>node.functions.serve(…)</code>.
         </Empty>
-      ) : (
+      )}
+      {functions.length > 0 && (
         <DataTable
           name="functions"
           caption="Functions"

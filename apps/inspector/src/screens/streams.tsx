@@ -1,7 +1,9 @@
 import { longestQueueOf, type ObservedStream, sumOf } from "mosaik/internal";
+import { downChannelsIn } from "../model/outage.ts";
 import { lostOf } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatRate } from "../parts/format.ts";
+import { DownChannels } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -49,14 +51,17 @@ export function Streams() {
   const stream = streams.find(({ id }) => id === selected);
   if (stream !== undefined) return <StreamDetail key={stream.id} stream={stream} />;
   const rows = streams.filter(({ name }) => name.toLowerCase().includes(query.toLowerCase()));
+  const down = downChannelsIn(view.value, "streams");
   return (
     <ScreenFrame title="Streams">
-      {streams.length === 0 ? (
+      <DownChannels rows={down} />
+      {streams.length + down.length === 0 && (
         <Empty title="No streams">
           None of the inspected nodes produces or consumes a stream. Create a stream with{" "}
           <code>node.streams.produce(…)</code>.
         </Empty>
-      ) : (
+      )}
+      {streams.length > 0 && (
         <DataTable
           name="streams"
           caption="Streams"

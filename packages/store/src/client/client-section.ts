@@ -30,6 +30,10 @@ export interface ClientReport extends Omit<SpaceClientReport, "space"> {
   readonly flows: readonly ClientFlow[];
   /** Its running recorders. It is absent on a node of a release that does not report them. */
   readonly recorders?: readonly ReportedRecorder[] | undefined;
+  /** The schedules that it runs and whose last runs have failed, with the number of those runs. It is absent if there are none. */
+  readonly failingSchedules?:
+    | readonly { readonly name: string; readonly failures: number }[]
+    | undefined;
 }
 
 /** A recorder that appends the items of a stream to an event log. */
@@ -106,6 +110,9 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
       ),
       v.maxLength(flowsMax),
       v.readonly(),
+    ),
+    failingSchedules: v.optional(
+      v.pipe(v.array(v.object({ name: v.string(), failures: count })), v.readonly()),
     ),
     recorders: v.optional(v.pipe(v.array(recorder), v.readonly())),
   }),

@@ -14,6 +14,7 @@ type UsageCounters = {
 export class Usage {
   readonly #flows = new Map<string, UsageCounters>();
   readonly #recorders = new Set<() => ReportedRecorder>();
+  readonly #scheduleFailures = new Map<string, number>();
   #reads = 0;
   #writes = 0;
 
@@ -74,10 +75,20 @@ export class Usage {
     return { [Symbol.dispose]: () => void this.#recorders.delete(describe) };
   }
 
+  /** Counts a run of a schedule that has thrown. */
+  countScheduleFailure(name: string): void {
+    this.#scheduleFailures.set(name, (this.#scheduleFailures.get(name) ?? 0) + 1);
+  }
+
+  /** Notes that a run of a schedule has succeeded, or that this node no longer runs it. */
+  forgetScheduleFailures(name: string): void {
+    this.#scheduleFailures.delete(name);
+  }
+
   /** A copy of the counters, and the state of the recorders. */
   report(
     spaceOf: (collection: Placed) => string,
-  ): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders"> {
+  ): Pick<ClientReport, "reads" | "writes" | "flows" | "recorders" | "failingSchedules"> {
     const flows = [...this.#flows].map(([name, { started, space, ...counters }]) => ({
       name,
       ...counters,
@@ -85,6 +96,16 @@ export class Usage {
       space: spaceOf({ name, space }),
     }));
     const recorders = [...this.#recorders].map((describe) => describe());
-    return { reads: this.#reads, writes: this.#writes, flows, recorders };
+    const failingSchedules = [...this.#scheduleFailures].map(([name, failures]) => ({
+      name,
+      failures,
+    }));
+    return {
+      reads: this.#reads,
+      writes: this.#writes,
+      flows,
+      recorders,
+      ...(failingSchedules.length > 0 && { failingSchedules }),
+    };
   }
 }

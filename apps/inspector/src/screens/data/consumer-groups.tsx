@@ -16,6 +16,7 @@ import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { go } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import { State } from "../queues/links.tsx";
 import { formatWait } from "./columns.tsx";
 import { DataStatus } from "./states.tsx";
 
@@ -41,10 +42,13 @@ const nameColumn: Column<Group> = {
   name: "name",
   title: "Group",
   by: ({ name }) => name,
-  cell: ({ log, name }) => (
-    <Link screen="logs" to={{ selected: log, screenState: { group: name } }}>
-      <SafeText text={name} max={60} />
-    </Link>
+  cell: ({ log, name, isPaused }) => (
+    <>
+      <Link screen="logs" to={{ selected: log, screenState: { group: name } }}>
+        <SafeText text={name} max={60} />
+      </Link>{" "}
+      {isPaused && <State of="paused" />}
+    </>
   ),
 };
 
@@ -111,6 +115,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
   return (
     <ScreenFrame
       title={sanitize(name, 60)}
+      badge={group?.isPaused && <State of="paused" />}
       tools={
         <Link screen="logs" to={{ selected: log }}>
           The event log <SafeText text={log} max={60} />
@@ -127,6 +132,14 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
             A consumer group that takes the event at the offset {formatCount(group.nextOffset)}{" "}
             next.
           </p>
+          {group.isPaused && (
+            <p class="notice warning">
+              It is paused, so its workers handle no event.{" "}
+              <Link screen="queues" to={{ selected: `${log}#${name}` }}>
+                Resume it on the page of its jobs
+              </Link>
+            </p>
+          )}
           {group.retentionUsed >= 0.5 && (
             <p class="notice warning">
               Its backlog takes up {Math.min(100, Math.floor(100 * group.retentionUsed))} % of the

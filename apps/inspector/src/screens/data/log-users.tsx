@@ -9,15 +9,10 @@ import {
 } from "mosaik/internal";
 import { nameIn, peersOf } from "../../model/identity.ts";
 import { sectionOf } from "../../model/snapshot.ts";
-import {
-  type Column,
-  countColumn,
-  DataTable,
-  textColumn,
-  troubleColumn,
-} from "../../parts/data-table.tsx";
+import { type Column, countColumn, textColumn, troubleColumn } from "../../parts/data-table.tsx";
 import { formatBytes, formatCount, formatCountOf } from "../../parts/format.ts";
 import { peerColumn } from "../../parts/peer.tsx";
+import { TableSection } from "../../parts/table-section.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
 
@@ -81,31 +76,23 @@ export function LogUsers(props: {
   const namesOf = (ids: readonly string[]): string => listOf(ids.map((id) => nameIn(snapshot, id)));
   return (
     <>
-      {recorders.length > 0 && (
-        <section class="stack" aria-labelledby="recorders">
-          <h2 id="recorders">Recorders</h2>
-          <DataTable
-            name="recorders"
-            caption="Table of recorders"
-            columns={recorderColumns}
-            rows={recorders}
-            // A node may have several recorders of one stream, and nothing else tells them apart.
-            keyOf={(recorder) => String(recorders.indexOf(recorder))}
-          />
-        </section>
-      )}
-      {views.length > 0 && (
-        <section class="stack" aria-labelledby="views">
-          <h2 id="views">Views</h2>
-          <DataTable
-            name="views"
-            caption="Table of views"
-            columns={viewColumns}
-            rows={views.toSorted((a, b) => a.name.localeCompare(b.name, "en"))}
-            keyOf={({ peer, version, name }) => `${peer} ${version} ${name}`}
-          />
-        </section>
-      )}
+      <TableSection
+        title="Recorders"
+        name="recorders"
+        caption="Table of recorders"
+        columns={recorderColumns}
+        rows={recorders}
+        // A node may have several recorders of one stream, and nothing else tells them apart.
+        keyOf={(recorder) => String(recorders.indexOf(recorder))}
+      />
+      <TableSection
+        title="Views"
+        name="views"
+        caption="Table of views"
+        columns={viewColumns}
+        rows={views.toSorted((a, b) => a.name.localeCompare(b.name, "en"))}
+        keyOf={({ peer, version, name }) => `${peer} ${version} ${name}`}
+      />
       {unreported.length > 0 && (
         <p class="hint">
           Recorders are not reported by the older release on {namesOf(unreported)}.

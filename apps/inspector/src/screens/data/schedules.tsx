@@ -5,7 +5,8 @@ import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";
 import type { OutputOf } from "../../shell/server.ts";
-import { formatTimes, timeColumn } from "./columns.tsx";
+import { formatTimes } from "./columns.tsx";
+import { runColumns } from "./schedule-columns.tsx";
 import { SpaceNotices, withSpace } from "./spaces.tsx";
 import { DataStatus, MoreRows } from "./states.tsx";
 
@@ -17,8 +18,9 @@ const columns: readonly Column<Schedule>[] = [
     name: "queue",
     title: "Runs",
     by: ({ queue = "" }) => queue,
-    cell: ({ name, queue }) =>
-      queue === undefined ? (
+    cell: ({ name, queue, trouble }) => {
+      if (trouble?.kind === "no-node") return "on no node";
+      return queue === undefined ? (
         <Link screen="locks" to={{ selected: name }}>
           on one node
         </Link>
@@ -26,11 +28,11 @@ const columns: readonly Column<Schedule>[] = [
         <Link screen="queues" to={{ selected: queue, screenState: { tab: "schedules" } }}>
           as a job of <SafeText text={queue} max={60} />
         </Link>
-      ),
+      );
+    },
   },
   textColumn("times", "Times", formatTimes),
-  timeColumn("last", "Last run", ({ lastAt }) => lastAt),
-  timeColumn("next", "Next run", ({ nextAt }) => nextAt),
+  ...runColumns,
 ];
 
 /** The schedules of all queues, and those of `node.schedule`. */

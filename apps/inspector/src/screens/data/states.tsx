@@ -1,4 +1,4 @@
-import { hasDataNodes } from "../../model/data.ts";
+import { isDataNodeOffered, isStoreDown } from "../../model/outage.ts";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, Skeleton } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
@@ -7,8 +7,13 @@ import { view } from "../../shell/app.ts";
 
 /** Shows that stored data is loading, or why it could not be read. */
 export function DataStatus({ of: { value, error } }: { readonly of: Polled<unknown> }) {
+  // The frame of the screen names the data nodes that are down. A read would take a while to fail.
+  if (isStoreDown(view.value) && error?.retryable !== false)
+    return value === undefined ? (
+      <p class="hint">This cannot be read until a data node runs.</p>
+    ) : null;
   if (error === undefined) return value === undefined ? <Skeleton /> : null;
-  if (value === undefined && error.code === "UNAVAILABLE" && !hasDataNodes(view.value.snapshot))
+  if (value === undefined && error.code === "UNAVAILABLE" && !isDataNodeOffered(view.value))
     return <NoDataNodes />;
   return (
     <p class="notice error">
@@ -28,7 +33,7 @@ export function MoreRows({ command }: { readonly command: string }) {
   );
 }
 
-/** Explains how to get a data node. */
+/** Explains how to get a data node. It is only for a network that has never had one. */
 export function NoDataNodes() {
   return (
     <Empty title="No data nodes">

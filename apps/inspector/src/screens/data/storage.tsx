@@ -1,27 +1,46 @@
 import { type DataNode, hasDataNodes, type Space, spacesIn } from "../../model/data.ts";
+import {
+  type AbsentDataNode,
+  absentDataNodesIn,
+  isDataNodeOffered,
+  isStoreDown,
+} from "../../model/outage.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
 import { formatBytes } from "../../parts/format.ts";
 import { Link, peerColumn } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
+import { TableSection } from "../../parts/table-section.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { view } from "../../shell/app.ts";
 import type { OutputOf } from "../../shell/server.ts";
-import { nameColumn } from "./columns.tsx";
+import { nameColumn, timeColumn } from "./columns.tsx";
 import { Machines, Obstacles } from "./machines.tsx";
-import { Moves, withSpace } from "./spaces.tsx";
+import { hasSpaces, Moves, withSpace } from "./spaces.tsx";
 import { DataStatus, NoDataNodes } from "./states.tsx";
 
 /** The data nodes as they describe themselves, which also works while they serve no requests. */
 export function Storage() {
   const spaces = spacesIn(view.value);
   const [first] = spaces;
+  if (isStoreDown(view.value)) {
+    return (
+      <ScreenFrame title="Storage">
+        <AbsentDataNodes />
+      </ScreenFrame>
+    );
+  }
   if (!hasDataNodes(view.value.snapshot)) {
     return (
       <ScreenFrame title="Storage">
-        <NoDataNodes />
+        <AbsentDataNodes />
+        {isDataNodeOffered(view.value) ? (
+          <p class="hint">The network has data nodes, but none of them has been inspected.</p>
+        ) : (
+          <NoDataNodes />
+        )}
       </ScreenFrame>
     );
   }
@@ -31,6 +50,7 @@ export function Storage() {
       <ScreenFrame title="Storage" tools={<GroupLink of={first} />}>
         <Obstacles />
         <DataNodes of={first} caption="Data nodes" />
+        <AbsentDataNodes />
         <Machines />
         {isServed && <Largest />}
       </ScreenFrame>
@@ -40,6 +60,7 @@ export function Storage() {
     <ScreenFrame title="Storage">
       <Moves />
       <Obstacles />
+      <AbsentDataNodes />
       <Machines />
       {spaces.map((space) => (
         <section key={space.name} class="stack" aria-labelledby={`space-${space.name}`}>
@@ -57,6 +78,36 @@ export function Storage() {
   );
 }
 
+const absences = { missing: "missing", silent: "does not answer", left: "has left" } as const;
+
+const absentColumns: readonly Column<AbsentDataNode>[] = [
+  peerColumn("peer", "Data node"),
+  {
+    name: "state",
+    title: "State",
+    by: ({ state }) => state,
+    cell: ({ state }) => <strong class="bad">{absences[state]}</strong>,
+  },
+  timeColumn("since", "Since", ({ at }) => at),
+];
+
+const spacesColumn = textColumn<AbsentDataNode>("spaces", "Spaces", ({ spaces }) =>
+  spaces.join(", "),
+);
+
+function AbsentDataNodes() {
+  return (
+    <TableSection
+      title="Data nodes that are down"
+      name="absent"
+      caption="Table of the data nodes that are down"
+      columns={hasSpaces() ? [...absentColumns, spacesColumn] : absentColumns}
+      rows={absentDataNodesIn(view.value)}
+      keyOf={({ peer }) => peer}
+    />
+  );
+}
+
 function GroupLink({ of: { dataNodes } }: { readonly of: Space }) {
   const [best] = dataNodes;
   if (best === undefined) return null;
@@ -68,12 +119,15 @@ function GroupLink({ of: { dataNodes } }: { readonly of: Space }) {
 }
 
 function DataNodes({
-  of: { dataNodes },
+  of: { dataNodes: reported },
   caption,
 }: {
   readonly of: Space;
   readonly caption: string;
 }) {
+  // The last report of a data node that no longer answers would show it as ready.
+  const absent = new Set(absentDataNodesIn(view.value).map(({ peer }) => peer));
+  const dataNodes = reported.filter(({ peer }) => !absent.has(peer));
   const [best] = dataNodes;
   if (best === undefined) return <p class="notice error">None of its data nodes answers.</p>;
   return (

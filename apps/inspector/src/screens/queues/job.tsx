@@ -123,7 +123,7 @@ function Facts({ queue, job }: { readonly queue: string; readonly job: Job }) {
   );
 }
 
-/** Why a job has failed or does not get on. The old errors of a completed or cancelled job are only among its attempts. */
+/** Why a job has failed or does not get on. The old errors of a completed, cancelled or restarted job are only among its attempts. */
 function Why({ job }: { readonly job: Job }) {
   const { state, error, declineReason, failingStep, attempts } = job;
   if (declineReason !== undefined) {
@@ -135,6 +135,9 @@ function Why({ job }: { readonly job: Job }) {
     );
   }
   if (error === undefined || state === "completed" || state === "cancelled") return null;
+  // A retry or a restart resets the counts, but keeps the error from before it.
+  const isTroubled = job.failures + job.losses + job.postponements > 0 || job.compensating;
+  if (state !== "failed" && !isTroubled && !failingStep?.isRetrying) return null;
   const worker = attempts.findLast((attempt) => failingStep?.isRetrying || attempt.error)?.worker;
   return (
     <section

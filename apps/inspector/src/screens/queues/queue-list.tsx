@@ -159,10 +159,13 @@ const groupColumns: readonly Column<GroupRow>[] = [
     name: "name",
     title: "Consumer group",
     by: ({ queue }) => queue,
-    cell: ({ log, name }) => (
-      <Link screen="logs" to={{ selected: log }}>
-        <SafeText text={name} max={60} /> of <SafeText text={log} max={60} />
-      </Link>
+    cell: ({ log, name, isPaused }) => (
+      <>
+        <Link screen="logs" to={{ selected: log }}>
+          <SafeText text={name} max={60} /> of <SafeText text={log} max={60} />
+        </Link>{" "}
+        {isPaused && <State of="paused" />}
+      </>
     ),
   },
   countColumn("lag", "Lag", ({ lag }) => lag),

@@ -3,21 +3,17 @@ import type { JobState } from "mosaik";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
-import {
-  type Column,
-  countColumn,
-  DataTable,
-  textColumn,
-  troubleColumn,
-} from "../../parts/data-table.tsx";
+import { type Column, countColumn, textColumn, troubleColumn } from "../../parts/data-table.tsx";
 import { formatCount, formatCountOf, formatDateTime } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
+import { TableSection } from "../../parts/table-section.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { go, route, updateRoute } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { formatTimes, timeColumn } from "../data/columns.tsx";
+import { runColumns } from "../data/schedule-columns.tsx";
 import { SpaceBadge } from "../data/spaces.tsx";
 import { DataStatus } from "../data/states.tsx";
 import { ActivityCharts, chosenPeriod, PeriodSelect } from "./activity.tsx";
@@ -273,41 +269,37 @@ const workerColumns: readonly Column<Report["workers"][number]>[] = [
 ];
 
 function Workers({ workers }: Pick<Report, "workers">) {
-  if (workers.length === 0) return <p class="no-jobs">There are no workers.</p>;
   return (
-    <div class="job-table">
-      <DataTable
-        name="workers"
-        caption="Table of workers"
-        columns={workerColumns}
-        rows={workers}
-        keyOf={(worker) => String(workers.indexOf(worker))}
-      />
-    </div>
+    <TableSection
+      ifEmpty="There are no workers."
+      name="workers"
+      caption="Table of workers"
+      columns={workerColumns}
+      rows={workers}
+      keyOf={(worker) => String(workers.indexOf(worker))}
+    />
   );
 }
 
 const scheduleColumns: readonly Column<Report["schedules"]["schedules"][number]>[] = [
   textColumn("name", "Schedule", ({ name }) => name),
   textColumn("times", "Runs", formatTimes),
-  timeColumn("next", "Next run", ({ nextAt }) => nextAt),
-  timeColumn("last", "Last run", ({ lastAt }) => lastAt),
+  ...runColumns,
 ];
 
 function Schedules({ schedules, isCut }: Report["schedules"]) {
-  if (schedules.length === 0) return <p class="no-jobs">There are no schedules.</p>;
   return (
-    <div class="job-table part">
-      <DataTable
-        name="schedules"
-        caption="Table of schedules"
-        columns={scheduleColumns}
-        rows={schedules}
-        keyOf={({ name }) => name}
-      />
+    <TableSection
+      ifEmpty="There are no schedules."
+      name="schedules"
+      caption="Table of schedules"
+      columns={scheduleColumns}
+      rows={schedules}
+      keyOf={({ name }) => name}
+    >
       {isCut && (
         <p class="hint">Only the first {formatCountOf(schedules.length, "schedule")} are listed.</p>
       )}
-    </div>
+    </TableSection>
   );
 }

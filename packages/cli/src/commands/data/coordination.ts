@@ -1,6 +1,11 @@
+import type { PeerId } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { ScheduleInfo } from "@mosaik/store";
 import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/internal";
 import type { Environment } from "../../environment.ts";
+import { inspectNodes, readKeyOf, unseenOf } from "../../network/inspect.ts";
+import type { ClientNode, NodeSession } from "../../network/join.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import {
   type Column,
@@ -10,12 +15,21 @@ import {
   notice,
 } from "../../output/printer.ts";
 import { type DataListFlags, listData } from "./listing.ts";
+import {
+  checkSchedules,
+  type RunnerReport,
+  readRunnerReport,
+  runnerAnswerMs,
+  type ScheduleTrouble,
+} from "./schedule-trouble.ts";
 
 /** A schedule as it is printed. */
 type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", string>> & {
   readonly queue?: string;
   readonly lastAt?: Date;
   readonly nextAt?: Date;
+  readonly isLastUnstarted?: true;
+  readonly trouble?: ScheduleTrouble;
 };
 
 type LockRow = Omit<LockReport, "holder"> & { readonly holder?: ReturnType<typeof holderOf> };
@@ -74,11 +88,18 @@ export async function printSchedules(
     name: "schedules",
     intent: "list",
     columns: scheduleColumns,
-    async *pagesOf({ node, deadline: signal }, space) {
+    async *pagesOf(session, space) {
+      const { node, deadline: signal } = session;
       const stored: ScheduleInfo[] = [];
       for await (const one of listSchedulesIn(node.data.client, space, { signal }))
         stored.push(one);
-      yield stored.map(({ name, queue, times, timeZone, author, lastAt, nextAt }) => ({
+      const checked = await checkSchedules(stored, {
+        data: node.data,
+        space,
+        signal,
+        askRunners: (peers) => askRunners(environment, options, session, peers),
+      });
+      yield checked.map(({ name, queue, times, timeZone, author, lastAt, nextAt, ...runs }) => ({
         name,
         ...(queue !== undefined && { queue }),
         times: typeof times === "string" ? times : `every ${times.everyMs / 1_000} s`,
@@ -86,9 +107,29 @@ export async function printSchedules(
         author,
         ...(lastAt && { lastAt }),
         ...(nextAt && { nextAt }),
+        ...(runs.isLastUnstarted && { isLastUnstarted: true as const }),
+        ...(runs.trouble && { trouble: runs.trouble }),
       }));
     },
   });
+}
+
+async function askRunners(
+  environment: Environment,
+  options: DataListFlags,
+  { node, deadline: signal }: NodeSession<ClientNode>,
+  peers: readonly PeerId[],
+): Promise<Map<string, RunnerReport>> {
+  const readKey = await readKeyOf(environment, options);
+  using deadline = new Deadline(systemClock, runnerAnswerMs, { signal });
+  const init = { readKey, signal, deadlineOfEach: () => deadline.signal };
+  const results = await inspectNodes(node, peers, init, readRunnerReport);
+  const unseen = unseenOf(results, readKey);
+  if (unseen) {
+    const text = `${unseen.text}\nschedules that fail there are not marked; try: ${unseen.hint}`;
+    notice(environment, options, text);
+  }
+  return new Map([...results].flatMap(([peer, one]) => (one.ok ? [[peer, one.value]] : [])));
 }
 
 const timeOf = (at: Date | undefined): string => at?.toISOString() ?? "";
@@ -98,7 +139,17 @@ const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "QUEUE", importance: 3, of: ({ queue = "" }) => queue },
   { title: "TIMES", importance: 3, of: ({ times }) => times },
   { title: "TIME ZONE", importance: 1, of: ({ timeZone }) => timeZone },
-  { title: "LAST RUN", importance: 2, of: ({ lastAt }) => timeOf(lastAt) },
+  {
+    title: "LAST RUN",
+    importance: 2,
+    of: ({ lastAt, isLastUnstarted }) => (isLastUnstarted ? "not started" : timeOf(lastAt)),
+  },
   { title: "NEXT RUN", of: ({ nextAt }) => timeOf(nextAt) },
   { title: "AUTHOR", importance: 1, of: ({ author }) => peerLabel(author) },
+  {
+    title: "TROUBLE",
+    holds: "prose",
+    of: ({ trouble }) => trouble?.text ?? "",
+    style: () => "red",
+  },
 ];

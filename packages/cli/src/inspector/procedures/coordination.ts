@@ -1,6 +1,15 @@
+import type { PeerId } from "@mosaik/primitives";
+import { Deadline } from "@mosaik/primitives/internal";
+import { systemClock } from "@mosaik/primitives/system";
 import type { ScheduleInfo } from "@mosaik/store";
 import { endLeases, listLocks, listSchedulesIn } from "@mosaik/store/internal";
 import * as v from "valibot";
+import {
+  checkSchedules,
+  type RunnerReport,
+  readRunnerReport,
+  runnerAnswerMs,
+} from "../../commands/data/schedule-trouble.ts";
 import { inspectorLimits } from "../config.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";
@@ -25,7 +34,16 @@ export const coordinationProcedures = {
     async ({ search }, context) => {
       const { spaces, silentSpaces } = await reachSpaces(context);
       const found = await Promise.all(
-        spaces.map((space) => searchSchedules(context, space, search)),
+        spaces.map(async (space) => {
+          const { schedules, hasMore } = await searchSchedules(context, space, search);
+          const checked = await checkSchedules(schedules, {
+            data: context.node.data,
+            space,
+            signal: context.signal,
+            askRunners: (peers) => askRunners(context, peers),
+          });
+          return { schedules: checked.map((each) => ({ ...each, space })), hasMore };
+        }),
       );
       return {
         schedules: found.flatMap(({ schedules }) => schedules),
@@ -54,15 +72,28 @@ export async function listAllLocks(context: ProcedureContext) {
   };
 }
 
+/** A node that does not answer is left out. The frame of the screen says that it cannot be inspected. */
+async function askRunners({ inspectionOf, signal }: ProcedureContext, peers: readonly PeerId[]) {
+  using deadline = new Deadline(systemClock, runnerAnswerMs, { signal });
+  const reports = new Map<string, RunnerReport>();
+  await Promise.allSettled(
+    peers.map(async (peer) => {
+      const inspection = inspectionOf?.(peer);
+      if (inspection) reports.set(peer, await readRunnerReport(inspection, deadline.signal));
+    }),
+  );
+  return reports;
+}
+
 async function searchSchedules({ node, signal }: ProcedureContext, space: string, search: string) {
-  const schedules: (ScheduleInfo & { readonly space: string })[] = [];
+  const schedules: ScheduleInfo[] = [];
   const { scannedMax, listedMax } = inspectorLimits;
   let scanned = 0;
   for await (const each of listSchedulesIn(node.data.client, space, { signal })) {
     if (scanned++ === scannedMax) return { schedules, hasMore: true };
     if (!`${each.name} ${each.queue ?? ""}`.toLowerCase().includes(search.toLowerCase())) continue;
     if (schedules.length === listedMax) return { schedules, hasMore: true };
-    schedules.push({ ...each, space });
+    schedules.push(each);
   }
   return { schedules, hasMore: false };
 }

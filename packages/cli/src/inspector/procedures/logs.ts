@@ -33,10 +33,10 @@ export const logProcedures = {
         },
       );
       const logs: LogListItem[] = [];
-      const groups: ConsumerGroupReport[] = [];
-      for (const { name, space, bytes, log, group } of reports) {
+      const groups: (ConsumerGroupReport & { readonly isPaused: boolean })[] = [];
+      for (const { name, space, bytes, log, group, queue } of reports) {
         if (log !== undefined) logs.push({ name, space, bytes, ...log });
-        if (group !== undefined) groups.push(group);
+        if (group !== undefined) groups.push({ ...group, isPaused: queue?.mode === "paused" });
       }
       return { logs, groups, hasMore: isCut, silentSpaces };
     },

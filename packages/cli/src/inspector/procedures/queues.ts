@@ -13,6 +13,7 @@ import {
 } from "@mosaik/store/internal";
 import type { JobStep, QueueMinute } from "mosaik";
 import * as v from "valibot";
+import { checkSchedules } from "../../commands/data/schedule-trouble.ts";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
@@ -117,13 +118,15 @@ export const queueProcedures = {
     async (input, context) => {
       const { signal } = context;
       const queue = await openQueue(context, input.queue);
-      const [report, status, activity, workers, schedules] = await Promise.all([
+      const [report, status, activity, workers, stored] = await Promise.all([
         describeCollection(context.node.data, input.queue, { signal }),
         queue.status({ signal }),
         readActivity(queue, input.minutes, signal),
         queue.workers({ signal }),
         readSchedules(queue, signal),
       ]);
+      const check = { data: context.node.data, space: report?.space ?? defaultSpace, signal };
+      const schedules = { ...stored, schedules: await checkSchedules(stored.schedules, check) };
       return { space: report?.space, status, activity, workers, schedules };
     },
     "list",
@@ -258,7 +261,9 @@ async function listQueues(context: ProcedureContext) {
   return {
     all,
     queues: all.filter(({ group }) => group === undefined),
-    consumerGroups: all.flatMap(({ name, group }) => (group ? [{ ...group, queue: name }] : [])),
+    consumerGroups: all.flatMap(({ name, group, mode }) =>
+      group ? [{ ...group, queue: name, isPaused: mode === "paused" }] : [],
+    ),
     isCut,
     silentSpaces,
   };

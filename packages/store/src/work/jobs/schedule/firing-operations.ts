@@ -1,5 +1,5 @@
 import { MosaikError } from "@mosaik/primitives";
-import { formatIsoTime, invariant, layout } from "@mosaik/primitives/internal";
+import { invariant, layout } from "@mosaik/primitives/internal";
 import { scheduleBatch } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
@@ -36,6 +36,7 @@ import {
   replaceSchedule,
   type ScheduleRecord,
   type Sweep,
+  scheduledJobId,
   scheduledJobLayout,
   scheduleId,
   scheduleKeys,
@@ -82,7 +83,7 @@ export const fireSchedule: WriteOperation<ScheduleAdvance, void> = defineWrite({
 });
 
 function jobIdOf(schedule: string, atMs: number): Key {
-  return encodeKey(`${schedule}@${formatIsoTime(atMs)}`);
+  return encodeKey(scheduledJobId(schedule, atMs));
 }
 
 function hasUnfinishedJob(queue: ReadonlyTable, { name, lastMs }: ScheduleRecord): boolean {

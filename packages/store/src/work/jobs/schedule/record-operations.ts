@@ -13,7 +13,7 @@
  * @module
  */
 
-import { encodeUtf8, type Layout, layout } from "@mosaik/primitives/internal";
+import { encodeUtf8, formatIsoTime, type Layout, layout } from "@mosaik/primitives/internal";
 import { cronLengthMax, lockNameBytesMax, scheduleEveryMs } from "../../../config.ts";
 import { encodeKey } from "../../../engine/encoding/key-format.ts";
 import {
@@ -155,6 +155,11 @@ export const sweepLayout: Layout<Sweep> = layout.struct({
 /** Identifies a schedule in keys. Without a name, it is the prefix of the ids of a queue's schedules. */
 export function scheduleId(queue: string, name = ""): Key {
   return encodeKey(queue) + String.fromCharCode(...encodeUtf8(name));
+}
+
+/** The id of the job that the schedule of a queue adds for a time. */
+export function scheduledJobId(schedule: string, atMs: number): string {
+  return `${schedule}@${formatIsoTime(atMs)}`;
 }
 
 /** The queue of a schedule, or the election that picks the node to run its function. They move between spaces together. */

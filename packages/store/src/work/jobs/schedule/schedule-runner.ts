@@ -172,6 +172,7 @@ export class ScheduleRunner {
         this.#client.context.log.error(message, { name, error: inspectable(error) });
       if (isInterrupted) return null; // it stays unfinished
       this.#failingSinceMs ??= atMs;
+      this.#client.usage.countScheduleFailure(name);
       if (atMs - this.#failingSinceMs >= stallMs)
         this.#problems.set(
           ScheduleFailing,
@@ -210,6 +211,7 @@ export class ScheduleRunner {
 
   #forgetFailures(): void {
     this.#problems.clear(ScheduleFailing);
+    this.#client.usage.forgetScheduleFailures(this.#terms.name);
     this.#failingSinceMs = undefined;
   }
 
