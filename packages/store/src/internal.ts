@@ -89,6 +89,7 @@ export {
   RetireAction,
 } from "./server/placement/sections.ts";
 export { PlacementBlocked, SpaceFull, SpaceNearlyFull, SpaceSplit } from "./server/problems.ts";
+export { browseEntries, startOfLastPage } from "./server/tools/browse.ts";
 export {
   describeCollection,
   describeListed,
@@ -110,7 +111,13 @@ export {
 } from "./server/tools/entries.ts";
 export { findByName } from "./server/tools/find.ts";
 export type { LockListing, LockReport } from "./server/tools/lock-operations.ts";
-export { countLeases, endLeases, type LeaseChoice, listLocks } from "./server/tools/locks.ts";
+export {
+  countLeases,
+  endLeases,
+  hasLocks,
+  type LeaseChoice,
+  listLocks,
+} from "./server/tools/locks.ts";
 export {
   type NamedLog,
   type NamedQueue,
@@ -124,6 +131,7 @@ export { readSettings, type Setting } from "./server/tools/settings.ts";
 export { type ValueText, valueText } from "./server/tools/text.ts";
 export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
 export { queueMetrics } from "./work/jobs/metrics.ts";
+export { causeOfFailure } from "./work/jobs/queue/failure-cause.ts";
 export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
 export { jobStates } from "./work/jobs/queue/operations/records/job-record.ts";
 export { scheduledJobId } from "./work/jobs/schedule/record-operations.ts";

@@ -4,7 +4,7 @@ import { SafeText } from "../parts/text.tsx";
 import { FoundJobs } from "../screens/queues/found-jobs.tsx";
 import { hasBegun, view } from "../shell/app.ts";
 import { setTheme, type Theme, theme } from "../shell/preferences.ts";
-import { route, updateRoute } from "../shell/route.ts";
+import { route, searchFor, typedQuery } from "../shell/route.ts";
 import { helpOpen } from "./help.tsx";
 
 const logo = new URL("../../../../docs/images/logo.svg", import.meta.url).href;
@@ -73,7 +73,9 @@ function Where() {
 /** Filters the present screen, and finds jobs in all queues. */
 function Search() {
   const [hasFocus, setHasFocus] = useState(false);
-  const text = route.value.query.trim().slice(0, 256);
+  const text = route.value.query.slice(0, 256);
+  /** The text for which Enter was pressed, until the search has answered it. */
+  const [entered, setEntered] = useState("");
   return (
     <div
       role="search"
@@ -90,10 +92,18 @@ function Search() {
         id="search"
         type="search"
         placeholder="Filter, or find a job  /"
-        value={route.value.query}
-        onInput={(event) => updateRoute({ query: event.currentTarget.value }, "replace")}
+        value={typedQuery.value}
+        onInput={(event) => {
+          setEntered("");
+          searchFor(event.currentTarget.value);
+        }}
+        onKeyDown={({ key, isComposing }) => {
+          if (key === "Enter" && !isComposing) setEntered(text);
+        }}
       />
-      {hasFocus && text !== "" && hasDataNodes(view.value.snapshot) && <FoundJobs text={text} />}
+      {hasFocus && text !== "" && hasDataNodes(view.value.snapshot) && (
+        <FoundJobs text={text} isEntered={entered === text} onAnswered={() => setEntered("")} />
+      )}
     </div>
   );
 }

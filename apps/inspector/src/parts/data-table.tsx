@@ -30,10 +30,12 @@ export function DataTable<Row>(props: {
   readonly keyOf: (row: Row) => string;
   readonly isSelected?: (row: Row) => boolean;
   readonly onPick?: (row: Row) => void;
+  /** True if the rows are one page of several. They cannot be sorted then, as that would pass for the order of all. */
+  readonly isOnePage?: boolean;
 }) {
-  const { name, caption, columns, rows, keyOf, isSelected, onPick } = props;
+  const { name, caption, columns, rows, keyOf, isSelected, onPick, isOnePage } = props;
   const shown = useSignal(rowsAtOnce);
-  const order = route.value.screenState[`o-${name}`] ?? "";
+  const order = isOnePage ? "" : (route.value.screenState[`o-${name}`] ?? "");
   const descends = order.startsWith("-");
   const by = columns.find((column) => column.name === order.replace(/^-/, ""));
   const sorted = by === undefined ? rows : sortedBy(rows, by, descends);
@@ -47,9 +49,21 @@ export function DataTable<Row>(props: {
         <caption class="unseen">{caption}</caption>
         <thead>
           <tr>
-            {columns.map((column) => (
-              <Header key={column.name} column={column} table={name} by={by} descends={descends} />
-            ))}
+            {columns.map((column) =>
+              isOnePage ? (
+                <th key={column.name} scope="col" class={column.numeric ? "number" : undefined}>
+                  {column.title}
+                </th>
+              ) : (
+                <Header
+                  key={column.name}
+                  column={column}
+                  table={name}
+                  by={by}
+                  descends={descends}
+                />
+              ),
+            )}
           </tr>
         </thead>
         <tbody>

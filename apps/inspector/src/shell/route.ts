@@ -5,7 +5,7 @@ export interface Route {
   readonly screen: string;
   /** Id of the selected peer, group, stream or collection. */
   readonly selected: string;
-  /** The search text. */
+  /** The search text, without spaces around it. */
   readonly query: string;
   /** Additional state of a screen, such as its tab or the order of a table. */
   readonly screenState: Readonly<Record<string, string>>;
@@ -16,6 +16,24 @@ const own = new Set(["s", "sel", "q"]);
 /** The current route. */
 export const route = signal<Route>(readRoute(location.search));
 
+/** The parameter of the screen's state that says where the page of its list starts. */
+export const pageParameter = "from";
+
+/** The text of the search fields. Unlike the route's `query`, it keeps the spaces that are being typed. */
+export const typedQuery = signal(route.value.query);
+route.subscribe(({ query }) => {
+  if (query !== typedQuery.peek().trim()) typedQuery.value = query;
+});
+
+/** Takes the text of a search field. Another search begins on its first page. */
+export function searchFor(text: string): void {
+  typedQuery.value = text;
+  const query = text.trim();
+  if (query === route.value.query) return;
+  const { [pageParameter]: _, ...screenState } = route.value.screenState;
+  updateRoute({ query, screenState }, "replace");
+}
+
 /** Parses a route from the query of a URL. */
 function readRoute(search: string): Route {
   const params = new URLSearchParams(search);
@@ -23,7 +41,7 @@ function readRoute(search: string): Route {
   return {
     screen: params.get("s") ?? "",
     selected: params.get("sel") ?? "",
-    query: params.get("q") ?? "",
+    query: params.get("q")?.trim() ?? "",
     screenState: Object.fromEntries(more),
   };
 }

@@ -103,7 +103,7 @@ describe("a collection", () => {
     await expectWellMade(page, "collections");
     await link(page, "prices").click();
     await page.getByRole("button", { name: "Next page" }).click();
-    await page.getByText("10 of 60").waitFor();
+    await page.getByText("51–60 of 60").waitFor();
     await page.getByRole("textbox", { name: "Keys that start with" }).fill("item-10");
     await link(page, '"item-107"').click();
 

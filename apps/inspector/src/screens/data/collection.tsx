@@ -1,15 +1,14 @@
-import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton } from "../../parts/action-button.tsx";
 import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
-import { Pager } from "../../parts/pager.tsx";
+import { describeRows, Pager, pageStart } from "../../parts/pager.tsx";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
-import { go, route } from "../../shell/route.ts";
+import { go, route, searchFor, typedQuery } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { timeColumn, ValueLine } from "./columns.tsx";
 import { type Collection, EntryEditor, hasKeys } from "./entry-editor.tsx";
@@ -141,46 +140,54 @@ function columnsFor(kind: string, rows: readonly Row[]): Column<Row>[] {
 
 /** The entries of a collection in the order of their keys, a page at a time. Changed values flash. */
 function Entries({ collection: { name, kind, size } }: { readonly collection: Collection }) {
-  const prefix = useSignal("");
-  const start = useSignal("");
+  const { query } = route.value;
+  const canSearch = hasKeys(kind) && kind !== "list";
+  const search = canSearch ? query : "";
   const history = useRef(new Map<string, Seen[]>());
-  const range = { prefix: prefix.value || undefined, start: start.value || undefined };
+  const range = { search, start: pageStart() };
   const page = useRead("collection.entries", { name, ...range }, { everyMs: 1_000 });
   const rows = (page.value?.entries ?? []).map((entry) => {
     return { ...entry, seen: remember(history.current, entry.key ?? "", entry.value?.text ?? "") };
   });
+  const { skipped = 0, previous, next } = page.value ?? {};
+  const described = describeRows(skipped, rows.length, search === "" ? size : undefined);
   return (
     <section class="stack stored" aria-labelledby="entries">
       <header class="screen-head">
         <h2 id="entries">Entries</h2>
-        {hasKeys(kind) && kind !== "list" && (
+        {canSearch && (
           <div class="tools">
             <input
               aria-label="Keys that start with"
               placeholder="Keys that start with …"
-              value={prefix.value}
-              onInput={(event) => {
-                prefix.value = event.currentTarget.value;
-                start.value = "";
-              }}
+              value={typedQuery.value}
+              onInput={(event) => searchFor(event.currentTarget.value)}
             />
           </div>
         )}
       </header>
       <DataStatus of={page} />
+      {query !== "" && !canSearch && (
+        <p class="hint">The filter finds keys, and a {kind} has none, so nothing is left out.</p>
+      )}
+      {search !== "" && page.value?.entries.length === 0 && previous === undefined && (
+        <p class="hint">No key starts like this. A number matches only as a whole.</p>
+      )}
       {rows.length > 0 && (
         <DataTable
           name="entries"
           caption="Table of entries"
           columns={columnsFor(kind, rows)}
           rows={rows}
+          isOnePage={(previous ?? next) !== undefined}
           keyOf={({ key = "" }) => key}
           isSelected={({ key }) => key !== undefined && key === route.value.screenState["key"]}
         />
       )}
-      {page.value && (
-        <Pager shown={rows.length} total={size} start={start} next={page.value.next} />
-      )}
+      <Pager
+        place={page.value && { rows: described, previous, next, last: "last" }}
+        hasLast={search === ""}
+      />
     </section>
   );
 }

@@ -4,8 +4,10 @@ import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
 import { formatCount } from "../../parts/format.ts";
+import { describeRows, Pager, pageStart } from "../../parts/pager.tsx";
 import { Link, PeerLink } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { parseCount } from "../../parts/typed-number.ts";
 import { useRead } from "../../parts/use-read.ts";
 import { view } from "../../shell/app.ts";
 import { route } from "../../shell/route.ts";
@@ -52,13 +54,12 @@ const columns: readonly Column<Lock>[] = [
 
 /** The locks and elections with their holders and waiters. The lease of the selected lock can be ended. */
 export function Locks() {
-  const list = useRead("lock.list", {}, { everyMs: 1_000 });
-  const { locks = [], total = 0 } = list.value ?? {};
   const { selected, query } = route.value;
   // A lock, an election and a schedule can have the same name.
-  const rows = locks.filter(({ name }) =>
-    selected === "" ? name.toLowerCase().includes(query.toLowerCase()) : name === selected,
-  );
+  const choice =
+    selected === "" ? { search: query, skip: parseCount(pageStart()) ?? 0 } : { name: selected };
+  const list = useRead("lock.list", choice, { everyMs: 1_000 });
+  const { locks: rows = [], skipped = 0, total = 0, unread = 0 } = list.value ?? {};
   return (
     <ScreenFrame
       title={selected === "" ? "Locks and elections" : sanitize(selected, 60)}
@@ -66,7 +67,7 @@ export function Locks() {
     >
       <DataStatus of={list} />
       <SpaceNotices of={list.value} />
-      {list.value && rows.length === 0 && total === locks.length && (
+      {list.value && rows.length === 0 && unread === 0 && (
         <Empty title={selected === "" && query === "" ? "No lock is held" : "No such lock is held"}>
           A lock is listed only while a node holds it or waits for it.
         </Empty>
@@ -78,13 +79,21 @@ export function Locks() {
             caption="Table of locks"
             columns={withSpace(columns)}
             rows={rows}
+            isOnePage={rows.length < total}
             keyOf={({ space, kind, name }) => `${space} ${kind} ${name}`}
           />
         </div>
       )}
-      {total > locks.length && (
-        <p class="hint">
-          Only the first {formatCount(locks.length)} of {formatCount(total)} locks were read.
+      {selected === "" && (
+        <Pager
+          place={list.value && { ...list.value, rows: describeRows(skipped, rows.length, total) }}
+          hasLast
+        />
+      )}
+      {unread > 0 && (selected === "" || rows.length === 0) && (
+        <p class="notice warning">
+          Up to {formatCount(unread)} more cannot be listed until all data nodes are upgraded. The
+          command <code>mosaik data end-lease</code> ends any lock by its name.
         </p>
       )}
       {selected !== "" && rows.length > 0 && (

@@ -1,6 +1,12 @@
 import { useEffect, useRef } from "preact/hooks";
-import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
+import { sanitize } from "../../model/sanitize.ts";
+import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
+import { formatCount } from "../../parts/format.ts";
+import { type PagePlace, Pager } from "../../parts/pager.tsx";
 import { Link } from "../../parts/peer.tsx";
+import { shortenerOf } from "../../parts/shorten-ids.ts";
+import { SafeText } from "../../parts/text.tsx";
+import { countProblem, parseCount } from "../../parts/typed-number.ts";
 import { useRead } from "../../parts/use-read.ts";
 import { ValueText } from "../../parts/value-text.tsx";
 import { route, setScreenState } from "../../shell/route.ts";
@@ -37,24 +43,48 @@ const missingColumn = countColumn<LoggedEvent>(
   ({ missingBefore }) => missingBefore,
 );
 
+/** The column of the keys or the ids. The ids of a recorded stream are long, and differ only at their ends. */
+function nameColumnOf(name: "key" | "id", events: readonly LoggedEvent[]): Column<LoggedEvent> {
+  const of = (event: LoggedEvent): string => event[name] ?? "–";
+  const shorten = shortenerOf(events.map(of), name === "id" ? 20 : 40);
+  const cell = (event: LoggedEvent) => (
+    <span title={sanitize(of(event), 256)}>
+      <SafeText text={shorten(of(event))} max={256} />
+    </span>
+  );
+  return { name, title: name === "id" ? "Id" : "Key", by: of, cell };
+}
+
+const pageLabels = ["Newest events", "Newer events", "Older events", "Oldest events"] as const;
+
+function placeOf({ events, nextOffset, newer, older, oldest }: OutputOf<"log.events">): PagePlace {
+  const [from, to] = [events[0], events.at(-1)];
+  return {
+    rows: from && to ? `Offsets ${formatCount(from.offset)} to ${formatCount(to.offset)}` : "",
+    // The newest page has no offset in its address, so that it follows the log.
+    previous: newer !== undefined && newer >= nextOffset - 1 ? "" : newer?.toString(),
+    next: older?.toString(),
+    last: String(oldest),
+  };
+}
+
 /** The offset in a parameter of the address, if there is one. */
 function offsetIn(parameter: string): number | undefined {
-  const text = route.value.screenState[parameter] ?? "";
-  return /^\d{1,15}$/.test(text) ? Number(text) : undefined;
+  return parseCount(route.value.screenState[parameter] ?? "");
 }
 
 /** A page of the events of a log, newest first, and the whole value of the chosen event. */
 export function LogEvents({ log }: { readonly log: string }) {
   const [last, chosen] = [offsetIn("last"), offsetIn("event")];
   const page = useRead("log.events", { log, last });
-  const { events = [], older } = page.value ?? {};
+  const { events = [], older, newer, firstOffset = 0 } = page.value ?? {};
+  const typed = route.value.screenState["last"] ?? "";
+  const problem = countProblem(typed);
   const names = (["key", "id"] as const).filter((name) => events.some((event) => event[name]));
   const columns: Column<LoggedEvent>[] = [
     offsetColumn,
     timeColumn("at", "Appended", ({ at }) => at),
-    ...names.map((name) =>
-      textColumn<LoggedEvent>(name, name === "id" ? "Id" : "Key", (event) => event[name] ?? "–"),
-    ),
+    ...names.map((name) => nameColumnOf(name, events)),
     ...(events.some(({ missingBefore }) => missingBefore > 0) ? [missingColumn] : []),
     valueColumn,
   ];
@@ -67,34 +97,38 @@ export function LogEvents({ log }: { readonly log: string }) {
             aria-label="From the offset"
             placeholder="From the offset …"
             inputMode="numeric"
-            value={route.value.screenState["last"] ?? ""}
+            aria-invalid={problem !== undefined}
+            value={typed}
             onInput={(event) => setScreenState("last", event.currentTarget.value, "replace")}
           />
-          <button
-            type="button"
-            disabled={last === undefined}
-            onClick={() => setScreenState("last", "")}
-          >
-            Newest events
-          </button>
-          <button
-            type="button"
-            disabled={older === undefined}
-            onClick={() => setScreenState("last", String(older))}
-          >
-            Older events
-          </button>
         </div>
       </header>
+      {problem !== undefined && (
+        <p class="notice warning" role="alert">
+          That is not an offset. {problem}
+        </p>
+      )}
+      {last !== undefined && last < firstOffset && (
+        <p class="hint">
+          The events before the offset {formatCount(firstOffset)} have been removed.
+        </p>
+      )}
+      <Pager
+        place={page.value && placeOf(page.value)}
+        labels={pageLabels}
+        parameter="last"
+        hasLast
+      />
       {chosen !== undefined && <EventValue key={chosen} log={log} offset={chosen} />}
       <DataStatus of={page} />
-      {page.value?.events.length === 0 && <p class="hint">The log has no such events.</p>}
+      {page.value?.events.length === 0 && <p class="hint">The log has no events.</p>}
       {events.length > 0 && (
         <DataTable
           name="log-events"
           caption="Table of events"
           columns={columns}
           rows={events}
+          isOnePage={(older ?? newer) !== undefined}
           keyOf={({ offset }) => String(offset)}
           isSelected={({ offset }) => offset === chosen}
         />

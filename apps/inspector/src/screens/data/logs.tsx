@@ -92,7 +92,8 @@ function LogScreen({ name }: { readonly name: string }) {
         <>
           <p class="hint">
             An event log of {formatCountOf(eventsIn(log), "event")} and {formatBytes(log.bytes)}.
-            The next offset is {formatCount(log.nextOffset)}. Retention: {formatRetention(log)}.
+            {eventsIn(log) > 0 && ` The first offset is ${formatCount(log.firstOffset)}.`} The next
+            offset is {formatCount(log.nextOffset)}. Retention: {formatRetention(log)}.
             {missingItems > 0 &&
               ` It lacks ${formatCountOf(missingItems, "item")} of the streams that it records.`}
           </p>

@@ -12,7 +12,7 @@ export function patternOf(error: string): string {
 /** The dead letters that share an error, with the root cause first. It links to those jobs. */
 export function FailureRow(props: {
   readonly queue: string;
-  readonly group: FailureGroup;
+  readonly group: FailureGroup & { readonly mayBeMixed?: boolean };
   readonly namesQueue?: boolean;
   readonly isChosen?: boolean;
 }) {
@@ -30,6 +30,7 @@ export function FailureRow(props: {
               thrown as <SafeText text={patternOf(error)} max={300} />
             </small>
           )}
+          {group.mayBeMixed && <small>too many jobs to tell their ports and codes apart</small>}
         </span>
         {namesQueue && (
           <span class="tag">

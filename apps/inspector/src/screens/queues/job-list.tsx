@@ -1,6 +1,8 @@
-import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
+import { sanitize } from "../../model/sanitize.ts";
 import { formatCount } from "../../parts/format.ts";
+import { describeRows, Pager, pageStart } from "../../parts/pager.tsx";
+import { shortenerOf } from "../../parts/shorten-ids.ts";
 import { SafeText } from "../../parts/text.tsx";
 import { Time } from "../../parts/time.tsx";
 import { useRead } from "../../parts/use-read.ts";
@@ -15,17 +17,19 @@ type Filter = InputOf<"queue.jobs">["filter"];
 export function JobList(props: {
   readonly queue: string;
   readonly filter: Filter;
+  /** How many jobs match, if that is known. */
+  readonly total?: number;
   /** What is shown if no job matches. */
   readonly children: ComponentChildren;
 }) {
-  const { queue, filter, children } = props;
-  /** The cursors of the pages that have led to the present page. */
-  const cursors = useSignal<readonly string[]>([]);
-  const page = useRead("queue.jobs", { queue, filter, cursor: cursors.value.at(-1) });
-  const { jobs = [], cursor } = page.value ?? {};
-  const turn = (to: readonly string[]) => (): void => {
-    cursors.value = to;
-  };
+  const { queue, filter, total, children } = props;
+  const start = pageStart();
+  const page = useRead("queue.jobs", { queue, filter, start });
+  const { jobs = [], skipped = 0 } = page.value ?? {};
+  const shorten = shortenerOf(
+    jobs.map(({ id }) => id),
+    40,
+  );
   const isSearch = "idPrefix" in filter || "key" in filter;
   const isDelayed = "state" in filter && filter.state === "delayed";
   const hasKeys = !("key" in filter) && jobs.some(({ key }) => key !== undefined);
@@ -34,7 +38,9 @@ export function JobList(props: {
   return (
     <>
       <DataStatus of={page} />
-      {page.value !== undefined && jobs.length === 0 && <p class="no-jobs">{children}</p>}
+      {page.value !== undefined && jobs.length === 0 && start === "" && (
+        <p class="no-jobs">{children}</p>
+      )}
       {jobs.length > 0 && (
         <div class="table rows job-table jobs" role="region" aria-label="Jobs" tabIndex={0}>
           <table>
@@ -55,9 +61,9 @@ export function JobList(props: {
             <tbody>
               {jobs.map(({ id, state, key = "", reason = "", value, attempt, at, waiting }) => (
                 <tr key={id}>
-                  <th scope="row">
+                  <th scope="row" title={sanitize(id, 256)}>
                     <JobLink queue={queue} id={id}>
-                      <SafeText text={id} max={40} />
+                      <SafeText text={shorten(id)} max={256} />
                     </JobLink>
                   </th>
                   {isSearch && (
@@ -101,26 +107,10 @@ export function JobList(props: {
           </table>
         </div>
       )}
-      {(cursor !== undefined || cursors.value.length > 0) && (
-        <div class="pages">
-          <button
-            type="button"
-            disabled={cursors.value.length === 0}
-            onClick={turn(cursors.value.slice(0, -1))}
-          >
-            Previous page
-          </button>
-          <span class="hint">Page {formatCount(cursors.value.length + 1)}</span>
-          {/* It stays enabled while the next page loads, or it would lose the focus. */}
-          <button
-            type="button"
-            disabled={page.value !== undefined && cursor === undefined}
-            onClick={turn(cursors.value.concat(cursor ?? []))}
-          >
-            Next page
-          </button>
-        </div>
-      )}
+      <Pager
+        place={page.value && { ...page.value, rows: describeRows(skipped, jobs.length, total) }}
+        pins={"state" in filter ? { tab: filter.state } : {}}
+      />
     </>
   );
 }

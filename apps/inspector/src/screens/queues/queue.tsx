@@ -10,7 +10,7 @@ import { ScreenFrame } from "../../parts/states.tsx";
 import { TableSection } from "../../parts/table-section.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
-import { go, route, updateRoute } from "../../shell/route.ts";
+import { go, route, searchFor, typedQuery } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { formatTimes, timeColumn } from "../data/columns.tsx";
 import { runColumns } from "../data/schedule-columns.tsx";
@@ -166,8 +166,8 @@ function Contents({ queue, report }: { readonly queue: string; readonly report: 
           aria-label="Find a job by its id"
           placeholder="Find a job by its id"
           maxLength={256}
-          value={query}
-          onInput={({ currentTarget }) => updateRoute({ query: currentTarget.value }, "replace")}
+          value={typedQuery.value}
+          onInput={({ currentTarget }) => searchFor(currentTarget.value)}
         />
       </div>
       <BulkProgress queue={queue} />
@@ -245,7 +245,7 @@ function TabContents(props: {
     );
   }
   return (
-    <JobList key={tab} queue={queue} filter={{ state: tab }}>
+    <JobList key={tab} queue={queue} filter={{ state: tab }} total={report.status.counts[tab]}>
       There are no {tab} jobs.
     </JobList>
   );

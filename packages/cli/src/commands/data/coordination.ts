@@ -50,7 +50,11 @@ export async function printLocks(environment: Environment, options: DataListFlag
         waiters,
       }));
       if (total > locks.length)
-        notice(environment, options, `${locks.length} of ${total} are shown`);
+        notice(
+          environment,
+          options,
+          `${locks.length} of ${total} are shown, because the data nodes list no more until all are upgraded`,
+        );
     },
   });
 }

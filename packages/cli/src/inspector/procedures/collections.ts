@@ -1,6 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { quoteArguments } from "@mosaik/primitives/internal";
 import {
+  browseEntries,
   changeIfUnchanged,
   describeCollection,
   dropByName,
@@ -10,6 +11,7 @@ import {
   readEntries,
   removeEntry,
   revisionOf,
+  startOfLastPage,
   valueText,
   writeEntries,
 } from "@mosaik/store/internal";
@@ -59,15 +61,21 @@ export const collectionProcedures = {
     "list",
   ),
   "collection.entries": defineQuery(
-    v.object({ name, prefix: v.optional(v.string()), start: v.optional(v.string()) }),
-    async ({ name, ...range }, { node, signal }) => {
+    v.object({ name, search: v.optional(v.string(), ""), start: v.optional(v.string(), "") }),
+    async ({ name, search, start: wanted }, { node, signal }) => {
       const opened = await openByName(node.data, name, { signal });
-      const page = await readEntries(opened, { ...range, limit: entriesPerPage, signal });
+      const paging = { limit: entriesPerPage, signal };
+      let start = wanted;
+      if (wanted === "last" && search === "") {
+        const { size = 0 } = (await describeCollection(node.data, name, { signal })) ?? {};
+        start = await startOfLastPage(opened, size, paging);
+      }
+      const page = await browseEntries(opened, { ...paging, search, start });
       const entries = page.entries.map((entry) => ({
         ...entry,
         value: opened.kind === "set" ? undefined : showValue(entry.value, rowLengthMax, "line"),
       }));
-      return { entries, next: page.next };
+      return { ...page, entries };
     },
   ),
   "collection.entry": defineQuery(

@@ -14,9 +14,21 @@ import { inspectorLimits } from "../config.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";
 
+const locksPerPage = 100;
+const collator = new Intl.Collator("en", { numeric: true });
+
+const lockQuery = v.object({
+  /** Only the locks with exactly this name. */
+  name: v.optional(v.string()),
+  /** Only the locks whose names contain this text. */
+  search: v.optional(v.string(), ""),
+  /** The number of locks before the page. */
+  skip: v.optional(v.pipe(v.number(), v.safeInteger(), v.minValue(0)), 0),
+});
+
 /** Locks, elections and schedules. */
 export const coordinationProcedures = {
-  "lock.list": defineQuery(v.object({}), (_, context) => listAllLocks(context)),
+  "lock.list": defineQuery(lockQuery, (query, context) => browseLocks(context, query)),
   /** The fencing token names the holder that the operator has seen, so that its successor is never hit. */
   "lock.endLease": defineMutation(
     v.object({
@@ -55,19 +67,34 @@ export const coordinationProcedures = {
   ),
 };
 
-/** The first locks of each space that answers. */
-export async function listAllLocks(context: ProcedureContext) {
+/** A page of the matching locks of all spaces that answer, by name. `unread` counts those that old data nodes hold back. */
+async function browseLocks(
+  context: ProcedureContext,
+  { name, search, skip }: v.InferOutput<typeof lockQuery>,
+) {
   const { node, signal } = context;
   const { spaces, silentSpaces } = await reachSpaces(context);
   const listings = await Promise.all(
     spaces.map(async (space) => {
-      const { locks, total } = await listLocks(node.data, { space, signal });
-      return { locks: locks.map((lock) => ({ ...lock, space })), total };
+      const { locks, total } = await listLocks(node.data, { space, name, signal });
+      return { locks: locks.map((lock) => ({ ...lock, space })), unread: total - locks.length };
     }),
   );
+  const found = listings
+    .flatMap(({ locks }) => locks)
+    .filter((lock) => lock.name.toLowerCase().includes(search.toLowerCase()))
+    .sort((a, b) => collator.compare(a.name, b.name));
+  const last = Math.max(0, Math.ceil(found.length / locksPerPage) - 1) * locksPerPage;
+  const skipped = Math.min(skip, last);
+  const startAt = (index: number): string => (index <= 0 ? "" : String(index));
   return {
-    locks: listings.flatMap(({ locks }) => locks),
-    total: listings.reduce((sum, { total }) => sum + total, 0),
+    locks: found.slice(skipped, skipped + locksPerPage),
+    skipped,
+    total: found.length,
+    previous: skipped > 0 ? startAt(skipped - locksPerPage) : undefined,
+    next: skipped < last ? startAt(skipped + locksPerPage) : undefined,
+    last: startAt(last),
+    unread: listings.reduce((sum, { unread }) => sum + unread, 0),
     silentSpaces,
   };
 }

@@ -1,8 +1,7 @@
-import { listSchedulesIn } from "@mosaik/store/internal";
+import { hasLocks, listSchedulesIn } from "@mosaik/store/internal";
 import * as v from "valibot";
 import { defineQuery } from "../procedure.ts";
 import { hasEntries } from "./collections.ts";
-import { listAllLocks } from "./coordination.ts";
 import { scanInventory } from "./inventory.ts";
 import { reachSpaces } from "./spaces.ts";
 
@@ -35,10 +34,10 @@ export const featureProcedures = {
       // Screens must not vanish from the navigation because the space of their data is down.
       if (silentSpaces.length > 0)
         return { collections: true, queues: true, logs: true, locks: true, schedules: true };
-      const [collections, { records, isCut }, { locks }, firstSchedules] = await Promise.all([
+      const [collections, { records, isCut }, locks, firstSchedules] = await Promise.all([
         scanInventory(context, "all", hasEntries, 1),
         scanInventory(context, "queues-and-logs"),
-        listAllLocks(context),
+        Promise.all(spaces.map((space) => hasLocks(node.data, { space, signal }))),
         Promise.all(
           spaces.map((space) => listSchedulesIn(node.data.client, space, { signal }).next()),
         ),
@@ -48,7 +47,7 @@ export const featureProcedures = {
         collections: collections.isCut || collections.records.length > 0,
         queues: isCut || records.some(({ kind, name }) => kind === "queue" && !name.includes("#")),
         logs: isCut || records.some(({ kind }) => kind === "event-log"),
-        locks: locks.length > 0,
+        locks: locks.includes(true),
         schedules: firstSchedules.some(({ done }) => done !== true),
       };
     },

@@ -42,13 +42,14 @@ export const logProcedures = {
     },
     "list",
   ),
-  /** A page of events, newest first. It begins at the offset `last`, or else at the end of the log. */
+  /** A page of events, newest first. It begins at the offset `last`, or else at the end of the log. A removed offset gives the oldest page. */
   "log.events": defineQuery(
     v.object({ log, last: v.optional(offset) }),
     async ({ log, last = Number.POSITIVE_INFINITY }, { node, signal }) => {
       const handle = await openLogByName(node.data, log, { signal });
       const { firstOffset, nextOffset } = await handle.status({ signal });
-      const end = Math.min(last + 1, nextOffset);
+      const oldest = firstOffset + eventsPerPage - 1;
+      const end = Math.min((last < firstOffset ? oldest : last) + 1, nextOffset);
       const from = Math.max(firstOffset, end - eventsPerPage);
       const events = [];
       if (from < end) {
@@ -60,7 +61,9 @@ export const logProcedures = {
           events.push({ offset, at, id, key, missingBefore, value: shown });
         }
       }
-      return { events: events.reverse(), older: from > firstOffset ? from - 1 : undefined };
+      const older = from > firstOffset ? from - 1 : undefined;
+      const newer = end < nextOffset ? end - 1 + eventsPerPage : undefined;
+      return { events: events.reverse(), firstOffset, nextOffset, older, newer, oldest };
     },
   ),
   /** The whole value of one event, unless the retention has removed it. */

@@ -17,7 +17,9 @@ import { checkSchedules } from "../../commands/data/schedule-trouble.ts";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
+import { selectCause, splitIntoCauses } from "./failure-causes.ts";
 import { listMatching, scanInventory } from "./inventory.ts";
+import { browseJobs } from "./job-pages.ts";
 
 /** One call reads the history or the failures of at most this many queues, because each costs a few reads. */
 const detailedMax = 64;
@@ -25,7 +27,6 @@ const detailedMax = 64;
 const listedFailuresMax = 6;
 /** A chart has this many bars, however many minutes it covers. */
 const barsPerChart = 60;
-const jobsPerPage = 25;
 /** The most characters of a value in a table. */
 const valueLengthMax = 160;
 /** A search lists this many jobs, and a sleeping job names this many of its waits. */
@@ -74,7 +75,9 @@ export const queueProcedures = {
           counts.failed + counts.delayed > 0 || (counts.sleeping > 0 && totals.failedAttempts > 0),
       )
       .sort((a, b) => b.counts.failed - a.counts.failed);
-    const found = await readEach(context, troubled, (queue) => readFailures(queue, context.signal));
+    const found = await readEach(context, troubled, (queue) =>
+      readFailures(context, queue, listedFailuresMax),
+    );
     return [...found].map(([queue, { groups, retrying }]) => ({
       queue,
       groups: groups.slice(0, listedFailuresMax),
@@ -133,7 +136,7 @@ export const queueProcedures = {
   ),
 
   "queue.failures": defineQuery(v.object({ queue: v.string() }), async ({ queue }, context) =>
-    readFailures(await openQueue(context, queue), context.signal),
+    readFailures(context, await openQueue(context, queue)),
   ),
 
   "queue.jobs": defineQuery(
@@ -145,15 +148,14 @@ export const queueProcedures = {
         v.strictObject({ key: v.string() }),
         v.strictObject({ idPrefix: v.string() }),
       ]),
-      cursor,
+      start: v.optional(v.string(), ""),
     }),
-    async ({ queue: name, filter, cursor }, context) => {
+    async ({ queue: name, filter, start }, context) => {
       const queue = await openQueue(context, name);
       const hasEnded =
         "state" in filter && ["completed", "failed", "cancelled"].includes(filter.state);
-      const page = await queue.page(filter, {
-        limit: jobsPerPage,
-        cursor,
+      const page = await browseJobs(queue, filter, {
+        start,
         reverse: hasEnded || "failure" in filter || "key" in filter,
         signal: context.signal,
       });
@@ -173,7 +175,7 @@ export const queueProcedures = {
           waiting: waiting.get(id),
         };
       });
-      return { jobs, cursor: page.cursor };
+      return { ...page, jobs };
     },
   ),
 
@@ -200,13 +202,16 @@ export const queueProcedures = {
     async ({ queue: name, failure, key, change, untilMs, cursor }, context) => {
       const { signal } = context;
       const queue = await openQueue(context, name);
-      const letters = failure === undefined ? ({ state: "failed" } as const) : { failure };
+      const cause = failure === undefined ? undefined : selectCause(failure);
+      const letters = cause ? { failure: cause.failure } : ({ state: "failed" } as const);
       const filter = key === undefined ? letters : { ...letters, key };
       const done = { changed: 0, leftOut: 0, cursor };
       for (let pages = 0; pages < pagesPerChange; pages++) {
         const options = { limit: jobsPerChangedPage, cursor: done.cursor, signal };
         const page = await queue.page(filter, options);
-        const ids = page.jobs.filter(({ at }) => at.getTime() <= untilMs).map(({ id }) => id);
+        const ids = page.jobs
+          .filter((job) => job.at.getTime() <= untilMs && (cause?.matches(job) ?? true))
+          .map(({ id }) => id);
         const changed =
           change === "retry"
             ? await queue.retryMany(ids, { signal })
@@ -299,12 +304,14 @@ async function readActivity(queue: NamedQueue, minutes: number, signal: AbortSig
   };
 }
 
-async function readFailures(queue: NamedQueue, signal: AbortSignal) {
+/** The causes of the dead letters in the `groupsMax` largest groups, or in all. */
+async function readFailures(context: ProcedureContext, queue: NamedQueue, groupsMax?: number) {
+  const { signal } = context;
   const [groups, retrying] = await Promise.all([
     queue.failures({ signal }),
     findRetrying(queue, signal),
   ]);
-  return { groups, retrying };
+  return { groups: await splitIntoCauses(context, queue, groups.slice(0, groupsMax)), retrying };
 }
 
 /**

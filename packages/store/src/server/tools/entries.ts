@@ -45,6 +45,8 @@ export interface EntryQuery extends WaitOptions {
   readonly key?: string | undefined;
   /** Only the entries whose keys are strings that begin with this text. */
   readonly prefix?: string | undefined;
+  /** Only the entries whose encoded keys begin like this. It takes the place of `prefix`. */
+  readonly storedPrefix?: Key | undefined;
   /** The `next` of the page before. */
   readonly start?: string | undefined;
   /** The most entries. A page of large values has fewer. Default: 64. */
@@ -98,7 +100,9 @@ export async function readEntries(
   const base = kind === "priority-queue" ? itemPrefix : "";
   const range =
     key === undefined
-      ? prefixRange(base + (prefix === undefined ? "" : encodeKeyPrefix(prefix)))
+      ? prefixRange(
+          base + (query.storedPrefix ?? (prefix === undefined ? "" : encodeKeyPrefix(prefix))),
+        )
       : keyRange(base + encodeKey(parseKey(key)));
   const rest = position > (range.start ?? "") ? { ...range, start: position } : range;
   // One more entry shows whether another page follows.

@@ -25,7 +25,14 @@ import {
   type ReadOperation,
 } from "../../engine/operation.ts";
 import { type LockSort, needToList, needToOperate, textOf } from "../../engine/rights.ts";
-import { compareKeys, type Key, keyAfter, prefixRange, take } from "../../engine/table.ts";
+import {
+  compareKeys,
+  counterKeyBytes,
+  type Key,
+  keyAfter,
+  prefixRange,
+  take,
+} from "../../engine/table.ts";
 import { queueKeys } from "../../work/jobs/queue/operations/records/queue-keys.ts";
 
 /** The most locks or leases in one answer. */
@@ -54,8 +61,8 @@ export interface LockReport {
 }
 
 /**
- * The first 256 locks by name, and how many there are in all. Beyond 1,024 holders and waiters of one kind, each
- * further one counts as a lock of its own.
+ * Locks by name, and how many there are in all. {@link readLocks} has only the first 256, and beyond 1,024 holders and
+ * waiters of one kind, it counts each further one as a lock of its own.
  */
 export interface LockListing {
   readonly locks: readonly LockReport[];
@@ -83,6 +90,59 @@ export const readLocks: ReadOperation<null, LockListing> = defineRead({
     });
     locks.sort((a, b) => compareKeys(a.name, b.name));
     return { locks: locks.slice(0, rowsMax).map(reportOf), total: locks.length + unread };
+  },
+});
+
+/** Selects a page of the locks of one sort. */
+interface LockPageQuery {
+  readonly kind: LockSort;
+  /** Only the lock with this name. */
+  readonly name?: Key | undefined;
+  /** The `next` of the page before. */
+  readonly start?: Key | undefined;
+}
+
+/** Some locks in the order in which they are stored, which is by the length of their names first. */
+export interface LockPage {
+  readonly locks: readonly LockReport[];
+  readonly next?: Key;
+}
+
+/** Reads a page of locks. Unlike {@link readLocks}, it reaches every lock, and counts all of its waiters. */
+export const readLockPage: ReadOperation<LockPageQuery, LockPage> = defineRead({
+  name: "lock.page",
+  since: 2,
+  needs: () => [needToList],
+  input: layout.struct({
+    kind: layout.oneOf(["lock", "election", "schedule"]),
+    name: layout.optional(keyLayout),
+    start: layout.optional(keyLayout),
+  }),
+  output: layout.cbor(),
+  run: (_table, { kind, name, start = "" }, context) => {
+    const collection = lockCollections[kind];
+    const range = prefixRange(name === undefined ? queuesPrefix : queuePrefix(name));
+    const rest = start > (range.start ?? "") ? { ...range, start } : range;
+    const sizes = new Map<Key, number>();
+    let next: Key | undefined;
+    let scanned = 0;
+    for (const [key] of context.table(collection).scan(rest)) {
+      // The key of a place ends in its rank and its ticket.
+      const prefix = key.slice(0, -2 * counterKeyBytes);
+      const size = sizes.get(prefix) ?? 0;
+      if (size === 0 && (sizes.size === rowsMax || scanned >= claimantsMax)) {
+        next = prefix;
+        break;
+      }
+      sizes.set(prefix, size + 1);
+      scanned++;
+    }
+    const locks = [...sizes].map(([prefix, size]) => {
+      const queue = readClaimants(context, collection, prefix, 1 + waitersMax);
+      const report = reportOf({ kind, name: queue[0]?.key ?? "", queue });
+      return { ...report, waiting: report.waiting + size - queue.length };
+    });
+    return { locks, ...(next !== undefined && { next }) };
   },
 });
 

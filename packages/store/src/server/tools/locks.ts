@@ -1,3 +1,4 @@
+import { isMosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import type { ClientHolder } from "../../client/keyspace.ts";
 import { nameKey } from "../../client/lock/names.ts";
@@ -6,25 +7,61 @@ import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { lockCollections } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
 import { type SpaceOptions, spaceIn } from "../../engine/spaces/names.ts";
+import { compareKeys, type Key } from "../../engine/table.ts";
 import {
   findLeases,
   type LockListing,
+  type LockPage,
   type LockReport,
+  readLockPage,
   readLocks,
   rowsMax,
 } from "./lock-operations.ts";
 import { findCollection, toolsCollection } from "./operations.ts";
 
 /**
- * Lists the locks and elections of one space that are held or waited for, with their holders and waiters.
+ * Lists the locks and elections of one space that are held or waited for, with their holders and waiters. Data nodes at
+ * level 1 tell only the first 256, and `total` is then higher than the number of `locks`.
  *
+ * @param options - with a `name`, only the lock, the election and the schedule of that name are listed.
  * @throws `NOT_ALLOWED` if the network uses tickets and this node lacks the grant `list:data`.
  */
-export function listLocks(
+export async function listLocks(
+  { client }: ClientHolder,
+  options?: WaitOptions & SpaceOptions & { readonly name?: string | undefined },
+): Promise<LockListing> {
+  const tools = { ...toolsCollection, ...spaceIn(options) };
+  const name = options?.name;
+  const first = await client.run(call(tools, readLocks, null), options);
+  const chosen = first.locks.filter((lock) => lock.name === (name ?? lock.name));
+  const unread = first.total - first.locks.length;
+  if (unread === 0) return { locks: chosen, total: chosen.length };
+  const key = name === undefined ? undefined : nameKey("a lock", name);
+  const locks: LockReport[] = [];
+  try {
+    for (const kind of ["lock", "election", "schedule"] as const) {
+      let start: Key | undefined;
+      do {
+        const query = { kind, name: key, start };
+        const page: LockPage = await client.run(call(tools, readLockPage, query), options);
+        locks.push(...page.locks);
+        start = page.next;
+      } while (start !== undefined);
+    }
+  } catch (error) {
+    if (!isMosaikError(error, "UNSUPPORTED")) throw error;
+    return { locks: chosen, total: chosen.length + unread };
+  }
+  return { locks: locks.sort((a, b) => compareKeys(a.name, b.name)), total: locks.length };
+}
+
+/** Whether a space has any lock or election. It costs one read, and needs the grant of {@link listLocks}. */
+export async function hasLocks(
   { client }: ClientHolder,
   options?: WaitOptions & SpaceOptions,
-): Promise<LockListing> {
-  return client.run(call({ ...toolsCollection, ...spaceIn(options) }, readLocks, null), options);
+): Promise<boolean> {
+  const tools = { ...toolsCollection, ...spaceIn(options) };
+  return (await client.run(call(tools, readLocks, null), options)).total > 0;
 }
 
 /** Chooses the lease of the holder of a lock, an election or a schedule, or the leases of the workers of a queue. */

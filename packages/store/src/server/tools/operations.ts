@@ -22,7 +22,7 @@ import {
   type RawQueueStatus,
   readQueueStatus,
 } from "../../work/jobs/queue/operations/records/queue-head.ts";
-import { findLeases, readLocks } from "./lock-operations.ts";
+import { findLeases, readLockPage, readLocks } from "./lock-operations.ts";
 
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */
 export interface CollectionReport {
@@ -130,5 +130,5 @@ export const toolsCollection: CollectionRef = { name: "mosaik/tools", kind: "too
 export const toolsKind: Kind = {
   name: "tools",
   ownCollections: [toolsCollection],
-  operations: [findCollection, readCollectionReport, readLocks, findLeases],
+  operations: [findCollection, readCollectionReport, readLocks, readLockPage, findLeases],
 };

@@ -143,12 +143,24 @@ const statusOrWord = new RegExp(
 /** A name such as `S3`, `oauth2` or `S3Error:`. Ids that look like the first two can split a group in ten at most. */
 const nameWithDigit = /^[A-Za-z]{1,5}\d[.:]?$|Error:$/;
 
-/** The title of an error without the words that are likely to differ from job to job. */
-function patternOf(title: string): string {
+/** What stands for a word that is likely to differ from job to job. */
+export function maskWord(word: string): string {
+  return word.endsWith(":") ? "#:" : "#";
+}
+
+/**
+ * The title of an error without the words that are likely to differ from job to job.
+ *
+ * @param mask - replaces such a word, and also gets the text just before it. Stored groups use the default.
+ */
+export function patternOf(
+  title: string,
+  mask: (word: string, before: string) => string = maskWord,
+): string {
   return title
-    .replaceAll(statusOrWord, (word, status: string | undefined) => {
+    .replaceAll(statusOrWord, (word, status: string | undefined, at: number) => {
       if (status !== undefined || !/[\d@]/.test(word) || nameWithDigit.test(word)) return word;
-      return word.endsWith(":") ? "#:" : "#";
+      return mask(word, title.slice(Math.max(0, at - 32), at));
     })
     .replaceAll(/\s+/g, " ")
     .trim()

@@ -1,0 +1,32 @@
+import { expect, test } from "vitest";
+import { type CollectionKey, encodeKey } from "../../engine/encoding/key-format.ts";
+import { prefixesOfSearch } from "./key-search.ts";
+
+const keys: CollectionKey[] = [7, "7a", "[x", "ann", "anna", "a, b", ["ann", 1], ["anna", 2], [7]];
+
+test.each<[string, CollectionKey[]]>([
+  [" ann ", ["ann", "anna", ["ann", 1], ["anna", 2]]],
+  ['"anna', ["anna", ["anna", 2]]],
+  ['"ann"', ["ann", ["ann", 1]]],
+  ['"a,', ["a, b"]],
+  [
+    '["an',
+    [
+      ["ann", 1],
+      ["anna", 2],
+    ],
+  ],
+  ['["ann"', [["ann", 1]]],
+  ['["ann", ', [["ann", 1]]],
+  ['["ann",1]', [["ann", 1]]],
+  ["[", ["[x", ["ann", 1], ["anna", 2], [7]]],
+  ["7", [7, "7a", [7]]],
+  ["bob", []],
+  [" ", keys],
+])("%j finds each of its keys once", (text, expected) => {
+  const prefixes = prefixesOfSearch(text);
+  const found = keys.flatMap((key) =>
+    prefixes.filter((prefix) => encodeKey(key).startsWith(prefix)).map(() => key),
+  );
+  expect(found).toEqual(expected);
+});
