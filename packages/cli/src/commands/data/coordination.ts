@@ -6,6 +6,13 @@ import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/inter
 import type { Environment } from "../../environment.ts";
 import { inspectNodes, readKeyOf, unseenOf } from "../../network/inspect.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
+import {
+  checkSchedules,
+  type RunnerReport,
+  readRunnerReport,
+  runnerAnswerMs,
+  type ScheduleTrouble,
+} from "../../network/schedule-trouble.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import {
   type Column,
@@ -15,13 +22,6 @@ import {
   notice,
 } from "../../output/printer.ts";
 import { type DataListFlags, listData } from "./listing.ts";
-import {
-  checkSchedules,
-  type RunnerReport,
-  readRunnerReport,
-  runnerAnswerMs,
-  type ScheduleTrouble,
-} from "./schedule-trouble.ts";
 
 /** A schedule as it is printed. */
 type ScheduleRow = Readonly<Record<"name" | "times" | "timeZone" | "author", string>> & {

@@ -9,7 +9,7 @@ import {
   type RunnerReport,
   readRunnerReport,
   runnerAnswerMs,
-} from "../../commands/data/schedule-trouble.ts";
+} from "../../network/schedule-trouble.ts";
 import { inspectorLimits } from "../config.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { reachSpaces } from "./spaces.ts";

@@ -13,7 +13,7 @@ import {
 } from "@mosaik/store/internal";
 import type { JobStep, QueueMinute } from "mosaik";
 import * as v from "valibot";
-import { checkSchedules } from "../../commands/data/schedule-trouble.ts";
+import { checkSchedules } from "../../network/schedule-trouble.ts";
 import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
