@@ -68,6 +68,7 @@ export {
   sumOf,
 } from "./operations/snapshot/rates.ts";
 export { missingSpacesOf, spacesOffered } from "./operations/snapshot/spaces.ts";
+export { type ConsumerAccount, lossesOf } from "./operations/snapshot/stream-losses.ts";
 export {
   longestQueueOf,
   type ObservedProducer,

@@ -432,6 +432,9 @@ export const refusedMax = 64;
 /** How many consumers a producer reports for losing items. Only the most recent are kept, so that they bury no other problem. */
 export const losingConsumersMax = 8;
 
+/** For how many consumers a producer counts lost items separately. Each adds about 150 bytes to its diagnostics. */
+export const lossAccountsMax = 64;
+
 /**
  * The maximum number of concurrent attempts to subscribe, per consumer. A dial takes about 14 ms of
  * CPU time.

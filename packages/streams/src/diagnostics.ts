@@ -55,6 +55,8 @@ const produced = v.object({
     text,
     v.object({
       peer: text,
+      /** The `key` of the consumer, unless one of the two nodes runs an earlier release. */
+      consumerKey: v.optional(text),
       ...figures,
       ...choices,
       waitingItems: count,
@@ -69,6 +71,15 @@ const produced = v.object({
    * in the last hour.
    */
   lost: losses,
+  /**
+   * The part of `lost` that belongs to each of the most recent consumers outside groups. `untold` is the part of it that
+   * the consumer will hear of when it subscribes again. Earlier releases do not report it.
+   */
+  losses: v.optional(
+    v.array(
+      v.object({ peer: text, consumerKey: v.optional(text), ...losses.entries, untold: count }),
+    ),
+  ),
   /** The calls of `trySend()` that did not send their item. */
   refusedSends: count,
   /** The most recently refused consumers by peer, and the reasons. */
@@ -86,6 +97,7 @@ const produced = v.object({
         required: v.boolean(),
         /** The items that the producer has dropped from the group's queue. */
         lost: count,
+        lostLastHour: v.optional(count),
         /** The items that its workers have passed to `onDeadLetter`. Default: 0. */
         deadLetters: v.optional(count),
         waitingItems: count,
@@ -108,6 +120,13 @@ const consumed = v.object({
   bytes: count,
   gaps: count,
   filtered: count,
+  /** Identifies the consumer to its producers. Earlier releases report neither this nor the next three fields. */
+  key: v.optional(text),
+  /** The part of `items` that the program has taken. */
+  taken: v.optional(count),
+  gapsLastHour: v.optional(count),
+  /** The part of `gaps` that belongs to each producer that the consumer remembers, unless it is 0. */
+  gapsFrom: v.optional(v.record(text, count)),
   /** The part of `gaps` that has arrived, but does not fit the schema. No producer knows of these items. */
   unreadable: losses,
   /** The consumer group that it is a member of. */

@@ -17,7 +17,7 @@ export {
   StreamsSection,
   streamsMetrics,
 } from "./diagnostics.ts";
-export { StreamIncompatible } from "./problems.ts";
+export { ConsumerLosing, GroupLosing, ItemsMissed, StreamIncompatible } from "./problems.ts";
 export type { Recording, RecordingLog } from "./record.ts";
 export {
   type PublishedTopic,

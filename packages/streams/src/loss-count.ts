@@ -25,6 +25,17 @@ export class LossCount {
     if (oldest <= minute - 60) this.#byMinute.delete(oldest);
   }
 
+  /** Removes the most recently added items, which have turned out not to be lost. */
+  takeBack(items: number): void {
+    this.#total -= Math.min(items, this.#total);
+    let left = items;
+    for (const [minute, counted] of [...this.#byMinute].reverse()) {
+      const part = Math.min(left, counted);
+      this.#byMinute.set(minute, counted - part);
+      left -= part;
+    }
+  }
+
   get #minute(): number {
     return Math.floor(this.#clock.monotonic() / 60_000);
   }

@@ -1,4 +1,4 @@
-import type { ObservedProducer, ObservedStream } from "mosaik/internal";
+import { lossesOf, type ObservedProducer, type ObservedStream } from "mosaik/internal";
 
 /** Consumers that share a stream, as its producers report them. */
 export interface ConsumerGroup {
@@ -8,7 +8,7 @@ export interface ConsumerGroup {
   /** Items that wait for a member. */
   readonly waitingItems: number;
   readonly waitingBytes: number;
-  /** Items that the producers have dropped from its queues. */
+  /** Items that it will never handle. */
   readonly lost: number;
   /** Items that its workers have set aside. */
   readonly deadLetters: number;
@@ -17,13 +17,14 @@ export interface ConsumerGroup {
 }
 
 /** The consumer groups of a stream, sorted by name. */
-export function consumerGroupsOf({
-  producers,
-}: Pick<ObservedStream, "producers">): ConsumerGroup[] {
+export function consumerGroupsOf(
+  stream: Pick<ObservedStream, "producers" | "consumers" | "subscriptions">,
+): ConsumerGroup[] {
+  const losses = lossesOf(stream).groups;
   const found = new Map<string, ConsumerGroup>();
-  for (const { groups = [] } of producers) {
+  for (const { groups = [] } of stream.producers) {
     for (const group of groups) {
-      const { name, members, waitingItems, waitingBytes, lost, deadLetters = 0, required } = group;
+      const { name, members, waitingItems, waitingBytes, deadLetters = 0, required } = group;
       const known = found.get(name) ?? {
         name,
         members: new Map(),
@@ -42,7 +43,7 @@ export function consumerGroupsOf({
         members: sums,
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
-        lost: known.lost + lost,
+        lost: losses.get(name)?.total ?? 0,
         deadLetters: known.deadLetters + deadLetters,
         requiredBy: known.requiredBy + Number(required),
       });
@@ -72,10 +73,4 @@ export function slowConsumerRuleOf({
   if (groups.some(({ required }) => !required)) rules.push("drops the oldest of a group");
   if (groups.some(({ required }) => required)) rules.push("waits for a required group");
   return rules.join("; ");
-}
-
-/** Items that producers dropped in the last hour, also for consumers that have left, and items that consumers could not read. */
-export function lostOf({ producers, consumers }: ObservedStream): number {
-  const dropped = producers.reduce((sum, { lost }) => sum + lost.lastHour, 0);
-  return consumers.reduce((sum, { unreadable }) => sum + unreadable.lastHour, dropped);
 }

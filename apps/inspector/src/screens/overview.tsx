@@ -1,14 +1,20 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
 import { isTool } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
-import { earliestStart, formatMargin, formatSpan, hasMargin, isChecking } from "mosaik/internal";
+import {
+  earliestStart,
+  formatMargin,
+  formatSpan,
+  hasMargin,
+  isChecking,
+  lossesOf,
+} from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { useEffect, useRef } from "preact/hooks";
 import { hasDataNodes } from "../model/data.ts";
 import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, tagsOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
-import { lostOf } from "../model/streams.ts";
 import { EventList } from "../parts/event-list.tsx";
 import { formatCount, formatDateTime, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
@@ -208,7 +214,7 @@ function Dismissals({ of }: { readonly of: Problem }) {
 function Figures() {
   const { streams, functions } = view.value;
   const now = figuresOf(view.value);
-  const lost = streams.reduce((sum, stream) => sum + lostOf(stream), 0);
+  const lost = streams.reduce((sum, stream) => sum + lossesOf(stream).lastHour, 0);
   const figures = (
     [
       {
@@ -217,7 +223,7 @@ function Figures() {
         trend: "subscriptions",
         screen: "streams",
       },
-      { name: "Stream items", value: formatRate(now.items), trend: "items", screen: "streams" },
+      { name: "Items delivered", value: formatRate(now.items), trend: "items", screen: "streams" },
       { name: "Items lost in 1 h", value: formatCount(lost), trend: "dropped", screen: "streams" },
       {
         name: "Function calls",

@@ -22,15 +22,16 @@ import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
 import { route, setScreenState } from "../shell/route.ts";
+import { StreamConsumers } from "./stream-consumers.tsx";
 
 /** Share of a send queue from which on its bar is red. */
 const fullShare = 0.95;
 
 const columns: readonly Column<ObservedSubscription>[] = [
-  peerColumn("producer", "Producer"),
   peerColumn("consumer", "Consumer"),
-  countColumn("rate", "Items", ({ itemsPerSecond }) => itemsPerSecond, formatRate),
-  countColumn("items", "So far", ({ items }) => items),
+  peerColumn("producer", "Subscribed to"),
+  countColumn("rate", "Sent", ({ itemsPerSecond }) => itemsPerSecond, formatRate),
+  countColumn("items", "Since subscribing", ({ items }) => items),
   {
     name: "waiting",
     title: "Buffer",
@@ -57,7 +58,6 @@ const columns: readonly Column<ObservedSubscription>[] = [
         </span>
       ),
   },
-  countColumn("dropped", "Dropped", ({ dropped, unreadable }) => dropped + unreadable),
   {
     name: "choice",
     title: "Takes",
@@ -120,7 +120,6 @@ const producerColumns: readonly Column<ObservedProducer>[] = [
     by: limitsOf,
     cell: (row) => <SafeText text={limitsOf(row)} max={80} />,
   },
-  countColumn("lost", "Lost in 1 h", ({ lost }) => lost.lastHour),
   countColumn("refused", "Refused sends", ({ refusedSends }) => refusedSends),
 ];
 
@@ -167,8 +166,8 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
 ];
 
 const refusalColumns: readonly Column<ObservedRefusal>[] = [
-  peerColumn("producer", "Producer"),
   peerColumn("consumer", "Consumer"),
+  peerColumn("producer", "Producer"),
   {
     name: "reason",
     title: "Reason",
@@ -189,6 +188,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
   };
   return (
     <ScreenFrame title={title} tools={<Link screen="streams">All streams</Link>}>
+      <StreamConsumers stream={stream} />
       <DataTable
         name="subscriptions"
         caption="Subscriptions"

@@ -1,6 +1,5 @@
-import { longestQueueOf, type ObservedStream, sumOf } from "mosaik/internal";
+import { longestQueueOf, lossesOf, type ObservedStream, sumOf } from "mosaik/internal";
 import { downChannelsIn } from "../model/outage.ts";
-import { lostOf } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatRate } from "../parts/format.ts";
 import { DownChannels } from "../parts/outage.tsx";
@@ -13,8 +12,8 @@ import { lazy } from "./lazy.tsx";
 
 const StreamDetail = lazy(async () => (await import("./stream-detail.tsx")).StreamDetail);
 
-const rateOf = ({ subscriptions }: ObservedStream): number | undefined =>
-  sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond));
+const rateOf = ({ producers }: ObservedStream): number | undefined =>
+  sumOf(producers.map(({ itemsPerSecond }) => itemsPerSecond));
 const bytesOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ bytesPerSecond }) => bytesPerSecond));
 
@@ -37,10 +36,11 @@ const columns: readonly Column<ObservedStream>[] = [
   },
   countColumn("producers", "Producers", ({ producers }) => producers.length),
   countColumn("consumers", "Consumers", ({ consumers }) => consumers.length),
-  countColumn("rate", "Items", rateOf, formatRate),
-  countColumn("bytes", "Bytes", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
+  countColumn("rate", "Produced", rateOf, formatRate),
+  countColumn("bytes", "Sent to consumers", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
   countColumn("waiting", "Longest queue", longestQueueOf),
-  countColumn("lost", "Lost in 1 h", lostOf),
+  countColumn("lost", "Lost in 1 h", (stream) => lossesOf(stream).lastHour),
+  countColumn("lostInAll", "Lost", (stream) => lossesOf(stream).total),
   countColumn("refused", "Refused", ({ refusals }) => refusals.length),
 ];
 

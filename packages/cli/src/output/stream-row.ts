@@ -1,5 +1,6 @@
 import {
   longestQueueOf,
+  lossesOf,
   type ObservedStream,
   type ObservedSubscription,
   sumOf,
@@ -18,7 +19,7 @@ export interface StreamRow {
   readonly itemsPerSecond: number;
   /** Rate of all subscriptions. */
   readonly bytesPerSecond: number;
-  /** Items of the current subscriptions and consumer groups that a producer dropped, or that a consumer could not read. */
+  /** Items that consumers and consumer groups have lost. */
   readonly dropped: number;
   /** Largest number of items that wait for one consumer or consumer group. */
   readonly waitingItems: number;
@@ -29,10 +30,6 @@ export interface StreamRow {
 /** Sums up the figures of a stream. */
 export function streamRow(stream: ObservedStream): StreamRow {
   const { id, name, codec, version, producers, consumers, subscriptions } = stream;
-  const losses = [
-    ...subscriptions.map(({ dropped, unreadable }) => dropped + unreadable),
-    ...producers.flatMap(({ groups = [] }) => groups.map(({ lost }) => lost)),
-  ];
   return {
     name,
     stream: id,
@@ -44,7 +41,7 @@ export function streamRow(stream: ObservedStream): StreamRow {
       sumOf(producers.map((one) => one.recentPerSecond ?? one.itemsPerSecond)) ?? 0,
     ),
     bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => byteRateOf(one, stream))) ?? 0),
-    dropped: losses.reduce((sum, items) => sum + items, 0),
+    dropped: lossesOf(stream).total,
     waitingItems: longestQueueOf(stream),
     refusedSends: producers.reduce((sum, { refusedSends }) => sum + refusedSends, 0),
   };

@@ -178,6 +178,12 @@ export class Inbox<Item> implements RawListener {
     return items;
   }
 
+  get unread(): number {
+    let items = 0;
+    for (const entry of this.#entries) if (entry?.frames !== undefined) items += entry.items ?? 0;
+    return items;
+  }
+
   get isLoopRunning(): boolean {
     return this.reader.isLoopRunning;
   }

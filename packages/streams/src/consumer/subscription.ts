@@ -91,6 +91,11 @@ export class Subscription implements IncomingStreamEvents {
     return this.#stream?.subscribed === true ? this.#stream : undefined;
   }
 
+  /** The items of this producer that are known to be lost, also in earlier subscriptions. */
+  get gaps(): number {
+    return this.#tracker.gaps;
+  }
+
   get waitingSinceMs(): number {
     return this.#waitingSinceMs;
   }

@@ -98,13 +98,13 @@ export class Backpressure {
       const before = queue.dropped;
       if (queue.policy === "drop-oldest" || queue.policy === "latest") queue.trim();
       const trimmed = queue.dropped - before;
-      stats.countLost(trimmed);
+      stats.losses.countDropped(stream, trimmed);
       if (trimmed > 0 && queue.policy === "latest") stats.warnOfLostKeys(stream.info.peer);
     }
     for (const stream of this.#overrun) {
       if (!stream.queue.isOverLimit || !subscribers.direct.has(stream)) continue;
       stats.countTooSlow(stream.info.peer);
-      stats.countLost(stream.queue.waiting.items);
+      stats.losses.end(stream, stream.queue.waiting.items);
       stream.close("too-slow");
     }
   }

@@ -10,6 +10,7 @@ import { LossWatch } from "../loss-watch.ts";
 import { ConsumerLosing, GroupLosing } from "../problems.ts";
 import type { LiveGroup } from "../work/assigning/live-group.ts";
 import type { MemberStream } from "../work/assigning/member-stream.ts";
+import { ConsumerLosses } from "./consumer-losses.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
 /** Metrics and events of a producer, and the consumers that it refused. */
@@ -29,6 +30,7 @@ export class ProducerStats {
   #stateFailedAtMs = Number.NEGATIVE_INFINITY;
   #hasAccepted = false;
   readonly #lost: LossCount;
+  readonly losses: ConsumerLosses;
   /** The consumer groups that have lost items, by name. The problem outlasts a group that is given up. */
   readonly #losingGroups = new Map<string, LossWatch>();
   /** The nodes whose consumers were disconnected for lag, the most recent last. The problem outlasts the subscription. */
@@ -41,6 +43,7 @@ export class ProducerStats {
     this.#context = context;
     this.#stream = stream;
     this.#lost = new LossCount(context.clock);
+    this.losses = new ConsumerLosses(context.clock, this.#lost);
     this.#rate = new RecentRate(startedAtMs);
     this.#items = meter.counter(streamsMetrics.itemsProduced, stream);
     this.bytes = meter.counter(streamsMetrics.bytesProduced, stream);
@@ -60,11 +63,6 @@ export class ProducerStats {
     return Object.fromEntries(this.#refused);
   }
 
-  /** Counts items that were dropped for a slow consumer, or for a consumer group. */
-  countLost(items: number): void {
-    this.#lost.add(items);
-  }
-
   get lost(): ProducedStream["lost"] {
     return this.#lost.figures;
   }
@@ -72,7 +70,7 @@ export class ProducerStats {
   /** Counts items that a consumer group will never handle, and reports that as a problem. */
   countGroupLoss(group: LiveGroup, items: number): void {
     if (items === 0) return;
-    this.countLost(items);
+    this.#lost.add(items);
     group.stats.countLost(items);
     (this.#losingGroups.get(group.name) ?? this.#watchLosses(group.name)).record();
   }
@@ -124,7 +122,7 @@ export class ProducerStats {
       watch[Symbol.dispose]();
       this.#losingConsumers.delete(oldest);
     }
-    const facts = { stream: this.#stream, consumer: this.#context.names.of(peer) };
+    const facts = { stream: this.#stream, consumer: this.#context.names.of(peer), peer };
     const message =
       "data loss: the producer has disconnected a consumer that was too slow, and dropped its items";
     return new LossWatch(this.#context, (problems) => problems.set(ConsumerLosing, facts, message));
@@ -176,18 +174,20 @@ export class ProducerStats {
   }
 
   /** Counts the items that were queued or in flight for a consumer with `wait` when its node closed, and warns. */
-  countLeftBehind(consumer: PeerId, items: number): void {
+  countLeftBehind(stream: OutgoingStream, items: number): void {
     if (items === 0) return;
-    this.countLost(items);
+    const consumer = stream.info.peer;
+    this.losses.count(stream, items);
     const message =
       'data loss: the node of a consumer closed before it had received all items, and the policy "wait" does not keep them for its return: use work() with requiredGroups, or an event log';
     this.#context.log.child(this.#stream).warn(message, { consumer, items });
   }
 
   /** Counts the items that a recorder with `wait` has left behind, and that no other recorder has come for. */
-  countUnrecorded(recorder: PeerId, items: number): void {
+  countUnrecorded(stream: OutgoingStream, items: number): void {
     if (items <= 0) return;
-    this.countLost(items);
+    const recorder = stream.info.peer;
+    this.losses.count(stream, items);
     const message =
       "data loss: the node of a recorder closed before it had received all items, and no other recorder has come for them: run a second recorder, or append to the log instead of sending";
     this.#context.log.child(this.#stream).warn(message, { recorder, items });
@@ -305,8 +305,10 @@ export function describeSubscriptions(
       group: stream.group,
       unacknowledged: stream.unacknowledged,
     };
+    const consumerKey = "consumerKey" in stream ? stream.consumerKey : undefined;
+    const consumer = { peer: info.peer, ...(consumerKey !== undefined && { consumerKey }) };
     const figures = { ...figuresOf(stream), waitingItems, waitingBytes };
-    return [stream.number, { peer: info.peer, ...member, ...choices, ...figures }] as const;
+    return [stream.number, { ...consumer, ...member, ...choices, ...figures }] as const;
   });
   return Object.fromEntries(consumers);
 }

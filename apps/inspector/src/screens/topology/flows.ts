@@ -219,7 +219,8 @@ function streamChannel(id: string, name: string): Channel {
 }
 
 function streamFlows({ snapshot, streams }: View): Flow[] {
-  return streams.flatMap(({ id, name, producers, consumers, subscriptions }) => {
+  return streams.flatMap((observed) => {
+    const { id, name, producers, consumers, subscriptions } = observed;
     const stream = streamChannel(id, name);
     const flows = producers.map(({ peer, itemsPerSecond }): Flow => {
       return {
@@ -229,16 +230,19 @@ function streamFlows({ snapshot, streams }: View): Flow[] {
         perSecond: itemsPerSecond,
       };
     });
-    // Only the producers know the rate of a consumer, and its group.
     const byConsumer = Map.groupBy(subscriptions, ({ consumer }) => consumer);
     const consume = (from: Channel, peer: string, group?: string): void => {
       const own = byConsumer.get(peer)?.filter((one) => one.group === group) ?? [];
-      const rate = sumOf(own.map((one) => one.itemsPerSecond));
+      const reports = consumers.filter((one) => one.peer === peer && one.group === group);
+      // A consumer's own count outlasts its subscriptions. The producers speak for one that cannot be inspected.
+      const rate =
+        sumOf(reports.map((one) => one.readPerSecond)) ??
+        sumOf(own.map((one) => one.itemsPerSecond));
       flows.push({ from, to: nodeEnd(snapshot, peer), verb: "consumes", perSecond: rate });
     };
     const grouped = new Set<string>();
     // A group without workers is drawn too, because that is where items pile up.
-    for (const group of consumerGroupsOf({ producers })) {
+    for (const group of consumerGroupsOf(observed)) {
       const channel: Channel = {
         kind: "consumer group",
         id: `${stream.id} ${group.name}`,

@@ -87,8 +87,15 @@ export function Topology() {
 /** The drawing of messages alone, for the overview. It is left out if the network has no such flows. */
 export function Graph() {
   const [{ flowsOf, ...part }] = parts;
-  const flows = flowsAround(flowsWithMissing(view.value, flowsOf), isWanted);
-  return flows.length > 0 ? <Part {...part} flows={flows} isTable={false} /> : null;
+  const all = flowsWithMissing(view.value, flowsOf);
+  const flows = flowsAround(all, isWanted);
+  if (flows.length > 0) return <Part {...part} flows={flows} isTable={false} />;
+  if (all.length === 0) return null;
+  return (
+    <Empty title="The filter hides the graph">
+      No node, queue or stream with a flow matches the filter.
+    </Empty>
+  );
 }
 
 /** True if an end matches the filters of the route. */

@@ -1,8 +1,10 @@
 import { formatBytes } from "@mosaik/primitives/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import {
+  type ConsumerAccount,
   compareReports,
   countOf,
+  lossesOf,
   type ObservedProducer,
   type ObservedRefusal,
   type ObservedStream,
@@ -127,7 +129,7 @@ interface SubscriptionRow {
   readonly filtered?: number;
   readonly items?: number;
   readonly bytes?: number;
-  /** The items that the lag policy dropped, or that the consumer could not read. */
+  /** The items of this producer that the consumer has lost, also in earlier subscriptions. */
   readonly dropped?: number;
   readonly waitingItems?: number;
   readonly uptimeMs?: number;
@@ -172,10 +174,20 @@ function findStream(facts: StreamFacts, name: string): ObservedStream {
 }
 
 function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
+  const { consumers, groups, others } = lossesOf(stream);
+  const members = stream.subscriptions.filter(({ group }) => group !== undefined);
   const rows = [
     ...stream.producers.flatMap(groupRows),
-    ...[...stream.subscriptions, ...stream.passiveSubscriptions].map(subscriptionRow),
+    ...consumers.flatMap(consumerRows),
+    ...[...members, ...stream.passiveSubscriptions].map(subscriptionRow),
   ];
+  const unnamed = { producer: "", consumer: "" };
+  for (const [group, { total }] of groups) {
+    const own = stream.producers.flatMap(groupRows).filter((row) => row.group === group);
+    const dropped = own.reduce((rest, row) => rest - (row.dropped ?? 0), total);
+    if (dropped > 0) rows.push({ ...unnamed, state: "reported by workers", group, dropped });
+  }
+  if (others.total > 0) rows.push({ ...unnamed, state: "other consumers", dropped: others.total });
   // A producer has one row for each consumer of a node. The producer's word counts before the consumer's.
   const addRefusals = (side: ObservedRefusal["by"]): void => {
     for (const { producer, consumer, reason, by } of stream.refusals) {
@@ -220,6 +232,26 @@ function groupRows({ peer, groups = [] }: ObservedProducer): SubscriptionRow[] {
       waitingItems,
     };
   });
+}
+
+/** A consumer has a row for each producer that it is subscribed to, or whose items it has lost. */
+function consumerRows(account: ConsumerAccount): SubscriptionRow[] {
+  const { peer: consumer, report, subscriptions, lostFrom } = account;
+  const rows: SubscriptionRow[] = subscriptions.map((one) => {
+    // A producer may still list a subscription that the consumer has replaced.
+    const isLatest = one === subscriptions.findLast(({ producer }) => producer === one.producer);
+    return { ...subscriptionRow(one), dropped: isLatest ? (lostFrom.get(one.producer) ?? 0) : 0 };
+  });
+  for (const [producer, dropped] of lostFrom) {
+    if (subscriptions.some((one) => one.producer === producer)) continue;
+    const isSubscribed = report?.producers[producer] !== undefined;
+    const state = report?.refusals[producer] ?? (isSubscribed ? "subscribed" : "not subscribed");
+    rows.push({ producer, consumer, state, dropped });
+  }
+  // The items of a subscription start at 0, so they would not go with the losses of all subscriptions.
+  const [only, ...more] = rows;
+  if (only === undefined || more.length > 0 || !report?.gaps) return rows;
+  return [{ ...only, items: report.items, bytes: report.bytes }];
 }
 
 function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {

@@ -482,12 +482,14 @@ test("a slow consumer of several producers is one problem, with its rates", () =
     const value = producer("x", "readings", { waitingItems: 0, items: 18, dropped: 50 }).streams;
     return { ...sensor, earlier: { streams: { value, elapsedMs: 2_000 } } } as ObservedNode;
   });
-  const reader = consumer("reader-1", "readings", { producers: { "sensor-1": {} } });
+  const reader = consumer("reader-1", "readings", {
+    producers: { "sensor-1": {}, "sensor-2": {} },
+  });
   expect(assess([...sensors, reader]).problems).toMatchObject([
     {
       severity: "warning",
       title: "reader-1 cannot keep up with readings",
-      evidence: "reads 2/s of 42/s, loses 40/s; 64 of at most 64 items are queued",
+      evidence: "reads 2/s of 42/s; 64 of at most 64 items are queued, 180 were lost",
     },
   ]);
 });
@@ -505,7 +507,7 @@ test("a consumer that keeps up hides neither a slow nor a refused consumer on it
   const reader = node("reader-1", { streams: { produced: {}, consumed } });
   expect(assess([sensor, reader]).problems).toMatchObject([
     { title: "a consumer on reader-1 receives nothing from readings" },
-    { evidence: "32 of at most 32 items are queued, 9 were dropped" },
+    { evidence: "32 of at most 32 items are queued, 9 were lost" },
   ]);
 });
 
@@ -517,7 +519,7 @@ test("a consumer for which its producer waits is slow, also if the bytes of its 
     return assess([producer("sensor-1", "readings", load, lag), reader]).problems;
   };
   expect(problemsAt(4_081, "disconnect")).toMatchObject([
-    { evidence: "4081 of at most 8161 items are queued, 0 were dropped" },
+    { evidence: "4081 of at most 8161 items are queued, 0 were lost" },
   ]);
   expect([problemsAt(4_080, "disconnect"), problemsAt(4_081, "wait")]).toEqual([[], []]);
   expect(problemsAt(8_161, "wait")).toHaveLength(1);

@@ -10,7 +10,7 @@ export interface ObservedStream {
   readonly version: number;
   readonly producers: readonly ObservedProducer[];
   /** A node may have several consumers of a stream. */
-  readonly consumers: readonly (ConsumedStream & { readonly peer: string })[];
+  readonly consumers: readonly ObservedConsumer[];
   readonly subscriptions: readonly ObservedSubscription[];
   /** The subscriptions that only look. They are kept apart, so that they enter no total and cause no problem. */
   readonly passiveSubscriptions: readonly ObservedSubscription[];
@@ -22,6 +22,15 @@ export interface ObservedProducer extends ProducedStream {
   readonly peer: string;
   /** The rate at which it produces. An item counts once, however many consumers receive it. */
   readonly itemsPerSecond: number | undefined;
+}
+
+/** A consumer of a stream, as it reports itself. */
+export interface ObservedConsumer extends ConsumedStream {
+  readonly peer: string;
+  /** Tells it from the other consumers on its node. */
+  readonly id: string;
+  /** The rate at which its program takes items, whether it is subscribed or not. */
+  readonly readPerSecond: number | undefined;
 }
 
 type ReportedSubscription = Omit<ProducedStream["consumers"][string], "peer">;
@@ -88,7 +97,7 @@ export function longestQueueOf({ producers, subscriptions }: ObservedStream): nu
 
 interface StreamDraft extends ObservedStream {
   readonly producers: ObservedProducer[];
-  readonly consumers: ObservedStream["consumers"][number][];
+  readonly consumers: ObservedConsumer[];
   readonly subscriptions: ObservedSubscription[];
   readonly passiveSubscriptions: ObservedSubscription[];
   readonly refusals: ObservedRefusal[];
@@ -153,11 +162,19 @@ function addProducer(
 
 function addConsumer(
   stream: StreamDraft,
-  { peer }: NodeWithStreams,
+  { peer, earlier }: NodeWithStreams,
   consumerId: string,
   consumed: ConsumedStream,
 ): void {
-  stream.consumers.push({ ...consumed, peer });
+  const then = earlier?.streams?.value.consumed[consumerId];
+  const before = then?.stream === consumed.stream && then.key === consumed.key ? then : undefined;
+  // Items arrive in bursts, but earlier releases count nothing else.
+  const readPerSecond = perSecond(
+    consumed.taken ?? consumed.items,
+    before?.taken ?? before?.items,
+    earlier?.streams?.elapsedMs,
+  );
+  stream.consumers.push({ ...consumed, peer, id: consumerId, readPerSecond });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
     stream.refusals.push({ producer, consumer: peer, consumerId, reason, by: "consumer" });
   }

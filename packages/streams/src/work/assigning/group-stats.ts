@@ -1,6 +1,7 @@
 import type { Counter, Gauge, MeterScope } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { streamsMetrics } from "../../diagnostics.ts";
+import { LossCount } from "../../loss-count.ts";
 
 /** The metrics of a consumer group at a producer. Peers choose the names of groups, so the series end with their group. */
 export class GroupStats implements Disposable {
@@ -9,11 +10,12 @@ export class GroupStats implements Disposable {
   readonly #lostCounter: Counter;
   readonly #deadLetterCounter: Counter;
   readonly #notBegunCounter: Counter;
-  #lost = 0;
+  readonly #lost: LossCount;
   #deadLetters = 0;
 
-  constructor({ meter }: ServiceContext, stream: string, group: string) {
+  constructor({ clock, meter }: ServiceContext, stream: string, group: string) {
     const label = `${stream}#${group}`;
+    this.#lost = new LossCount(clock);
     this.#meter = meter.scope();
     this.waiting = this.#meter.gauge(streamsMetrics.groupWaiting, label);
     this.#lostCounter = this.#meter.counter(streamsMetrics.groupLost, label);
@@ -22,8 +24,8 @@ export class GroupStats implements Disposable {
   }
 
   /** The number of items that the group has lost. */
-  get lost(): number {
-    return this.#lost;
+  get lost(): LossCount["figures"] {
+    return this.#lost.figures;
   }
 
   /** The number of items that its members have set aside. */
@@ -42,7 +44,7 @@ export class GroupStats implements Disposable {
   }
 
   countLost(items: number): void {
-    this.#lost += items;
+    this.#lost.add(items);
     this.#lostCounter.add(items);
   }
 

@@ -100,7 +100,8 @@ export class LiveGroups {
       return {
         name,
         required: isRequired,
-        lost: stats.lost,
+        lost: stats.lost.total,
+        lostLastHour: stats.lost.lastHour,
         ...(stats.deadLetters > 0 && { deadLetters: stats.deadLetters }),
         waitingItems,
         waitingBytes,

@@ -8,6 +8,7 @@ import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import { clockAheadMs, isBeforeStart, type ObservedNode } from "../../snapshot/observed-node.ts";
 import { countOf, listOf, withoutSource } from "../format.ts";
 import { type FoundProblem, found, type Symptom, symptom } from "../problem.ts";
+import { reportedLoss } from "./stream-losses.ts";
 
 /**
  * How long a report must last, in milliseconds. The sections of the nodes arrive one by one, so the problem that
@@ -92,13 +93,15 @@ function together(snapshot: NetworkSnapshot, reports: readonly Report[]): FoundP
   if (first === undefined) return [];
   const { peer, severity, title, message, remedy, since } = first;
   const names = new Set(reports.map((report) => snapshot.nameOf(report.peer)));
+  const loss = reportedLoss(snapshot, reports);
+  const evidence = `on ${listOf([...names].sort())}, ${withoutRemedy(message, remedy)}`;
   return [
     found({
       id: `reported ${withoutSource(title, peer)}`,
       severity,
       title: title.replaceAll(peer, () => snapshot.nameOf(peer)),
-      subject: subjectOf(snapshot, first),
-      evidence: `on ${listOf([...names].sort())}, ${withoutRemedy(message, remedy)}`,
+      subject: loss?.subject ?? subjectOf(snapshot, first),
+      evidence: loss === undefined ? evidence : `${loss.figures}; ${evidence}`,
       remedy,
       since: Math.min(since, snapshot.at),
       graceMs,

@@ -3,9 +3,11 @@ import { explainNoSubscription } from "../../connectivity.ts";
 import type { NetworkSnapshot } from "../../snapshot/network-snapshot.ts";
 import type { ObservedNode } from "../../snapshot/observed-node.ts";
 import { sumOf } from "../../snapshot/rates.ts";
+import { lossesOf, skipsItems } from "../../snapshot/stream-losses.ts";
 import type { ObservedStream, ObservedSubscription } from "../../snapshot/streams.ts";
 import { countOf, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
+import { formatPace } from "./stream-losses.ts";
 
 /** A consumer is too slow if its send queue is at least this full. */
 const fullShare = 0.8;
@@ -99,6 +101,8 @@ function refusedByAll(
     // Each consumer is judged alone, because another consumer on its node may be served.
     const [first] = own.flatMap((one) => {
       if (Object.keys(one.producers).length > 0) return [];
+      // It subscribes again once it has read what it has. Its producers report the loss.
+      if (one.readPerSecond !== 0 && Object.values(one.refusals).includes("too-slow")) return [];
       const alone = { peer, streams: { produced: {}, consumed: { one } } };
       const causes = others.map((producer) =>
         explainNoSubscription(alone, known.get(producer) ?? { peer: producer }, id).at(0),
@@ -119,11 +123,6 @@ function refusedByAll(
       }),
     ];
   });
-}
-
-/** True if the consumer has chosen `"latest"`, `latestBy` or `sample`, whose descriptions all begin alike. */
-function skipsItems({ lag }: ObservedSubscription): boolean {
-  return lag?.startsWith("latest") === true;
 }
 
 /**
@@ -170,10 +169,10 @@ interface ConsumerSum {
   readonly name: string;
   readonly waiting: number;
   readonly room: number;
-  readonly dropped: number;
+  readonly lost: number;
   /** Items per second; absent without an earlier report. */
   readonly read: number | undefined;
-  readonly lost: number | undefined;
+  readonly pace: string | undefined;
 }
 
 /** Consumers that are too slow for one or more streams. */
@@ -185,21 +184,23 @@ function slowConsumers(snapshot: NetworkSnapshot): FoundProblem[] {
 }
 
 /** The consumers of a stream that fall behind at least one of its producers. */
-function slowSums({ id, name, subscriptions }: ObservedStream): ConsumerSum[] {
-  const queued = subscriptions.filter((subscription) => !skipsItems(subscription));
+function slowSums(stream: ObservedStream): ConsumerSum[] {
+  if (!stream.subscriptions.some(isFallingBehind)) return [];
   // A consumer that keeps up must not dilute the figures of a slow consumer on the same node.
-  const byConsumer = Map.groupBy(queued, (one) => `${one.consumer} ${one.consumerId}`);
-  const slow = [...byConsumer.values()].filter((own) => own.some(isFallingBehind)).flat();
-  return [...Map.groupBy(slow, ({ consumer }) => consumer)].map(([consumer, own]) => ({
-    consumer,
-    stream: id,
-    name,
-    waiting: own.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
-    room: own.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
-    dropped: own.reduce((sum, { dropped }) => sum + dropped, 0),
-    read: sumOf(own.map(({ itemsPerSecond }) => itemsPerSecond)),
-    lost: sumOf(own.map(({ droppedPerSecond }) => droppedPerSecond)),
-  }));
+  const slow = lossesOf(stream).consumers.filter((one) => one.subscriptions.some(isFallingBehind));
+  return [...Map.groupBy(slow, ({ peer }) => peer)].map(([consumer, own]) => {
+    const subscriptions = own.flatMap((one) => one.subscriptions);
+    return {
+      consumer,
+      stream: stream.id,
+      name: stream.name,
+      waiting: subscriptions.reduce((sum, { waitingItems }) => sum + waitingItems, 0),
+      room: subscriptions.reduce((sum, { waitingMax }) => sum + waitingMax, 0),
+      lost: own.reduce((sum, { lost }) => sum + lost.total, 0),
+      read: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)),
+      pace: formatPace(stream, own),
+    };
+  });
 }
 
 function tooSlow(
@@ -215,13 +216,10 @@ function tooSlow(
   );
   const hasStopped = isSilent && streams.every(({ read, waiting }) => read === 0 && waiting > 0);
   const parts = streams.map((one) => {
-    const { waiting, room, dropped, read, lost } = one;
+    const { waiting, room, lost, pace } = one;
     const about = streams.length === 1 ? "" : `${one.name}: `;
     const queue = `${waiting} of at most ${room} items are queued`;
-    if (read === undefined || lost === undefined)
-      return `${about}${queue}, ${dropped} were dropped`;
-    const total = Math.round(read + lost);
-    return `${about}reads ${Math.round(read)}/s of ${total}/s, loses ${Math.round(lost)}/s; ${queue}`;
+    return `${about}${pace === undefined ? "" : `${pace}; `}${queue}, ${lost} were lost`;
   });
   return found({
     id: `slow ${consumer}`,

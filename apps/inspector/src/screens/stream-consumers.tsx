@@ -1,0 +1,65 @@
+import { type ConsumerAccount, lossesOf, type ObservedStream } from "mosaik/internal";
+import { type Column, countColumn, DataTable, textColumn } from "../parts/data-table.tsx";
+import { formatCount, formatCountOf, formatRate } from "../parts/format.ts";
+import { peerColumn } from "../parts/peer.tsx";
+
+function stateOf({ state, report }: ConsumerAccount): string {
+  if (state === "absent") return "left or disconnected";
+  if (report === undefined) return "subscribed, not inspected";
+  if (state === "subscribed") return state;
+  return Object.values(report.refusals).includes("too-slow")
+    ? "disconnected: too slow"
+    : "not subscribed";
+}
+
+function LostItems({ of: { lost, skips, report } }: { readonly of: ConsumerAccount }) {
+  const count = formatCount(lost.total);
+  if (lost.total === 0) return <>{count}</>;
+  return (
+    <span>
+      {skips ? count : <strong class="bad">{count}</strong>}
+      {skips && <small> skipped by choice</small>}
+      {report === undefined && <small> known to producers</small>}
+    </span>
+  );
+}
+
+const columns: readonly Column<ConsumerAccount>[] = [
+  peerColumn("peer", "Consumer"),
+  textColumn("state", "State", stateOf),
+  countColumn("rate", "Reads", ({ readPerSecond }) => readPerSecond, formatRate),
+  countColumn("items", "Received", ({ report }) => report?.items),
+  countColumn("recent", "Lost in 1 h", ({ lost }) => lost.lastHour),
+  {
+    name: "lost",
+    title: "Lost",
+    numeric: true,
+    by: ({ lost }) => lost.total,
+    cell: (row) => <LostItems of={row} />,
+  },
+];
+
+/** The consumers of a stream that are in no group. Each keeps its row and its totals while it is disconnected. */
+export function StreamConsumers({ stream }: { readonly stream: ObservedStream }) {
+  const { consumers, others } = lossesOf(stream);
+  const isLosing = ({ lost, skips }: ConsumerAccount): number => Number(lost.total > 0 && !skips);
+  return (
+    <>
+      {consumers.length > 0 && (
+        <DataTable
+          name="consumers"
+          caption="Consumers"
+          columns={columns}
+          rows={consumers.toSorted((a, b) => isLosing(b) - isLosing(a))}
+          keyOf={({ id }) => id}
+        />
+      )}
+      {others.total > 0 && (
+        <p class="hint">
+          Consumers or groups that the producers do not name have lost{" "}
+          {formatCountOf(others.total, "item")}, {formatCount(others.lastHour)} in the last hour.
+        </p>
+      )}
+    </>
+  );
+}
