@@ -61,7 +61,12 @@ export type CalledFunctionInfo = v.InferOutput<typeof called>;
  */
 export const FunctionsSection = defineSection("functions", {
   version: 1,
-  value: v.object({ served: v.record(text, served), called: v.record(text, called) }),
+  value: v.object({
+    served: v.record(text, served),
+    called: v.record(text, called),
+    /** The totals of the last functions that have left `called` because they were idle. Earlier releases do not report it. */
+    calledEarlier: v.optional(v.record(text, called)),
+  }),
 });
 
 const seconds = [

@@ -156,6 +156,7 @@ export class Functions {
     context.diagnostics.addSection(FunctionsSection, () => ({
       served: Object.fromEntries([...this.#served].map(([id, it]) => [id, it.describe()])),
       called: this.#caller.describe(),
+      calledEarlier: this.#caller.describeEarlier(),
     }));
   }
 

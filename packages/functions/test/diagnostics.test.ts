@@ -69,6 +69,16 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     const { outcomes } = (await own.read(FunctionsSection)).called[Half.id] ?? {};
     expect(outcomes).toEqual({ ok: 1, HANDLER_FAILED: 1, UNKNOWN: 1 });
 
+    // An idle function keeps its totals, and goes on from them.
+    await world.sleep(75_000);
+    const idle = await own.read(FunctionsSection);
+    expect(idle.called[Half.id]).toBeUndefined();
+    expect(idle.calledEarlier?.[Half.id]?.outcomes).toEqual(outcomes);
+    await caller.functions.call(Half, 4);
+    const resumed = await own.read(FunctionsSection);
+    expect(resumed.called[Half.id]?.outcomes).toEqual({ ...outcomes, ok: 2 });
+    expect(resumed.calledEarlier?.[Half.id]).toBeUndefined();
+
     // The wait keeps the function in use while its link becomes idle.
     caller.functions.when.available(Half, { atLeast: 2 }).catch(() => {});
     await world.sleep(125_000);

@@ -6,7 +6,7 @@
  */
 
 export { type JobSignal, signalsOf } from "@mosaik/store/internal";
-export { commandVerdict, driftMs, rateSpanMs } from "./operations/config.ts";
+export { commandVerdict, driftMs, rateHistoryMs, rateSpanMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,
@@ -35,6 +35,7 @@ export {
   type ObservedRecorder,
   type ObservedView,
 } from "./operations/snapshot/event-logs.ts";
+export { type Earlier, flowRate, recentValues } from "./operations/snapshot/flow-rate.ts";
 export {
   bestReport,
   groupsOf,
@@ -65,6 +66,7 @@ export {
   compareReports,
   perSecond,
   type RateWindow,
+  samplesIn,
   sumOf,
 } from "./operations/snapshot/rates.ts";
 export { missingSpacesOf, spacesOffered } from "./operations/snapshot/spaces.ts";

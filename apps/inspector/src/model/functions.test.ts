@@ -50,6 +50,22 @@ it("rates, failures and durations are those of the latest calls, on both sides",
   expect(quote?.callers[0]).toMatchObject({ callsPerSecond: 2, failedShare: 0.1, meanMs: 10 });
 });
 
+it("one failure in twenty slow calls is about 5 % at every look, and stays in the total", () => {
+  let snapshot = emptySnapshot;
+  for (let calls = 40; calls <= 300; calls++) {
+    const counts = { calls, failed: Math.floor(calls / 20) };
+    snapshot = applyFacts(snapshot, [report(calls * 1_000, counts, {})]);
+    const share = functionsOf(snapshot)[0]?.handlers[0]?.failedShare ?? 0;
+    // Once a minute has been watched, it may hold one failure more or less.
+    expect(Math.abs(share - 0.05)).toBeLessThan(calls > 100 ? 1 / 60 : 0.03);
+  }
+  const tick: Fact = { at: 400_000, kind: "section", peer: "a", name: "node", delta: { to: {} } };
+  const [quote] = functionsOf(applyFacts(snapshot, [tick]));
+  expect(quote?.handlers).toMatchObject([
+    { callsPerSecond: 0, failedShare: undefined, failed: 15 },
+  ]);
+});
+
 it("names the handlers that a caller avoids, and why", () => {
   const handlers = {
     b: { pending: 0, state: "circuit-open" },

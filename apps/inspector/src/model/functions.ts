@@ -4,15 +4,15 @@ import {
   isFailure,
   type ServedFunctionInfo,
 } from "@mosaik/functions/internal";
-import { perSecond } from "mosaik/internal";
+import { type Earlier, flowRate, rateHistoryMs, recentValues } from "mosaik/internal";
 import { earlierOf, type Peer, type Snapshot, sectionOf } from "./snapshot.ts";
 
 /** The latest calls of one side of a function. Figures are `undefined` until two reports have arrived. */
 interface Recent {
   readonly callsPerSecond: number | undefined;
-  /** Share of the latest calls that failed, 0 to 1; `undefined` without calls. */
+  /** Share of the calls of the last minute that failed, 0 to 1; `undefined` without calls. */
   readonly failedShare: number | undefined;
-  /** Mean duration of the latest calls, or of all if there were none lately, ms. */
+  /** Mean duration of these calls, or of all if there were none lately, ms. */
   readonly meanMs: number | undefined;
 }
 
@@ -31,6 +31,8 @@ export interface Handler extends Recent {
 export interface Caller extends Recent {
   readonly caller: string;
   readonly pending: number;
+  /** Calls that have failed so far. */
+  readonly failed: number;
   /** Settled calls so far, by outcome. */
   readonly outcomes: Readonly<Record<string, number>>;
   /** Handlers that get no calls of this node, and the reason. */
@@ -64,13 +66,28 @@ export function functionsOf(snapshot: Snapshot): RemoteFunction[] {
     for (const called of Object.values(reported?.called ?? {}))
       draft(called).callers.push(callerOf(peer, called));
   }
+  // A function that nobody serves or calls any more is not listed for the sake of its former callers.
+  for (const peer of snapshot.peers.values()) {
+    for (const called of Object.values(sectionOf(peer, FunctionsSection)?.calledEarlier ?? {}))
+      found.get(called.function)?.callers.push(callerOf(peer, called));
+  }
   const order = (one: RemoteFunction): string => `${one.name} ${`${one.version}`.padStart(5)}`;
   return [...found.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1));
 }
 
+/**
+ * The calls of a function that have failed so far. Only callers count a call that reached no handler, and only handlers
+ * count one whose caller has left, so the side that knows of more is taken.
+ */
+export function failuresOf({ handlers, callers }: RemoteFunction): number {
+  const totals = [handlers, callers].map((side) =>
+    side.reduce((sum, { failed }) => sum + failed, 0),
+  );
+  return Math.max(...totals);
+}
+
 function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
   const earlier = earlierOf(peer, FunctionsSection);
-  const before = earlier?.value.served[served.function];
   const { running, maxConcurrent, calls, failed, refused } = served;
   return {
     handler: peer.id,
@@ -79,13 +96,12 @@ function handlerOf(peer: Peer, served: ServedFunctionInfo): Handler {
     calls,
     failed,
     refused,
-    ...recent(served, before, earlier?.elapsedMs),
+    ...recent(served, earlier, (then) => then.served[served.function]),
   };
 }
 
 function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
   const earlier = earlierOf(peer, FunctionsSection);
-  const before = earlier?.value.called[called.function];
   const { pending, outcomes, handlers } = called;
   const avoided = Object.entries(handlers)
     .filter(([, { state }]) => state === "circuit-open" || state === "unreachable")
@@ -94,9 +110,13 @@ function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
   return {
     caller: peer.id,
     pending,
+    failed: now.failed,
     outcomes,
     avoided,
-    ...recent(now, before && countsOf(before), earlier?.elapsedMs),
+    ...recent(now, earlier, (then) => {
+      const before = then.called[called.function] ?? then.calledEarlier?.[called.function];
+      return before && countsOf(before);
+    }),
   };
 }
 
@@ -117,15 +137,39 @@ function countsOf({ outcomes, totalMs }: CalledFunctionInfo): Counts {
   return { calls, failed, totalMs };
 }
 
-function recent(now: Counts, before: Counts | undefined, elapsedMs: number | undefined): Recent {
-  const from = before ?? none;
+/** A share of fewer calls than this says little: one failure among three would be 33 %. */
+const shareCallsMin = 20;
+
+function recent<Value>(
+  now: Counts,
+  earlier: Earlier<Value> | undefined,
+  countsIn: (value: Value) => Counts | undefined,
+): Recent {
+  const from = startOfShare(now, earlier, countsIn);
   const calls = now.calls - from.calls;
   const overallMeanMs = now.calls === 0 ? undefined : now.totalMs / now.calls;
   return {
-    callsPerSecond: perSecond(now.calls, before?.calls, elapsedMs),
+    callsPerSecond: flowRate(now.calls, earlier, (value) => countsIn(value)?.calls),
     failedShare: calls > 0 ? (now.failed - from.failed) / calls : undefined,
     meanMs: calls > 0 ? (now.totalMs - from.totalMs) / calls : overallMeanMs,
   };
+}
+
+/** The counts of a minute ago. A page that has only just begun to watch, and has seen few calls, uses all calls so far. */
+function startOfShare<Value>(
+  now: Counts,
+  earlier: Earlier<Value> | undefined,
+  countsIn: (value: Value) => Counts | undefined,
+): Counts {
+  let from = now;
+  let spanMs = 0;
+  for (const { value, elapsedMs } of recentValues(earlier).reverse()) {
+    const then = countsIn(value);
+    // The counts have begun anew since then, so all calls are recent.
+    if (then === undefined || then.calls > from.calls || then.failed > from.failed) return none;
+    [from, spanMs] = [then, elapsedMs];
+  }
+  return spanMs < rateHistoryMs && now.calls - from.calls < shareCallsMin ? none : from;
 }
 
 const none: Counts = { calls: 0, failed: 0, totalMs: 0 };

@@ -1,8 +1,12 @@
+import { FunctionsSection } from "@mosaik/functions/internal";
+import { GroupsSection } from "@mosaik/groups/internal";
 import type { Infer } from "@mosaik/primitives";
 import { validate } from "@mosaik/primitives/internal";
+import { ClientSection, ViewsSection } from "@mosaik/store/internal";
+import { StreamsSection, TopicsSection } from "@mosaik/streams/internal";
 import { NodeSection, type Section } from "@mosaik/transport";
 import { applyDelta, difference, type Plain } from "@mosaik/transport/internal";
-import { advanceWindow, type RateWindow } from "mosaik/internal";
+import { advanceWindow, type Earlier, type RateWindow, samplesIn } from "mosaik/internal";
 import type { Access, Entry, Fact, Reach } from "./fact.ts";
 
 /** The value of a section, with an earlier one for computing rates. */
@@ -37,6 +41,16 @@ export interface Snapshot {
 
 /** Most departed peers that are kept. */
 const departedMax = 64;
+
+/** The sections that count flows. Only they keep the earlier values that the rate of a slow flow needs. */
+const flowSections: ReadonlySet<string> = new Set(
+  [StreamsSection, TopicsSection, FunctionsSection, GroupsSection, ClientSection, ViewsSection].map(
+    ({ name }) => name,
+  ),
+);
+
+/** A section that has never changed counts as idle once its node has gone on reporting for this long, in milliseconds. */
+const idleAfterMs = 10_000;
 
 /** The snapshot before any fact. */
 export const emptySnapshot: Snapshot = {
@@ -122,7 +136,8 @@ function applySection(
   const latest = { at, value: applied.value };
   const first = held && { at: held.at, value: held.value };
   const earlier = held?.window ?? (first && { before: first, next: first });
-  const window = earlier && advanceWindow(earlier, latest, (sample) => at - sample.at);
+  const keep = flowSections.has(name) ? (sample: typeof latest) => sample : undefined;
+  const window = earlier && advanceWindow(earlier, latest, (sample) => at - sample.at, keep);
   const sections = new Map(known?.sections).set(name, { ...latest, window });
   updatePeer(draft, id, { sections, heardAt: at });
 }
@@ -138,21 +153,28 @@ export function sectionOf<Value, Query>(
   return checkedValue(peer?.sections.get(section.name)?.value, section);
 }
 
-/** An earlier value of a section, a few seconds older, and its age difference, ms. */
+/** An earlier value of a section, a few seconds older, with all the values that are kept for its rates. */
 export function earlierOf<Value, Query>(
   peer: Peer,
   section: Section<Value, Query>,
-): { readonly value: Value; readonly elapsedMs: number } | undefined {
+): Earlier<Value> | undefined {
   const held = peer.sections.get(section.name);
-  if (held?.window === undefined) return undefined;
-  const spanMs = held.at - held.window.before.at;
+  if (held === undefined) return undefined;
+  const { window } = held;
+  const spanMs = held.at - (window?.before ?? held).at;
   // Only changes are sent, so the last rate would stand for ever. The node's clock always changes, and shows that the
   // node is still reporting.
-  const quietMs = (peer.sections.get(NodeSection.name)?.at ?? held.at) - held.at;
-  const isQuiet = quietMs > 2 * spanMs;
-  const value = checkedValue(isQuiet ? held.value : held.window.before.value, section);
+  const reportedAt = Math.max(held.at, peer.sections.get(NodeSection.name)?.at ?? 0);
+  const quietMs = reportedAt - held.at;
+  const isQuiet = quietMs > (window === undefined ? idleAfterMs : 2 * spanMs);
+  const value = checkedValue(isQuiet ? held.value : window?.before.value, section);
   const elapsedMs = isQuiet ? quietMs : spanMs;
-  return value === undefined || elapsedMs <= 0 ? undefined : { value, elapsedMs };
+  if (value === undefined || elapsedMs <= 0) return undefined;
+  const history = [...(window ? samplesIn(window) : []), held].flatMap((sample) => {
+    const past = checkedValue(sample.value, section);
+    return past === undefined ? [] : [{ value: past, elapsedMs: reportedAt - sample.at }];
+  });
+  return { value, elapsedMs, history };
 }
 
 function checkedValue<Value, Query>(

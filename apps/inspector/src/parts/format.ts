@@ -11,9 +11,11 @@ export function formatCountOf(count: number, noun: string, plural = `${noun}s`):
   return `${formatCount(count)} ${count === 1 ? noun : plural}`;
 }
 
-/** Formats a rate as `12.3/s`, or a dash if it is unknown. */
+/** Formats a rate as `12.3/s` or `0.03/s`, or a dash if it is unknown. Only a flow that stands still is `0.0/s`. */
 export function formatRate(perSecond: number | undefined): string {
   if (perSecond === undefined) return "–";
+  if (perSecond > 0 && perSecond < 0.005) return "< 0.01/s";
+  if (perSecond > 0 && perSecond < 0.075) return `${perSecond.toFixed(2)}/s`;
   return `${perSecond < 10 ? perSecond.toFixed(1) : compact.format(perSecond)}/s`;
 }
 

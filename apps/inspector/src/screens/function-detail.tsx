@@ -1,7 +1,7 @@
 import type { Caller, Handler, RemoteFunction } from "../model/functions.ts";
 import { nameIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
 import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
 import { Link, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
@@ -26,6 +26,7 @@ const recent: readonly Column<Handler | Caller>[] = [
     by: ({ failedShare }) => failedShare ?? -1,
     cell: ({ failedShare }) => <Share of={failedShare} />,
   },
+  troubleColumn("failures", "Failures so far", ({ failed }) => failed),
   countColumn("duration", "Duration", ({ meanMs }) => meanMs, formatRtt),
 ];
 
@@ -49,7 +50,7 @@ const handlerColumns: readonly Column<Handler>[] = [
       </span>
     ),
   },
-  countColumn("calls", "So far", ({ calls }) => calls),
+  countColumn("calls", "Calls so far", ({ calls }) => calls),
   countColumn("refused", "Refused", ({ refused }) => refused),
 ];
 
@@ -92,6 +93,17 @@ export function FunctionDetail({ of }: { readonly of: RemoteFunction }) {
       title={version === 1 ? title : `${title}, version ${version}`}
       tools={<Link screen="functions">All functions</Link>}
     >
+      <p class="hint">
+        “Failed” and “Duration” are those of about the last minute. A declared error is no failure.
+      </p>
+      {handlers.some(({ failed }) => failed > 0) && (
+        <p class="hint">
+          What a handler has thrown is not sent to its caller. Search the log of the node that
+          served the call for <code>the handler threw</code>, or for{" "}
+          <code>the handler returned</code> if its answer could not be sent.
+        </p>
+      )}
+      <h2>Served by</h2>
       <DataTable
         name="handlers"
         caption="Served by"
@@ -99,6 +111,7 @@ export function FunctionDetail({ of }: { readonly of: RemoteFunction }) {
         rows={handlers}
         keyOf={({ handler }) => handler}
       />
+      <h2>Called by</h2>
       <DataTable
         name="callers"
         caption="Called by"

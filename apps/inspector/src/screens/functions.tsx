@@ -1,7 +1,7 @@
 import { sumOf } from "mosaik/internal";
-import type { RemoteFunction } from "../model/functions.ts";
+import { failuresOf, type RemoteFunction } from "../model/functions.ts";
 import { downChannelsIn } from "../model/outage.ts";
-import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
 import { formatRate, formatRtt } from "../parts/format.ts";
 import { DownChannels } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
@@ -67,6 +67,7 @@ const columns: readonly Column<RemoteFunction>[] = [
     by: (row) => meanOf(row, "failedShare") ?? -1,
     cell: (row) => <Share of={meanOf(row, "failedShare")} />,
   },
+  troubleColumn("failures", "Failures so far", failuresOf),
   countColumn("duration", "Duration", (row) => meanOf(row, "meanMs"), formatRtt),
   countColumn("running", "Running", runningOf),
   countColumn("refused", "Refused", refusedOf),

@@ -75,7 +75,7 @@ const columns: readonly Column<ObservedSubscription>[] = [
 /** Among the subscriptions that fall behind, those that lose items are listed first. */
 function troubleOf(subscription: ObservedSubscription): number {
   if (!isFallingBehind(subscription)) return 0;
-  return (subscription.droppedPerSecond ?? 0) > 0 ? 2 : 1;
+  return subscription.isDropping ? 2 : 1;
 }
 
 /** The items that a consumer takes, in words. */

@@ -32,9 +32,10 @@ export function startTrends(): void {
   setInterval(() => {
     if (!hasBegun.value) return;
     const sample = figuresOf(view.value);
+    // An unknown rate is left out, because a zero would draw a dip that never happened.
     const next = names.map((name) => [
       name,
-      [...trends.value[name], sample[name] ?? 0].slice(-samplesMax),
+      trends.value[name].concat(sample[name] ?? []).slice(-samplesMax),
     ]);
     trends.value = Object.fromEntries(next) as Trends; // has every name once
   }, sampleMs);

@@ -47,6 +47,9 @@ export const networkWatchLimits = {
  */
 export const rateSpanMs = 2_500;
 
+/** The longest time over which a rate is measured, in milliseconds. A reader keeps a sample for each {@link rateSpanMs} of it. */
+export const rateHistoryMs = 60_000;
+
 /** How `mosaik status` and `mosaik doctor` ask for a verdict. */
 export const commandVerdict = {
   /** The time between two reports of a node, in milliseconds. Slow consumers show up in the difference between them. */

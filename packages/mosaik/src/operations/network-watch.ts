@@ -25,7 +25,13 @@ import {
 import { type NodeReport, readBriefReport } from "./report.ts";
 import { type NetworkState, type ObservedEvent, snapshotOf } from "./snapshot/network-snapshot.ts";
 import type { ObservedNode } from "./snapshot/observed-node.ts";
-import { advanceWindow, type RateWindow, withEarlier } from "./snapshot/rates.ts";
+import {
+  advanceWindow,
+  flowsOfReport,
+  type RateWindow,
+  samplesIn,
+  withEarlier,
+} from "./snapshot/rates.ts";
 import { isInspectable } from "./snapshot/tags.ts";
 import { trustedOffers } from "./trust/sources.ts";
 
@@ -158,7 +164,7 @@ export class NetworkWatch implements Disposable {
       const entry = peer === this.#node.peer ? me : peers.get(peer);
       watched.entry = entry ?? watched.entry;
       return {
-        ...withEarlier(report, window?.before),
+        ...withEarlier(report, window?.before, window && samplesIn(window)),
         tags: [...(watched.entry?.tags ?? report.node?.tags ?? [])],
         role: watched.entry?.role,
         offers: watched.entry ? trustedOffers(this.#node, watched.entry) : {},
@@ -324,7 +330,7 @@ export class NetworkWatch implements Disposable {
       failure: undefined,
       failureCode: undefined,
       report,
-      window: earlier && advanceWindow(earlier, report, ageOf),
+      window: earlier && advanceWindow(earlier, report, ageOf, flowsOfReport),
     });
   }
 

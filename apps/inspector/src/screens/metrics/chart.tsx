@@ -10,6 +10,11 @@ const wholeSeconds = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600];
 const clocks = (_: uPlot, seconds: readonly number[]): string[] =>
   seconds.map((each) => formatTick(each * 1_000));
 
+// The default of three decimals would label every tick of a short duration as 0.
+const figure = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
+const figures = (_: uPlot, values: readonly number[]): string[] =>
+  values.map((each) => figure.format(each));
+
 /** A line chart over time, in the colours of the theme. */
 export function Chart({
   times,
@@ -55,7 +60,7 @@ export function Chart({
         },
         axes: [
           { ...axis, values: clocks, incrs: wholeSeconds, space: 80 },
-          { ...axis, size: 64 },
+          { ...axis, size: 64, values: figures },
         ],
         legend: {
           live: false,

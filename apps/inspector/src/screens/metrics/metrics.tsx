@@ -2,18 +2,28 @@ import { MetricsSection } from "@mosaik/transport/internal";
 import { nameIn, peersOf } from "../../model/identity.ts";
 import { sanitize } from "../../model/sanitize.ts";
 import { type Peer, sectionOf } from "../../model/snapshot.ts";
-import { formatZone } from "../../parts/format.ts";
+import { formatCount, formatZone } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { metricSamples, view } from "../../shell/app.ts";
 import { route, setScreenState } from "../../shell/route.ts";
 import { Chart } from "./chart.tsx";
-import { ratesOf, type Sample } from "./rates.ts";
+import { promqlOf } from "./promql.ts";
+import { type Metric, type Sample, type Samples, valuesOf } from "./series.ts";
 
 /** Most lines in one chart. */
 const linesMax = 12;
 
-/** A chart of a metric for all nodes. Counters are shown as rates. */
+/** The quantiles of a histogram that can be shown. */
+const quantiles = [
+  { quantile: 0.5, title: "Median", heading: "Median" },
+  { quantile: 0.95, title: "95th percentile", heading: "p95" },
+  { quantile: 0.99, title: "99th percentile", heading: "p99" },
+] as const;
+
+const figure = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 });
+
+/** A chart of a metric for all nodes. Counters are shown as rates, and histograms as quantiles. */
 export function Metrics() {
   const { snapshot } = view.value;
   const history = metricSamples();
@@ -36,16 +46,16 @@ export function Metrics() {
       </ScreenFrame>
     );
   }
-  const isCounter = metric.kind !== "gauge";
+  const { quantile, title } =
+    quantiles.find((each) => String(each.quantile) === route.value.screenState["quantile"]) ??
+    quantiles[2];
   const peers = peersOf(snapshot).slice(0, linesMax);
   const lines = peers.map((peer) => ({
     name: nameIn(view.value.snapshot, peer.id),
     samples: history.map((past) => sampleOf(past.peers.get(peer.id), name)),
   }));
   const times = history.map(({ at }) => at / 1_000);
-  const promql = isCounter
-    ? `sum by (instance) (rate(${name}[1m]))`
-    : `sum by (instance) (${name})`;
+  const promql = promqlOf(name, metric, quantile);
   return (
     <ScreenFrame
       title="Metrics"
@@ -64,7 +74,22 @@ export function Metrics() {
               ))}
             </select>
           </label>
-          {isSecureContext && (
+          {metric.kind === "histogram" && (
+            <label>
+              Quantile{" "}
+              <select
+                value={String(quantile)}
+                onChange={(event) => setScreenState("quantile", event.currentTarget.value)}
+              >
+                {quantiles.map((each) => (
+                  <option key={each.title} value={String(each.quantile)}>
+                    {each.title}
+                  </option>
+                ))}
+              </select>
+            </label>
+          )}
+          {isSecureContext && promql !== undefined && (
             <button
               type="button"
               onClick={() => void navigator.clipboard.writeText(promql).catch(() => {})}
@@ -81,75 +106,84 @@ export function Metrics() {
         </h2>
         <p class="hint">
           <SafeText text={metric.help} max={200} /> In <SafeText text={metric.unit} max={20} />
-          {isCounter && " per second"}, by node
+          {metric.kind === "counter" && " per second"}, by node
+          {metric.kind === "histogram" &&
+            `: the ${title.toLowerCase()} of the last minute, estimated from buckets`}
           {peersOf(snapshot).length > linesMax && `; only the first ${linesMax} nodes`}. Times are
           in {formatZone(Date.now())}.
         </p>
-        {isCounter && lines.some(({ samples }) => isUnrated(samples)) && (
+        {metric.kind !== "gauge" && lines.some(({ samples }) => isUnrated(samples)) && (
           <p class="hint" role="status">
-            Waiting for a second report from a node, which is needed to compute rates.
+            Waiting for a second report from a node, to compare with its first.
           </p>
         )}
         <Chart
           times={times}
           lines={lines.map(({ name, samples }) => ({
             name,
-            values: isCounter ? ratesOf(samples) : samples.map((sample) => sample?.value),
+            values: valuesOf(samples, quantile),
           }))}
         />
       </section>
-      <Now lines={lines} unit={metric.unit} />
+      <Now lines={lines} metric={metric} />
     </ScreenFrame>
   );
 }
 
-/** The last reported value of a metric, summed over its labels. */
+/** The last report of a metric. */
 function sampleOf(peer: Peer | undefined, name: string): Sample | undefined {
-  const reported = sectionOf(peer, MetricsSection)?.[name];
+  const metric = sectionOf(peer, MetricsSection)?.[name];
   const at = peer?.sections.get(MetricsSection.name)?.at;
-  if (reported === undefined || at === undefined) return undefined;
-  const numbers =
-    reported.kind === "histogram"
-      ? Object.values(reported.distributions).map(({ count }) => count)
-      : Object.values(reported.numbers);
-  return { at, value: numbers.reduce((sum, number) => sum + number, 0) };
+  return metric === undefined || at === undefined ? undefined : { at, metric };
 }
 
 /** True if a node has only reported once. */
-function isUnrated(samples: readonly (Sample | undefined)[]): boolean {
-  return samples.at(-1) !== undefined && ratesOf(samples).every((rate) => rate === undefined);
+function isUnrated(samples: Samples): boolean {
+  const last = samples.at(-1);
+  return last !== undefined && samples.every((sample) => (sample ?? last).at === last.at);
 }
 
 interface Line {
   readonly name: string;
-  readonly samples: readonly (Sample | undefined)[];
+  readonly samples: Samples;
 }
 
-/** A table of the latest values, as an alternative to the chart. */
-function Now({ lines, unit }: { readonly lines: readonly Line[]; readonly unit: string }) {
+/** A table of the values at which the lines of the chart end. */
+function Now({ lines, metric }: { readonly lines: readonly Line[]; readonly metric: Metric }) {
+  const columns = metric.kind === "histogram" ? quantiles : [{ quantile: 1, heading: "Now" }];
   return (
-    <div class="table">
+    <div class="table" role="region" aria-label="The latest values" tabIndex={0}>
       <table>
         <caption class="unseen">The latest values</caption>
         <thead>
           <tr>
             <th scope="col">Node</th>
-            <th scope="col" class="number">
-              Now, <SafeText text={unit} max={20} />
-            </th>
+            {columns.map(({ heading }) => (
+              <th key={heading} scope="col" class="number">
+                {heading}, <SafeText text={metric.unit} max={20} />
+                {metric.kind === "counter" && " per second"}
+              </th>
+            ))}
           </tr>
         </thead>
         <tbody>
           {lines.map(({ name, samples }) => (
             <tr key={name}>
               <th scope="row">{name}</th>
-              <td class="number">
-                {samples.findLast((sample) => sample)?.value.toLocaleString("en") ?? "–"}
-              </td>
+              {columns.map(({ heading, quantile }) => (
+                <td key={heading} class="number">
+                  {formatValue(valuesOf(samples, quantile).at(-1))}
+                </td>
+              ))}
             </tr>
           ))}
         </tbody>
       </table>
     </div>
   );
+}
+
+function formatValue(value: number | undefined): string {
+  if (value === undefined) return "–";
+  return Math.abs(value) < 100 ? figure.format(value) : formatCount(Math.round(value));
 }

@@ -12,10 +12,10 @@ import {
 import { TopicsSection } from "@mosaik/streams/internal";
 import { ConnectionsSection } from "@mosaik/transport";
 import {
+  flowRate,
   isLogView,
   type ObservedGroup,
   type ObservedMember,
-  perSecond,
   sumOf,
 } from "mosaik/internal";
 import { nameOf, peerIn, peersOf, roleOf, tagLengthMax, tagsOf } from "../../model/identity.ts";
@@ -159,12 +159,13 @@ function withGroups(flows: readonly Flow[], groups: readonly ObservedGroup[]): F
 function storedFlows(snapshot: Snapshot, peer: Peer): Flow[] {
   const node = nodeEnd(snapshot, peer.id);
   const earlier = earlierOf(peer, ClientSection);
-  const before = new Map(earlier?.value.flows.map((flow) => [flow.name, flow]));
   const client = sectionOf(peer, ClientSection);
   return (client?.flows ?? []).flatMap((flow) => {
-    const was = before.get(flow.name);
     const rate = (count: (flow: ClientFlow) => number): number | undefined =>
-      perSecond(count(flow), was && count(was), earlier?.elapsedMs);
+      flowRate(count(flow), earlier, ({ flows }) => {
+        const was = flows.find(({ name, kind }) => name === flow.name && kind === flow.kind);
+        return was && count(was);
+      });
     const channel = storedChannel(flow);
     const isLog = flow.kind === "event-log";
     // A node of an earlier release names no space, and does not count the workers that wait for their data nodes.
@@ -314,10 +315,9 @@ function viewFlows(snapshot: Snapshot, peers: readonly Peer[]): Flow[] {
     const folds = copies.map(({ peer, view }): Flow => {
       const earlier = earlierOf(peer, ViewsSection);
       // A view that was not ready may have jumped to a checkpoint, whose events it has not folded.
-      const before = earlier?.value.find((one) => one.ready && idOf(one) === id);
-      const rate = isLogView(view)
-        ? perSecond(view.nextOffset, before?.nextOffset, earlier?.elapsedMs)
-        : undefined;
+      const offsetIn = (views: readonly ReportedView[]): number | undefined =>
+        views.find((one) => one.ready && one.name === name && idOf(one) === id)?.nextOffset;
+      const rate = isLogView(view) ? flowRate(view.nextOffset, earlier, offsetIn) : undefined;
       return { from: channel, to: nodeEnd(snapshot, peer.id), verb: "folds", perSecond: rate };
     });
     return [{ from: source, to: channel, verb: "" }, ...folds];
@@ -327,20 +327,20 @@ function viewFlows(snapshot: Snapshot, peers: readonly Peer[]): Flow[] {
 function topicFlows(snapshot: Snapshot, peer: Peer): Flow[] {
   const node = nodeEnd(snapshot, peer.id);
   const { published = {}, subscribed = {} } = sectionOf(peer, TopicsSection) ?? {};
-  const { value: before, elapsedMs } = earlierOf(peer, TopicsSection) ?? {};
+  const earlier = earlierOf(peer, TopicsSection);
   const topic = (id: string, name: string): Channel => ({ kind: "topic", id: `topic ${id}`, name });
   return [
     ...Object.entries(published).map(([id, { name, published: count }]) => ({
       from: node,
       to: topic(id, name),
       verb: "publishes",
-      perSecond: perSecond(count, before?.published[id]?.published, elapsedMs),
+      perSecond: flowRate(count, earlier, (then) => then.published[id]?.published),
     })),
     ...Object.entries(subscribed).map(([id, { name, received }]) => ({
       from: topic(id, name),
       to: node,
       verb: "receives",
-      perSecond: perSecond(received, before?.subscribed[id]?.received, elapsedMs),
+      perSecond: flowRate(received, earlier, (then) => then.subscribed[id]?.received),
     })),
   ];
 }
@@ -445,11 +445,11 @@ function spaceFlows(
     const link = space === undefined ? now : links.find((one) => one.space === space);
     const used = isUncertain ? linkedTo(peer.id) : link?.dataNode;
     if (used === undefined) return [];
-    const { value: before, elapsedMs } = earlierOf(peer, ClientSection) ?? {};
+    const earlier = earlierOf(peer, ClientSection);
     // A client counts its requests to all spaces together.
     const rate =
       now && links.length === 1
-        ? perSecond(now.reads + now.writes, before && before.reads + before.writes, elapsedMs)
+        ? flowRate(now.reads + now.writes, earlier, ({ reads, writes }) => reads + writes)
         : undefined;
     const [client, to] = [nodeEnd(snapshot, peer.id), dataNode(used)];
     const from = { ...client, part: "client", box: `${client.program} using ${to.box}` };

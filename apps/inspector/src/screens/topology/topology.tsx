@@ -4,8 +4,9 @@ import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx"
 import { formatCount, formatRate } from "../../parts/format.ts";
 import { Link, PeerLink } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
+import { SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
-import { route, setScreenState } from "../../shell/route.ts";
+import { route, setScreenState, updateRoute } from "../../shell/route.ts";
 import { matches } from "../nodes/filter.ts";
 import { diagramOf, flowsAround } from "./diagram.ts";
 import { Drawing, EndLink } from "./drawing.tsx";
@@ -36,7 +37,7 @@ const parts = [
 /** The flow of data through the network, as drawings or as tables. */
 export function Topology() {
   const { snapshot } = view.value;
-  const { query, screenState } = route.value;
+  const { screenState } = route.value;
   const isTable = screenState["as"] === "table";
   const shown = parts
     .map(({ flowsOf, ...part }) => ({
@@ -59,9 +60,10 @@ export function Topology() {
   );
   return (
     <ScreenFrame title="Topology" tools={toggle}>
+      <FilterNotice />
       {shown.length === 0 && (
         <Empty title="No flow of data">
-          {query === ""
+          {!isFiltered()
             ? "No node has reported that it uses a queue, an event log, shared data, a stream, a topic or a function."
             : "No node, queue or stream with a flow matches the filter."}
         </Empty>
@@ -95,6 +97,27 @@ export function Graph() {
     <Empty title="The filter hides the graph">
       No node, queue or stream with a flow matches the filter.
     </Empty>
+  );
+}
+
+function isFiltered(): boolean {
+  const { query, screenState } = route.value;
+  return query !== "" || Boolean(screenState["role"]);
+}
+
+/** Names the filters that hide a part of the network, and offers to clear them. */
+function FilterNotice() {
+  if (!isFiltered()) return null;
+  const { query, screenState } = route.value;
+  const { role, ...rest } = screenState;
+  const filters = [role && `the role “${role}”`, query && `the text “${query}”`].filter(Boolean);
+  return (
+    <p class="hint">
+      Filtered by <SafeText text={filters.join(" and ")} max={160} />.{" "}
+      <button type="button" onClick={() => updateRoute({ query: "", screenState: rest })}>
+        Clear the filter
+      </button>
+    </p>
   );
 }
 

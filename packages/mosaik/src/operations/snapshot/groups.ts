@@ -1,8 +1,8 @@
 import type { GroupMembership } from "@mosaik/groups/internal";
 import { invariant } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
+import { flowRate } from "./flow-rate.ts";
 import type { ObservedNode } from "./observed-node.ts";
-import { perSecond } from "./rates.ts";
 
 /** The health of a group, as its members report it. */
 export interface GroupHealth {
@@ -208,9 +208,12 @@ function hasAnswered({ access, groups }: NodeWithGroups): boolean {
 /** Returns the highest rate that any member reports, since all members apply the same log. */
 function commitRate(nodes: readonly NodeWithGroups[], id: string): number | undefined {
   const rates = nodes.flatMap(({ groups, earlier }) => {
-    const [now, then] = [groups?.[id], earlier?.groups?.value[id]];
-    if (now === undefined || then?.instance !== now.instance) return [];
-    return perSecond(now.commit, then.commit, earlier?.groups?.elapsedMs) ?? [];
+    const now = groups?.[id];
+    if (now === undefined) return [];
+    const rate = flowRate(now.commit, earlier?.groups, ({ [id]: then }) =>
+      then?.instance === now.instance ? then.commit : undefined,
+    );
+    return rate ?? [];
   });
   return rates.length === 0 ? undefined : Math.max(...rates);
 }

@@ -1,5 +1,6 @@
-import { rateSpanMs } from "../config.ts";
+import { rateHistoryMs, rateSpanMs } from "../config.ts";
 import type { NodeReport, ReportField } from "../report.ts";
+import type { Earlier } from "./flow-rate.ts";
 
 /** A report, with the values that its sections had some time ago. Rates are computed from them. */
 export interface ComparedReport extends NodeReport {
@@ -8,42 +9,70 @@ export interface ComparedReport extends NodeReport {
     | undefined;
 }
 
-/** An earlier value of a section. Each has its own age, because the inspector reads each section at its own pace. */
-interface Earlier<Value> {
-  readonly value: Value;
-  readonly elapsedMs: number;
-}
-
 /** The earlier samples that a reader keeps of something that it reads again and again. */
 export interface RateWindow<Sample> {
   /** The sample to compare with. Except at the beginning, it is at least {@link rateSpanMs} old. */
   readonly before: Sample;
   /** The sample that takes its place once it is old enough. */
   readonly next: Sample;
+  /** The samples that came before these two, oldest first, if the reader keeps them. */
+  readonly older?: readonly Sample[];
 }
 
-/** Moves a window on to the latest sample. `ageOf` tells how many milliseconds before that one another was taken. */
+/**
+ * Moves a window on to the latest sample. `ageOf` tells how many milliseconds before that one another was taken. With
+ * `keep`, which reduces a sample to what rates need, the window also holds the samples of {@link rateHistoryMs}.
+ */
 export function advanceWindow<Sample>(
   window: RateWindow<Sample> | undefined,
   latest: Sample,
   ageOf: (sample: Sample) => number,
+  keep?: (sample: Sample) => Sample,
 ): RateWindow<Sample> {
   if (window === undefined) return { before: latest, next: latest };
+  const { before, next, older = [] } = window;
+  const ageMs = ageOf(next);
+  if (Math.abs(ageMs) < rateSpanMs) return window;
   // A negative age means that the clock was set back.
-  return Math.abs(ageOf(window.next)) >= rateSpanMs
-    ? { before: window.next, next: latest }
-    : window;
+  if (keep === undefined || ageMs < 0 || before === next) return { before: next, next: latest };
+  const all = [...older, keep(before)];
+  const start = [...all, next].findLastIndex((sample) => ageOf(sample) >= rateHistoryMs);
+  return { before: next, next: latest, older: all.slice(Math.max(0, start)) };
 }
 
-/** Adds the values of an earlier report of the same node to a report. */
-export function withEarlier(report: NodeReport, before: NodeReport | undefined): ComparedReport {
+/** The samples of a window, oldest first. */
+export function samplesIn<Sample>({ older = [], before, next }: RateWindow<Sample>): Sample[] {
+  return before === next ? [before] : [...older, before, next];
+}
+
+/** The part of a report that has the counters of flows. The rest is too large to keep for long. */
+export function flowsOfReport({ peer, readAt, streams, groups }: NodeReport): NodeReport {
+  return {
+    peer,
+    ...(readAt && { readAt }),
+    ...(streams && { streams }),
+    ...(groups && { groups }),
+  };
+}
+
+/** Adds the values of an earlier report of the same node to a report, and those of all reports that were `kept`. */
+export function withEarlier(
+  report: NodeReport,
+  before: NodeReport | undefined,
+  kept?: readonly NodeReport[],
+): ComparedReport {
   if (report.readAt === undefined || before?.readAt === undefined) return report;
   const { peer, readAt, ...sections } = before;
-  const elapsedMs = report.readAt.getTime() - readAt.getTime();
-  const earlier = Object.entries(sections).map(([field, value]) => [
-    field,
-    value && { value, elapsedMs },
-  ]);
+  const pastOf = (past: NodeReport, field: ReportField) => {
+    const value = past[field];
+    return value && { value, elapsedMs: Number(report.readAt) - Number(past.readAt) };
+  };
+  const fields = Object.keys(sections) as ReportField[]; // The other keys were taken out above.
+  const earlier = fields.map((field) => {
+    const then = pastOf(before, field);
+    const history = kept?.flatMap((past) => pastOf(past, field) ?? []);
+    return [field, then && history ? { ...then, history } : then];
+  });
   return { ...report, earlier: Object.fromEntries(earlier) };
 }
 

@@ -1,5 +1,6 @@
 import type { ConsumedStream, ProducedStream } from "@mosaik/streams/internal";
-import { type ComparedReport, perSecond } from "./rates.ts";
+import { flowRate } from "./flow-rate.ts";
+import type { ComparedReport } from "./rates.ts";
 
 /** A stream, as its producers and consumers report it. Rates are `undefined` until two reports have arrived. */
 export interface ObservedStream {
@@ -52,6 +53,8 @@ export interface ObservedSubscription extends ReportedSubscription {
   readonly itemsPerSecond: number | undefined;
   readonly bytesPerSecond: number | undefined;
   readonly droppedPerSecond: number | undefined;
+  /** True if it has lost items in the last few seconds. Its rate of losses takes longer to fall to zero. */
+  readonly isDropping: boolean;
 }
 
 /** A subscription that was refused. */
@@ -128,14 +131,18 @@ function addProducer(
   produced: ProducedStream,
   byPeer: ReadonlyMap<string, NodeWithStreams>,
 ): void {
-  const then = earlier?.streams?.value.produced[produced.stream];
-  // A producer that has restarted counts from zero again.
-  const before = then?.incarnation === produced.incarnation ? then : undefined;
-  const elapsedMs = earlier?.streams?.elapsedMs;
-  const itemsPerSecond = perSecond(produced.sequence, before?.sequence, elapsedMs);
+  const sameIn = ({ produced: all }: NonNullable<ComparedReport["streams"]>) => {
+    const then = all[produced.stream];
+    // A producer that has restarted counts from zero again.
+    return then?.incarnation === produced.incarnation ? then : undefined;
+  };
+  const past = earlier?.streams;
+  const itemsPerSecond = flowRate(produced.sequence, past, (then) => sameIn(then)?.sequence);
   stream.producers.push({ ...produced, peer, itemsPerSecond });
   for (const [id, { peer: consumer, ...reported }] of Object.entries(produced.consumers)) {
-    const was = before?.consumers[id];
+    const rateOf = (counter: "items" | "bytes" | "dropped"): number | undefined =>
+      flowRate(reported[counter], past, (then) => sameIn(then)?.consumers[id]?.[counter]);
+    const was = past && sameIn(past.value)?.consumers[id];
     const [consumerId, consumed] =
       Object.entries(byPeer.get(consumer)?.streams?.consumed ?? {}).find(
         ([, one]) => one.stream === stream.id && one.producers[peer]?.subscription === id,
@@ -150,9 +157,10 @@ function addProducer(
       policy: reported.lag ?? produced.lag.policy,
       unreadable: consumed?.producers[peer]?.unreadable ?? 0,
       waitingMax: queueCapacity(produced.lag, reported),
-      itemsPerSecond: perSecond(reported.items, was?.items, elapsedMs),
-      bytesPerSecond: perSecond(reported.bytes, was?.bytes, elapsedMs),
-      droppedPerSecond: perSecond(reported.dropped, was?.dropped, elapsedMs),
+      itemsPerSecond: rateOf("items"),
+      bytesPerSecond: rateOf("bytes"),
+      droppedPerSecond: rateOf("dropped"),
+      isDropping: was !== undefined && reported.dropped > was.dropped,
     });
   }
   for (const [consumer, { reason }] of Object.entries(produced.refused)) {
@@ -166,14 +174,12 @@ function addConsumer(
   consumerId: string,
   consumed: ConsumedStream,
 ): void {
-  const then = earlier?.streams?.value.consumed[consumerId];
-  const before = then?.stream === consumed.stream && then.key === consumed.key ? then : undefined;
   // Items arrive in bursts, but earlier releases count nothing else.
-  const readPerSecond = perSecond(
-    consumed.taken ?? consumed.items,
-    before?.taken ?? before?.items,
-    earlier?.streams?.elapsedMs,
-  );
+  const readPerSecond = flowRate(consumed.taken ?? consumed.items, earlier?.streams, (past) => {
+    const then = past.consumed[consumerId];
+    const isSame = then?.stream === consumed.stream && then.key === consumed.key;
+    return isSame ? (then.taken ?? then.items) : undefined;
+  });
   stream.consumers.push({ ...consumed, peer, id: consumerId, readPerSecond });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
     stream.refusals.push({ producer, consumer: peer, consumerId, reason, by: "consumer" });

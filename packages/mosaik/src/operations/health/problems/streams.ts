@@ -156,10 +156,10 @@ function lostKeys(
 
 /** True if a subscription loses items, or if its send queue is nearly full. */
 export function isFallingBehind(subscription: ObservedSubscription): boolean {
-  const { policy, droppedPerSecond = 0, waitingItems, waitingMax } = subscription;
+  const { policy, isDropping, waitingItems, waitingMax } = subscription;
   if (subscription.passive || skipsItems(subscription)) return false;
   const share = policy === "disconnect" ? waitingShare : fullShare;
-  return droppedPerSecond > 0 || (waitingMax > 0 && waitingItems >= share * waitingMax);
+  return isDropping || (waitingMax > 0 && waitingItems >= share * waitingMax);
 }
 
 /** A node with the figures of all subscriptions of its slow consumers to one stream. */

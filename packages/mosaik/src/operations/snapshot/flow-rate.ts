@@ -1,0 +1,76 @@
+import { rateHistoryMs, rateSpanMs } from "../config.ts";
+
+/** A value as it was some time ago. */
+export interface PastValue<Value> {
+  readonly value: Value;
+  readonly elapsedMs: number;
+}
+
+/** An earlier value of a section. Each has its own age, because the inspector reads each section at its own pace. */
+export interface Earlier<Value> extends PastValue<Value> {
+  /** All values that the reader has kept, oldest first. A reader that has looked only twice has none. */
+  readonly history?: readonly PastValue<Value>[] | undefined;
+}
+
+/** A rate spans this many increases of its counter: 15 seconds of a fast flow, or a minute of one item in ten seconds. */
+const increasesPerRate = 6;
+/** A flow has stopped when it has been quiet for this many times its longest recent pause, and for five seconds. */
+const pausesUntilStopped = { lone: 2, repeated: 3 } as const;
+const stoppedAfterMinMs = 2 * rateSpanMs;
+
+/**
+ * The rate of a counter per second, over a time that suits its flow. It is measured from one increase to another, so it
+ * does not depend on whether a rare item or a batch has just arrived. It is `undefined` until the counter has been seen
+ * twice. `countOf` finds the counter in an earlier value.
+ */
+export function flowRate<Value>(
+  count: number,
+  earlier: Earlier<Value> | undefined,
+  countOf: (value: Value) => number | undefined,
+): number | undefined {
+  const counts = countsSinceReset(count, earlier, countOf);
+  const [oldest] = counts;
+  if (oldest === undefined || oldest.elapsedMs <= 0) return undefined;
+  const increases = counts
+    .filter(({ value }, at) => value > (counts[at - 1] ?? oldest).value)
+    .slice(-increasesPerRate - 1);
+  const [first, last] = [increases[0], increases.at(-1)];
+  if (first === undefined || last === undefined) return 0;
+  // A lone increase has no rhythm. All that is known is the pause before it.
+  const isLone = first.elapsedMs - last.elapsedMs < rateSpanMs;
+  const marks = isLone ? [oldest, last] : increases;
+  const [start = first] = marks;
+  const pauseMs = Math.max(
+    ...marks.map(({ elapsedMs }, at) => (marks[at - 1] ?? start).elapsedMs - elapsedMs),
+  );
+  const pauses = isLone ? pausesUntilStopped.lone : pausesUntilStopped.repeated;
+  if (last.elapsedMs >= Math.max(stoppedAfterMinMs, pauses * pauseMs)) return 0;
+  const overdueMs = Math.max(0, last.elapsedMs - Math.max(rateSpanMs, pauseMs));
+  const spanMs = start.elapsedMs - last.elapsedMs + overdueMs;
+  return spanMs > 0 ? ((last.value - start.value) * 1_000) / spanMs : undefined;
+}
+
+/** The values of the last minute, oldest first, beginning with the one that held when that minute began. */
+export function recentValues<Value>(earlier: Earlier<Value> | undefined): PastValue<Value>[] {
+  const all = earlier === undefined ? [] : (earlier.history ?? [earlier]);
+  const start = all.findLastIndex(({ elapsedMs }) => elapsedMs >= rateHistoryMs);
+  return all.slice(Math.max(0, start));
+}
+
+/** The recent values of a counter since it last began anew, ending with the present one. */
+function countsSinceReset<Value>(
+  count: number,
+  earlier: Earlier<Value> | undefined,
+  countOf: (value: Value) => number | undefined,
+): PastValue<number>[] {
+  let later = { value: count, elapsedMs: 0 };
+  const counts = [later];
+  for (const past of recentValues(earlier).reverse()) {
+    const value = countOf(past.value);
+    // A sample that seems newer than its successor was taken before the clock was set back.
+    if (value === undefined || value > later.value || past.elapsedMs < later.elapsedMs) break;
+    later = { value, elapsedMs: past.elapsedMs };
+    counts.push(later);
+  }
+  return counts.reverse();
+}
