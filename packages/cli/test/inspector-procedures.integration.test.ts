@@ -41,6 +41,29 @@ test("failed jobs are removed in several calls, and those that have failed since
   expect((await queue.page({ state: "failed" })).jobs).toMatchObject([{ id: "later" }]);
 }, 120_000);
 
+test("two users who retry all failed jobs at the same moment run each job once", async () => {
+  const queue = await node.open(
+    defineQueue("twice", { schema: v.number(), retry: { attempts: 1 } }),
+  );
+  let runs = 0;
+  const fail = (): Promise<void> => Promise.reject(new Error(`run ${++runs}`));
+  await using _worker = queue.work(fail, { concurrency: 256 });
+  const untilFailed = () =>
+    expect.poll(() => queue.counts(), { timeout: 50_000 }).toMatchObject({ failed: 600 });
+  await Promise.all(Array.from({ length: 600 }, (_, row) => queue.add(row)));
+  await untilFailed();
+  const untilMs = Math.max(...(await queue.failures()).map(({ lastAt }) => lastAt.getTime()));
+  const input = { queue: "twice", change: "retry", untilMs } as const;
+  const retry = () => procedures["queue.changeFailed"].run(input, context);
+  // The second user finds nothing left, instead of racing with the first for the same list.
+  expect(await Promise.all([retry(), retry()])).toMatchObject([
+    { changed: 600, leftOut: 0 },
+    { changed: 0, leftOut: 0 },
+  ]);
+  await untilFailed();
+  expect(runs).toBe(1_200);
+}, 120_000);
+
 test("a list reads only the beginning of a large catalog, says so, and still finds the queues", async () => {
   const names = Array.from({ length: 1_100 }, (_, at) => `cart-${1_000 + at}`);
   await Promise.all(names.map((name) => node.open(defineMap(name, { schema: v.number() }))));

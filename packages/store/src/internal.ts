@@ -54,6 +54,7 @@ export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";
 export { itemLimits } from "./items/limits.ts";
 export type { ConsumerGroupReport } from "./replay/consumer-groups/operations/group-report.ts";
+export { previewSeek } from "./replay/consumer-groups/seek-preview.ts";
 export { parseGroupName } from "./replay/event-log/group-names.ts";
 export { predictingLog } from "./replay/event-log/predicting-log.ts";
 export { type ReportedView, ViewsSection } from "./replay/view/diagnostics.ts";

@@ -1,8 +1,9 @@
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import { Empty, Skeleton } from "../parts/states.tsx";
 import { overviewScreen, screens } from "../screens/index.ts";
-import { hasBegun, serverTrouble } from "../shell/app.ts";
+import { hasBegun, isSignedOut, serverTrouble } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
+import { FilterBar } from "./filter-bar.tsx";
 import { Help, onKey } from "./help.tsx";
 import { Navigation } from "./navigation.tsx";
 import { TopBar } from "./top-bar.tsx";
@@ -27,6 +28,7 @@ export function Frame() {
       <TopBar />
       <Navigation current={screen.id} />
       <main id="main" tabIndex={-1}>
+        {hasBegun.value && <FilterBar />}
         <Shown key={screen.id} />
       </main>
       <Help />
@@ -34,12 +36,14 @@ export function Frame() {
   );
 }
 
-/** Stands in for every screen until the page has heard from its server. */
+/** Stands in for every screen until the page has heard from its server, and after a logout. */
 function Connecting() {
   if (serverTrouble.value === "") return <Skeleton />;
   return (
     <section class="screen" role="alert">
-      <Empty title="This page cannot reach its server">{serverTrouble.value}</Empty>
+      <Empty title={isSignedOut.value ? "You are signed out" : "This page cannot reach its server"}>
+        {serverTrouble.value}
+      </Empty>
     </section>
   );
 }

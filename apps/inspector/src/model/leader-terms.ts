@@ -9,12 +9,20 @@ export interface LeaderTerm {
   /** Start of the term as first reported, ms, and the number of nodes that reported it. */
   readonly from: number;
   readonly reporters: number;
-  /** The time from which on half of the reporters saw no leader any more, ms. */
+  /** The time at which the leader resigned or died, or from which on half of the reporters saw no leader, ms. */
   readonly lostAt: number | undefined;
 }
 
-/** The leaders of a group as reported by its members, the newest term first. */
-export function leaderTermsOf(events: readonly NodeEvent[], group: string): LeaderTerm[] {
+/**
+ * The leaders of a group as reported by its members, the newest term first.
+ *
+ * @param ledTerm - The term whose leader is known to lead at this moment.
+ */
+export function leaderTermsOf(
+  events: readonly NodeEvent[],
+  group: string,
+  ledTerm?: number,
+): LeaderTerm[] {
   const terms = new Map<
     number,
     { leader: string | undefined; from: number; reporters: Set<string>; lost: Map<string, number> }
@@ -38,12 +46,26 @@ export function leaderTermsOf(events: readonly NodeEvent[], group: string): Lead
     terms.set(term, known);
   }
   return [...terms]
-    .map(([term, { leader, from, reporters, lost }]) => ({
-      term,
-      leader,
-      from,
-      reporters: reporters.size,
-      lostAt: [...lost.values()].sort((a, b) => a - b)[Math.ceil(reporters.size / 2) - 1],
-    }))
+    .map(([term, { leader, from, reporters, lost }]) => {
+      const losses = [...lost.values()].sort((a, b) => a - b);
+      const ends = [losses[Math.ceil(reporters.size / 2) - 1]];
+      // Dead members report no loss, so half of the reporters may never do so.
+      if (leader !== undefined && term !== ledTerm) {
+        const diedAt = deathOf(events, leader, from);
+        ends.push(lost.get(leader), diedAt && Math.min(diedAt, ...losses));
+      }
+      const known = ends.filter((at) => at !== undefined);
+      const lostAt = known.length === 0 ? undefined : Math.min(...known);
+      return { term, leader, from, reporters: reporters.size, lostAt };
+    })
     .sort((a, b) => b.term - a.term);
+}
+
+/** When a peer that ran at `from` was first reported as gone, and has said nothing since. A restart does not count. */
+function deathOf(events: readonly NodeEvent[], peer: string, from: number): number | undefined {
+  const last = events.findLast((event) => event.peer === peer && event.startedAt <= from);
+  const silentFrom = Math.max(from, last?.at ?? from);
+  return events.find(
+    ({ name, facts, at }) => name === "peer.departed" && facts["peer"] === peer && at >= silentFrom,
+  )?.at;
 }

@@ -1,6 +1,5 @@
 import type { Action } from "@mosaik/transport";
-import { actOn, mayActOn } from "../shell/nodes.ts";
-import { whyReadOnly } from "../shell/server.ts";
+import { actOn, whyNotActOn } from "../shell/nodes.ts";
 import { ActionButton, type ActionProps } from "./action-button.tsx";
 
 /** A button that runs a diagnostic action on a node. It is disabled unless the inspector is an operator of that node. */
@@ -10,15 +9,14 @@ export function NodeActionButton<Input, Output>(
     readonly action: Action<Input, Output>;
     readonly input: () => Input;
     /** Formats the result. */
-    readonly describe: (output: Output) => string;
+    readonly describe: (output: Output) => string | Promise<string>;
   },
 ) {
   const { peer, action, input, describe, ...button } = props;
-  const whyNot = whyReadOnly.value ?? "The inspector's node is not an operator of this node.";
   return (
     <ActionButton
       {...button}
-      disabledBecause={mayActOn(peer, action) ? undefined : whyNot}
+      disabledBecause={props.disabledBecause ?? whyNotActOn(peer, action)}
       run={async () => describe(await actOn(peer, action, input()))}
     />
   );

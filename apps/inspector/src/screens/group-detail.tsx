@@ -1,9 +1,9 @@
-import { GroupLogSection, StepDownAction } from "@mosaik/groups/internal";
-import { useSignal } from "@preact/signals";
+import { GroupLogSection } from "@mosaik/groups/internal";
 import { formatSpan, type ObservedGroup, type ObservedMember } from "mosaik/internal";
+import type { GroupHealth } from "mosaik/operations";
 import { Fragment } from "preact";
 import { commandTimesOf } from "../model/command-times.ts";
-import { nameIn, peerOfMember, writerIn } from "../model/identity.ts";
+import { nameIn, writerIn } from "../model/identity.ts";
 import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";
@@ -15,13 +15,14 @@ import {
   formatDateTime,
   formatRtt,
 } from "../parts/format.ts";
-import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Id, SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { clock, view } from "../shell/app.ts";
+import { whyNotReadGroup } from "../shell/nodes.ts";
 import { GroupQueries } from "./group-queries.tsx";
+import { TransferLeadership } from "./group-transfer.tsx";
 
 const dash = "–";
 const columns: readonly Column<ObservedMember>[] = [
@@ -34,7 +35,7 @@ const columns: readonly Column<ObservedMember>[] = [
       if (isReplaced) return <strong class="bad">replaced, but still a voter</strong>;
       const gone = view.value.missing.find(({ id }) => id === peer);
       if (gone !== undefined)
-        return <strong class="bad">missing since {formatDateTime(gone.heardAt)}</strong>;
+        return <strong class="bad wraps">missing since {formatDateTime(gone.heardAt)}</strong>;
       const state = own?.state ?? "not inspectable";
       return state === "running" ? role : `${role} (${state})`;
     },
@@ -73,13 +74,13 @@ const columns: readonly Column<ObservedMember>[] = [
 export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
   const { leader, best, states, members } = group;
   const { snapshot } = view.value;
-  const transferee = useSignal("");
   const times = commandTimesOf(snapshot, group.id);
   return (
     <ScreenFrame
       title={sanitize(group.name, 60) || "A group"}
       tools={<Link screen="groups">All groups</Link>}
     >
+      {!group.canCommit && <WritesStopped group={group} />}
       <dl class="figures small">
         <div>
           <dt>Leader</dt>
@@ -132,44 +133,48 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
           group.
         </p>
       )}
-      {leader !== undefined && (
-        <NodeActionButton
-          peer={leader}
-          action={StepDownAction}
-          input={() => ({
-            group: group.id,
-            ...(transferee.value === "" ? {} : { to: transferee.value }),
-          })}
-          label="Transfer leadership"
-          question={`${nameIn(snapshot, leader)} will stop leading this group. Commands wait until a new leader is elected.`}
-          describe={({ to }) => `transferred to ${nameIn(snapshot, peerOfMember(to))}`}
-        >
-          <label>
-            To{" "}
-            <select
-              value={transferee.value}
-              onChange={(event) => {
-                transferee.value = event.currentTarget.value;
-              }}
-            >
-              <option value="">most up-to-date voter</option>
-              {members
-                .filter(({ voting, id }) => voting && id !== best.leader)
-                .map(({ id, peer }) => (
-                  <option key={id} value={id}>
-                    {nameIn(snapshot, peer)}
-                  </option>
-                ))}
-            </select>
-          </label>
-        </NodeActionButton>
-      )}
+      <TransferLeadership key={`transfer ${group.id}`} group={group} />
       <GroupQueries key={group.id} group={group} />
       <div class="columns even">
-        <Elections group={group} />
-        <LogTail group={group} />
+        <Elections group={group.id} ledTerm={leader === undefined ? undefined : best.term} />
+        <LogTail key={group.id} group={group} />
       </div>
     </ScreenFrame>
+  );
+}
+
+/** What is left of a group that no running member reports. */
+export function LostGroupDetail({ group }: { readonly group: GroupHealth }) {
+  const { snapshot, health } = view.value;
+  const peers = health.history.groups.find(({ id }) => id === group.id)?.peers ?? [];
+  return (
+    <ScreenFrame
+      title={sanitize(group.name, 60) || "A group"}
+      tools={<Link screen="groups">All groups</Link>}
+    >
+      <WritesStopped group={group} />
+      {peers.length > 0 && (
+        <ul aria-label="Members">
+          {peers.map((peer) => (
+            <li key={peer}>
+              <PeerLink id={peer} snapshot={snapshot} /> <strong class="bad">missing</strong>
+            </li>
+          ))}
+        </ul>
+      )}
+      <Elections group={group.id} />
+    </ScreenFrame>
+  );
+}
+
+function WritesStopped(props: { readonly group: Pick<GroupHealth, "present" | "voters"> }) {
+  const { present, voters } = props.group;
+  return (
+    <p class="notice error" role="alert">
+      <strong>Writes have stopped.</strong> {present} of {voters} voters are present.{" "}
+      {2 * present <= voters && "Start the missing members again. "}
+      <Link screen="overview">See the problems and their remedies</Link>
+    </p>
   );
 }
 
@@ -189,9 +194,9 @@ const shownMax = 12;
 const colors = 8;
 
 /** The leaders of a group by term, as a bar and as a list. */
-function Elections({ group }: { readonly group: ObservedGroup }) {
+function Elections(props: { readonly group: string; readonly ledTerm?: number | undefined }) {
   const { events, snapshot } = view.value;
-  const all = leaderTermsOf(events, group.id);
+  const all = leaderTermsOf(events, props.group, props.ledTerm);
   const terms = all.slice(0, shownMax);
   const oldest = terms.at(-1)?.from ?? 0;
   const end = Math.max(clock.value, snapshot.at, oldest + 1);
@@ -275,12 +280,14 @@ function LogTail({ group }: { readonly group: ObservedGroup }) {
   const { snapshot } = view.value;
   const last = reporter?.own?.lastIndex ?? 0;
   const from = Math.max(1, Math.floor((last - entriesShown) / step) * step);
-  const section = useSection(reporter?.peer ?? "", GroupLogSection, { group: group.id, from }, 500);
+  const peer = reporter?.peer ?? "";
+  const whyNot = whyNotReadGroup(peer, group);
+  const section = useSection(peer, GroupLogSection, { group: group.id, from }, 500, !whyNot);
   return (
     <section aria-labelledby="log-tail">
       <h2 id="log-tail">Log</h2>
-      <SectionStatus section={section} />
-      {section.state === "ready" && (
+      {whyNot ? <p class="hint">{whyNot}</p> : <SectionStatus section={section} />}
+      {!whyNot && section.state === "ready" && (
         <Scrolled label="Log, newest first">
           <ol class="log">
             {[...section.value.entries]

@@ -7,7 +7,8 @@ import { Field } from "../parts/field.tsx";
 import { formatClock, formatCount } from "../parts/format.ts";
 import { ValueText } from "../parts/value-text.tsx";
 import { view } from "../shell/app.ts";
-import { change, type OutputOf } from "../shell/server.ts";
+import { whyNotReadGroup } from "../shell/nodes.ts";
+import { change, type OutputOf, userMayChange, whyReadOnly } from "../shell/server.ts";
 
 type Answer = OutputOf<"group.query"> & { readonly call: string; readonly source: string };
 
@@ -28,6 +29,7 @@ export function GroupQueries({ group }: { readonly group: ObservedGroup }) {
     answer.value = { ...output, call: `${name}(${text})`, source };
   };
   const shown = answer.value;
+  const whyNot = userMayChange.value ? whyNotReadGroup(peerOfMember(me), group) : whyReadOnly.value;
   return (
     <section class="card stack queries" aria-labelledby="queries">
       <h2 id="queries">Queries</h2>
@@ -46,7 +48,7 @@ export function GroupQueries({ group }: { readonly group: ObservedGroup }) {
           </label>
         ))}
       </div>
-      <ActionButton label="Run the query" run={run}>
+      <ActionButton label="Run the query" subject={name} disabledBecause={whyNot} run={run}>
         <Field label="Input as JSON, if any" text={input} class="json" />
       </ActionButton>
       {shown && (

@@ -1,4 +1,5 @@
 import { formatMargin, hasMargin, type ObservedGroup } from "mosaik/internal";
+import type { GroupHealth } from "mosaik/operations";
 import { shortOf } from "../model/identity.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { Link, PeerLink } from "../parts/peer.tsx";
@@ -6,19 +7,24 @@ import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { view } from "../shell/app.ts";
 import { route, updateRoute } from "../shell/route.ts";
-import { Comparison, GroupDetail } from "./group-detail.tsx";
+import { Comparison, GroupDetail, LostGroupDetail } from "./group-detail.tsx";
+
+/** A group, or only its last health if all its members have disappeared. */
+type Row = ObservedGroup | GroupHealth;
+
+function isReported(row: Row): row is ObservedGroup {
+  return "best" in row;
+}
+
+function ifReported<Value>(of: (group: ObservedGroup) => Value): (row: Row) => Value | undefined {
+  return (row) => (isReported(row) ? of(row) : undefined);
+}
 
 function learnersOf({ members }: ObservedGroup): number {
   return members.filter(({ voting, kind }) => !voting && kind !== "observer").length;
 }
 
-/** The number of voters that report the group as online. Those of another instance (split brain) do not count. */
-function onlineOf({ members, best }: ObservedGroup): number {
-  return members.filter(({ id, voting, own }) => voting && own?.online && id in best.members)
-    .length;
-}
-
-const columns: readonly Column<ObservedGroup>[] = [
+const columns: readonly Column<Row>[] = [
   {
     name: "name",
     title: "Group",
@@ -43,40 +49,54 @@ const columns: readonly Column<ObservedGroup>[] = [
   },
   {
     name: "voters",
-    title: "Voters online",
+    title: "Voters present",
     numeric: true,
-    by: (group) => onlineOf(group) / Math.max(1, group.voters),
-    cell: (group) => `${onlineOf(group)} of ${group.voters}`,
+    by: (group) => group.present / Math.max(1, group.voters),
+    cell: (group) => `${group.present} of ${group.voters}`,
   },
   {
     name: "margin",
     title: "Fault tolerance",
     by: ({ mayLose }) => mayLose,
     cell: (group) => (
-      <span class={hasMargin(group) ? "wraps" : "wraps short"}>{formatMargin(group)}</span>
+      <span class={hasMargin(group) ? "wraps" : "wraps short"}>
+        {isReported(group) ? formatMargin(group) : "all members are missing"}
+      </span>
     ),
   },
-  countColumn("learners", "Learners", learnersOf),
-  countColumn("observers", "Observers", ({ observers }) => observers),
-  countColumn("commit", "Committed", ({ best }) => best.commit),
+  countColumn("learners", "Learners", ifReported(learnersOf)),
+  countColumn(
+    "observers",
+    "Observers",
+    ifReported(({ observers }) => observers),
+  ),
+  countColumn(
+    "commit",
+    "Committed",
+    ifReported(({ best }) => best.commit),
+  ),
   {
     name: "states",
     title: "Replicas",
-    by: ({ states }) => states,
-    cell: ({ states }) => <Comparison states={states} />,
+    by: (row) => (isReported(row) ? row.states : ""),
+    cell: (row) => (isReported(row) ? <Comparison states={row.states} /> : "–"),
   },
 ];
 
 /** The list of groups, or the details of the selected one. */
 export function Groups() {
-  const { groups } = view.value;
+  const { groups: reported, health } = view.value;
+  // The health may be a moment older than the reports. A group must not vanish in that moment.
+  const unreported = health.groups.filter(({ id }) => !reported.some((one) => one.id === id));
+  const groups: readonly Row[] = [...reported, ...unreported];
   const { selected, query } = route.value;
   const group = groups.find(({ id }) => id === selected);
   const wanted = query.toLowerCase();
   const rows = groups.filter(
     ({ name, id }) => name.toLowerCase().includes(wanted) || id.startsWith(wanted),
   );
-  if (group !== undefined) return <GroupDetail group={group} />;
+  if (group !== undefined)
+    return isReported(group) ? <GroupDetail group={group} /> : <LostGroupDetail group={group} />;
   return (
     <ScreenFrame title="Groups">
       {groups.length === 0 ? (

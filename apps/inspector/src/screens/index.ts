@@ -62,7 +62,8 @@ const groupsScreen: Screen = {
   title: "Groups",
   key: "g",
   icon: "M8 1.8l5.6 4.1-2.1 6.6H4.5L2.4 5.9zM8 6.2v2.6M8 8.8l2.2 1.4M8 8.8l-2.2 1.4",
-  isInUse: ({ groups }) => groups.some(({ name }) => spaceOfMachine(name) === undefined),
+  isInUse: ({ groups, health }) =>
+    [...groups, ...health.groups].some(({ name }) => spaceOfMachine(name) === undefined),
   component: Groups,
 };
 

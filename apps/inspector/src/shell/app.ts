@@ -4,16 +4,18 @@ import type { Fact } from "../model/fact.ts";
 import { History } from "../model/history.ts";
 import { emptySnapshot, type Snapshot } from "../model/snapshot.ts";
 import { View } from "../model/view.ts";
-import { followFeed } from "./feed.ts";
-import { whyReadOnly } from "./server.ts";
+import { followFeed, type Trouble } from "./feed.ts";
+import { userMayChange, whyReadOnly } from "./server.ts";
 
-const history = new History();
+let history = new History();
 const current = signal(new View(emptySnapshot, []));
 
 /** The current state of the network. */
 export const view: ReadonlySignal<View> = current;
-/** False until the page has heard from its server for the first time. */
+/** False until the page has heard from its server for the first time, and again after a logout. */
 export const hasBegun = signal(false);
+/** True while the server does not let this user in, as after a logout. */
+export const isSignedOut = signal(false);
 /** Why the page is not connected to its server; empty while it is, and during the first attempt. */
 export const serverTrouble = signal("");
 /**
@@ -48,20 +50,33 @@ function known(): FeedRequest {
 function hear(update: readonly FeedMessage[]): void {
   const facts: Fact[] = [];
   for (const message of update) {
-    if (message.kind === "rights") whyReadOnly.value = message.whyReadOnly;
-    else if (message.kind !== "reach" || message.reach !== history.now.reach) facts.push(message);
+    if (message.kind === "rights") {
+      whyReadOnly.value = message.whyReadOnly;
+      userMayChange.value = message.mayChange;
+    } else if (message.kind !== "reach" || message.reach !== history.now.reach) facts.push(message);
     if (message.kind === "reach") serverAheadMs = message.at - Date.now();
   }
   if (facts.length > 0) show(facts);
   if (!hasBegun.value) clock.value = Date.now() + serverAheadMs;
   hasBegun.value = true;
   serverTrouble.value = "";
+  isSignedOut.value = false;
 }
 
-function lose(advice: string): void {
+function lose({ advice, isRefusal }: Trouble): void {
   serverTrouble.value = advice;
-  if (history.now.reach !== "no-server")
+  isSignedOut.value = isRefusal;
+  if (isRefusal) forget();
+  else if (history.now.reach !== "no-server")
     show([{ at: history.now.at, kind: "reach", reach: "no-server" }]);
+}
+
+/** Drops all that the page has heard, because whoever sits before it now may not see it. */
+function forget(): void {
+  hasBegun.value = false;
+  history = new History();
+  current.value = new View(emptySnapshot, []);
+  document.title = "mosaik";
 }
 
 function show(facts: readonly Fact[]): void {

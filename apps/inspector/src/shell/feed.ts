@@ -9,8 +9,18 @@ const reconnect = { firstMs: 250, longestMs: 3_000 };
 /** The seconds without a word after which the server counts as lost. It sends five updates a second. */
 const silentSecondsMax = 5;
 
-const noAnswer =
-  "The page keeps trying to connect. If its server has ended, run mosaik inspect, and open the new URL. A proxy in between must not buffer responses.";
+const noAnswer: Trouble = {
+  isRefusal: false,
+  advice:
+    "The page keeps trying to connect. If its server has ended, run mosaik inspect, and open the new URL. A proxy in between must not buffer responses.",
+};
+
+/** Why a feed has failed. */
+export interface Trouble {
+  readonly advice: string;
+  /** True if the server has answered, and does not let this user in. */
+  readonly isRefusal: boolean;
+}
 
 /** The page's side of the feed. */
 export interface FeedListener {
@@ -19,7 +29,7 @@ export interface FeedListener {
   /** Takes one whole update. Its last message is `reach`. */
   hear(update: readonly FeedMessage[]): void;
   /** Called with advice for the user each time that the server cannot be reached, or refuses the page. */
-  lose(advice: string): void;
+  lose(trouble: Trouble): void;
 }
 
 /**
@@ -34,17 +44,17 @@ export async function followFeed(listener: FeedListener): Promise<never> {
         document.addEventListener("visibilitychange", shown, { once: true }),
       );
     }
-    const advice = await readFeed(listener);
-    failures = advice === undefined ? 0 : failures + 1;
-    if (advice === undefined) continue;
+    const trouble = await readFeed(listener);
+    failures = trouble === undefined ? 0 : failures + 1;
+    if (trouble === undefined) continue;
     // One broken connection is no news, because the next request may well reach another instance.
-    if (failures > 1) listener.lose(advice);
+    if (failures > 1) listener.lose(trouble);
     await sleep(systemClock, backoffMs(reconnect, failures, systemRandom));
   }
 }
 
 /** Reads one feed to its end. Returns advice for the user if it has failed. */
-async function readFeed(listener: FeedListener): Promise<string | undefined> {
+async function readFeed(listener: FeedListener): Promise<Trouble | undefined> {
   const stop = new AbortController();
   const { signal } = stop;
   // Ticks are counted instead of time, so that a tab that was frozen does not blame the server.
@@ -80,7 +90,8 @@ async function readFeed(listener: FeedListener): Promise<string | undefined> {
     return hasHeard ? undefined : noAnswer; // It may have been a login page, which must not be asked for in a loop.
   } catch (error) {
     if (wasHidden) return undefined;
-    return isMosaikError(error) && error.code !== "UNAVAILABLE" ? error.message : noAnswer;
+    if (!isMosaikError(error) || error.code === "UNAVAILABLE") return noAnswer;
+    return { advice: error.message, isRefusal: error.code === "NOT_ALLOWED" };
   } finally {
     clearInterval(watchdog);
     stop.abort();

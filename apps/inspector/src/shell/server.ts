@@ -14,6 +14,9 @@ export type { ChangeName, InputOf, OutputOf, ReadName };
 /** Why this page may not change anything, as a sentence for the user. It is `undefined` if the page may act. */
 export const whyReadOnly = signal<string | undefined>("The page is still connecting.");
 
+/** False if the user may only read. Unlike {@link whyReadOnly}, it does not depend on the rights to stored data. */
+export const userMayChange = signal(true);
+
 /** The number of changes that this page has finished. Whatever is being shown is read again when it grows. */
 export const changesMade = signal(0);
 

@@ -64,6 +64,7 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   await page.getByText("Signed entry").waitFor();
   const button = page.getByRole("button", { name: "Change log level", exact: true });
   expect(await button.isDisabled()).toBe(true);
+  await page.getByText("Ask an administrator for that right.").waitFor();
 
   // A hidden tab gives up its connection, and the feed that it gets when it is shown again brings the new rights.
   const setHidden = (value: boolean) =>
@@ -80,7 +81,10 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   await page.getByRole("button", { name: /^Yes, / }).click();
   await page.getByText("logs nothing").waitFor();
   await page.context().clearCookies();
-  await page.locator(".notices").getByText("Are you signed in?").waitFor();
+  await page.getByRole("heading", { name: "You are signed out" }).waitFor();
+  const left = (await page.locator("body").textContent()) ?? "";
+  expect(left).not.toMatch(/server lost|Signed entry|mounted/);
+  expect(left + (await page.title())).not.toContain(data.nameOf(data.peer));
   // From now on, only the feed asks whether the user is back.
   const asked = new Set<string | undefined>();
   const nextFeed = () => page.waitForRequest(/api\/feed$/);
@@ -88,6 +92,8 @@ it("works at /admin/jobs behind a login, and behind a proxy that adds a prefix a
   page.on("request", (sent) => asked.add(sent.url().split("/").at(-1)));
   for (let feeds = 0; feeds < 4; feeds++) await nextFeed();
   expect([...asked]).toEqual(["feed"]);
+  await signIn("read");
+  await page.getByText("Signed entry").waitFor();
   expect(faults).toEqual([]);
   await page.context().close();
 });

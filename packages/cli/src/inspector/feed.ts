@@ -102,7 +102,7 @@ class Updates {
     for (const peer of init.request.peers) this.#told.set(peer, { sections: new Map() });
     this.#lastEvents = new Map(init.request.lastEvents.map((last) => [last.peer, last]));
     void init.whyReadOnly.then((whyReadOnly) =>
-      this.#add({ at: systemClock.now(), kind: "rights", whyReadOnly }),
+      this.#add({ at: systemClock.now(), kind: "rights", mayChange: init.mayChange, whyReadOnly }),
     );
   }
 
@@ -136,9 +136,7 @@ class Updates {
     if (entry !== told.entry) this.#add({ at, kind: "entry", peer, entry });
     told.entry = entry;
     if (access !== told.access && access !== undefined) {
-      const hidesActions = access.state === "open" && !this.#init.mayChange;
-      const shown = hidesActions ? { state: access.state, sections: access.sections } : access;
-      this.#add({ at, kind: "access", peer, access: shown });
+      this.#add({ at, kind: "access", peer, access: this.#shown(access) });
     }
     told.access = access;
     for (const name of told.sections.keys()) if (!sections.has(name)) told.sections.delete(name);
@@ -147,6 +145,13 @@ class Updates {
       if (delta === undefined || this.#add({ at, kind: "section", peer, name, delta }))
         told.sections.set(name, value);
     }
+  }
+
+  /** A user who may only read is offered no actions. */
+  #shown(access: Access): Access {
+    if (access.state !== "open" || this.#init.mayChange) return access;
+    const { actions: _, ...rest } = access;
+    return rest;
   }
 
   /** Returns false if the message cannot be encoded. */

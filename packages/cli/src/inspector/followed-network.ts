@@ -155,6 +155,7 @@ export class FollowedNetwork {
       state: "open",
       sections: [...client.sections.keys()],
       ...(client.mayAct && { actions: [...client.actions.keys()] }),
+      ...(client["~restricted"] && { restricted: client["~restricted"] }),
     });
     const held = this.peers.get(client.peer)?.sections;
     for (const name of held?.keys() ?? []) if (!client.sections.has(name)) held?.delete(name);

@@ -64,7 +64,8 @@ const statuses: Readonly<Partial<Record<ErrorCode, number>>> = {
 };
 
 const procedureByName: ReadonlyMap<string, Procedure> = new Map(Object.entries(procedures));
-const readOnlyUser = "You may read here, but not change anything.";
+const readOnlyUser =
+  "You may read here, but not change anything. Ask an administrator for that right.";
 
 /** Answers the requests of the inspector's page: its files, its feed and the calls of procedures. */
 export class InspectorHandler {

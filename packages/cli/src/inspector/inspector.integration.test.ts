@@ -195,7 +195,8 @@ describe("who may do what", () => {
     const page = pageAt((await serveFetch(byCookie)).url, as("bob"));
     using feed = await page.feed();
     expect(await feed.until(({ kind }) => kind === "rights")).toMatchObject({
-      whyReadOnly: "You may read here, but not change anything.",
+      whyReadOnly:
+        "You may read here, but not change anything. Ask an administrator for that right.",
     });
     expect(await feed.until(isStationOpen)).not.toHaveProperty("access.actions");
     expect(await page.call("node.read", readNode)).toMatchObject({ ok: true });

@@ -16,6 +16,8 @@ export type Access =
       readonly sections: readonly string[];
       /** The actions that the page may run on the peer. It is absent if the page may run none. */
       readonly actions?: readonly string[];
+      /** The rights of the server's node to what the key of a group protects. It is absent if the peer has not said. */
+      readonly restricted?: { readonly mayAct: boolean; readonly mayRead: boolean };
     }
   | { readonly state: "failed"; readonly code: string; readonly why: string };
 
@@ -48,7 +50,11 @@ export interface NodeEvent {
 export type FeedMessage = { readonly at: number } & (
   | { readonly kind: "began"; readonly network: string; readonly me: string }
   /** Why the page may not change stored data, if it may not. */
-  | { readonly kind: "rights"; readonly whyReadOnly: string | undefined }
+  | {
+      readonly kind: "rights";
+      readonly mayChange: boolean;
+      readonly whyReadOnly: string | undefined;
+    }
   | CatalogNews
   | { readonly kind: "access"; readonly peer: string; readonly access: Access }
   | {

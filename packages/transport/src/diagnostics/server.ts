@@ -208,7 +208,15 @@ export class DiagnosticsServer {
     const { sections, actions } = this.#responder;
     // Where grants are checked, they alone decide, for each request.
     const mayReadData = mayAct || gate.checksGrants || this.#hasKey();
-    this.#link.send({ kind: "welcome", mayAct, mayReadData, sections, actions });
+    this.#link.send({
+      kind: "welcome",
+      mayAct,
+      mayReadData,
+      mayActOnRestricted: this.#isOperator(),
+      mayReadRestricted: this.#refusalOfContent(() => true) === undefined,
+      sections,
+      actions,
+    });
   }
 
   async #forward(to: PeerId): Promise<void> {

@@ -74,6 +74,9 @@ const schema = v.variant("kind", [
     kind: v.literal("welcome"),
     mayAct: v.boolean(),
     mayReadData: v.boolean(),
+    // These are about what the key of a group or the rules of a stream protect. Earlier releases send neither.
+    mayActOnRestricted: v.optional(v.boolean()),
+    mayReadRestricted: v.optional(v.boolean()),
     sections: listed,
     actions: listed,
   }),

@@ -1,4 +1,3 @@
-import { useSignal } from "@preact/signals";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import {
@@ -8,7 +7,6 @@ import {
   textColumn,
   troubleColumn,
 } from "../../parts/data-table.tsx";
-import { Field } from "../../parts/field.tsx";
 import { formatCount, formatCountOf } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -18,6 +16,7 @@ import { go } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { State } from "../queues/links.tsx";
 import { formatWait } from "./columns.tsx";
+import { MoveGroup } from "./move-group.tsx";
 import { DataStatus } from "./states.tsx";
 
 /** A consumer group as the server describes it. */
@@ -155,7 +154,7 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
             ))}
           </dl>
           <DangerZone>
-            <MoveGroup group={group} />
+            <MoveGroup key={`${log}#${name}`} log={log} group={name} />
             <ActionButton
               label="Delete the group"
               discards={`the position of ${sanitize(name, 60)}, ${formatCountOf(group.lag, "event")} that it has not handled and its ${formatCountOf(group.deadLetters, "dead letter")}`}
@@ -174,47 +173,5 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
         </>
       )}
     </ScreenFrame>
-  );
-}
-
-function MoveGroup({ group }: { readonly group: Group }) {
-  const { log, name, lag, nextOffset, running, pending } = group;
-  const place = useSignal("first");
-  const offset = useSignal("");
-  const to =
-    place.value === "first" || place.value === "latest" ? place.value : Number(offset.value);
-  const lacksOffset = typeof to === "number" && !/^\d{1,15}$/.test(offset.value);
-  const skipsTo = typeof to === "number" && to > nextOffset ? to : undefined;
-  const skipped = skipsTo === undefined ? lag : skipsTo - nextOffset + running + pending;
-  const losses =
-    to === "latest" || skipsTo !== undefined
-      ? `its position and ${formatCountOf(skipped, "event")} that it has not handled`
-      : "its position, but no unfinished event";
-  return (
-    <ActionButton
-      label="Move the group"
-      discards={losses}
-      question="It then handles every event from the new position on, even those that it has handled before. Dead letters before that position stay."
-      disabledBecause={whyReadOnly.value ?? (lacksOffset ? "Type an offset." : undefined)}
-      run={async () => {
-        const { discarded } = await change("log.moveGroup", { log, group: name, to });
-        return `Moved, and discarded ${formatCountOf(discarded, "event")}.`;
-      }}
-    >
-      <label>
-        To{" "}
-        <select
-          value={place.value}
-          onChange={(event) => {
-            place.value = event.currentTarget.value;
-          }}
-        >
-          <option value="first">the oldest event</option>
-          <option value="latest">the end of the log</option>
-          <option value="offset">an offset</option>
-        </select>
-      </label>
-      {place.value === "offset" && <Field label="Offset" text={offset} />}
-    </ActionButton>
   );
 }

@@ -13,6 +13,7 @@ import { type ClientNode, type NodeSession, withNode } from "../../network/join.
 import { confirm } from "../../output/confirm.ts";
 import { Printer } from "../../output/printer.ts";
 import { connectToData } from "../data/data-nodes.ts";
+import { readMoveEffect } from "./move-effect.ts";
 import { noOffset, openLog } from "./show.ts";
 
 /** Appends an event, and prints its offset. */
@@ -49,15 +50,13 @@ export async function moveConsumerGroup(
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "act");
     const opened = await openLog(session, log);
-    const { nextOffset } = await opened.status({ signal: session.deadline });
-    const status = await getGroup(session, log, group);
+    await getGroup(session, log, group); // Its error has the hint for a wrong name.
+    const effect = await readMoveEffect(session.node.data, { log, group, to }, session.deadline);
+    if (effect === undefined) throw new CliError("NOT_FOUND", `'${group}' has just been deleted`);
+    const { nextOffset, discards = "no event", notes } = effect;
     if (typeof to === "number" && to > nextOffset) throw noOffset(log, to, nextOffset);
-    const skips = to === "latest" || (to !== "first" && to > status.nextOffset);
-    const skipped = to === "latest" ? status.lag : status.lag - (nextOffset - Number(to));
-    const effect = skips
-      ? `It discards ${countOf(skipped, "event")} that it has not handled`
-      : "It handles all events from there on again";
-    await confirm(environment, options, `move '${group}' to ${to}? ${effect}`);
+    const effects = [`It discards ${discards}.`, ...notes].join(" ").replace(/\.$/, "");
+    await confirm(environment, options, `move '${group}' to ${to}? ${effects}`);
     const start = typeof to === "number" ? { offset: to } : to;
     const move = await opened.consumerGroup(group).seek(start, { signal: session.deadline });
     const text = `moved '${group}' from ${move.from} to ${move.to}, and discarded ${countOf(move.discarded, "unhandled event")}`;

@@ -1,6 +1,7 @@
 import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/internal";
 import { openLogByName } from "@mosaik/store/internal";
 import * as v from "valibot";
+import { readMoveEffect } from "../../commands/log/move-effect.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./inventory.ts";
@@ -13,6 +14,7 @@ const valueLengthMax = 100_000;
 const log = v.string();
 const group = v.string();
 const offset = v.pipe(v.number("an offset must be a number"), v.safeInteger(), v.minValue(0));
+const move = v.object({ log, group, to: v.union([v.picklist(["first", "latest"]), offset]) });
 
 /** An event log with its size. */
 type LogListItem = Pick<CollectionReport, "name" | "space" | "bytes"> &
@@ -76,18 +78,15 @@ export const logProcedures = {
     }
     return { value: undefined };
   }),
-  "log.moveGroup": defineMutation(
-    v.object({
-      log,
-      group,
-      to: v.union([v.picklist(["first", "latest"]), offset]),
-    }),
-    async ({ log, group, to }, { node, signal }) => {
-      const handle = await openLogByName(node.data, log, { signal });
-      const start = typeof to === "number" ? { offset: to } : to;
-      return handle.consumerGroup(group).seek(start, { signal });
-    },
+  /** What `log.moveGroup` would do now. */
+  "log.moveEffect": defineQuery(move, (input, { node, signal }) =>
+    readMoveEffect(node.data, input, signal),
   ),
+  "log.moveGroup": defineMutation(move, async ({ log, group, to }, { node, signal }) => {
+    const handle = await openLogByName(node.data, log, { signal });
+    const start = typeof to === "number" ? { offset: to } : to;
+    return handle.consumerGroup(group).seek(start, { signal });
+  }),
   "log.deleteGroup": defineMutation(
     v.object({ log, group }),
     async ({ log, group }, { node, signal }) => {

@@ -18,6 +18,7 @@ import { firstLineOf } from "../../output/text.ts";
 import { defineMutation, defineQuery, type ProcedureContext } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { selectCause, splitIntoCauses } from "./failure-causes.ts";
+import { inTurns } from "./in-turns.ts";
 import { listMatching, scanInventory } from "./inventory.ts";
 import { browseJobs } from "./job-pages.ts";
 
@@ -199,7 +200,7 @@ export const queueProcedures = {
       untilMs: v.number(),
       cursor,
     }),
-    async ({ queue: name, failure, key, change, untilMs, cursor }, context) => {
+    inTurns(async ({ queue: name, failure, key, change, untilMs, cursor }, context) => {
       const { signal } = context;
       const queue = await openQueue(context, name);
       const cause = failure === undefined ? undefined : selectCause(failure);
@@ -225,7 +226,7 @@ export const queueProcedures = {
         if (done.cursor === undefined) break;
       }
       return done;
-    },
+    }),
   ),
 };
 
