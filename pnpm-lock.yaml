@@ -547,9 +547,15 @@ importers:
       '@mosaik/transport':
         specifier: workspace:*
         version: link:../transport
+      acorn:
+        specifier: ^8.19.0
+        version: 8.19.0
       commander:
         specifier: ^15.1.0
         version: 15.1.0
+      diff:
+        specifier: ^8.0.4
+        version: 8.0.4
       jose:
         specifier: ^6.2.18
         version: 6.2.18

@@ -100,6 +100,24 @@ describe("continuous commands", () => {
     expect(await sub("missing.mjs")).toMatchObject({ exitCode: 1, out: "" });
   });
 
+  test("collections set asks before it adds the first key of another type", async () => {
+    const edit = (...args: string[]) =>
+      invoke(["collections", ...args, ...writing, ...cluster.join]);
+    const refused = await edit("set", "prices", "1001", "7");
+    expect(refused.exitCode).toBe(2);
+    expect(refused.err).toContain("the key 1001 is a number, but the other keys are strings");
+    expect(refused.err).toContain(`'"1001"'`);
+    expect((await edit("delete", "prices", "1001", "--yes")).exitCode).not.toBe(0);
+    for (const args of [
+      ['"1001"', "7"],
+      ["1001", "7", "--yes"],
+      ["1002", "7"],
+    ])
+      expect((await edit("set", "prices", ...args)).exitCode).toBe(0);
+    for (const key of ['"1001"', "1001", "1002"])
+      expect((await edit("delete", "prices", key, "--yes")).exitCode).toBe(0);
+  });
+
   test("collections watch prints current items and changes", async () => {
     const watching = interrupted(["collections", "watch", "prices", "--prefix", "ki"], 1);
     const set = ["collections", "set", "prices", "kiwi", "9", ...writing, ...cluster.join];

@@ -33,8 +33,8 @@ export type { CollectionLimit } from "./engine/bounds.ts";
 export { countEntries, getEntry, readPage } from "./engine/common-operations.ts";
 export { OpaqueValue } from "./engine/encoding/any-value.ts";
 export { encodeKey, isCollectionKey } from "./engine/encoding/key-format.ts";
-export { parseValue } from "./engine/encoding/text.ts";
-export { encodeValue } from "./engine/encoding/value-format.ts";
+export { formatKey, parseKey, parseValue } from "./engine/encoding/text.ts";
+export { decodeValue, encodeValue } from "./engine/encoding/value-format.ts";
 export { clearEntries } from "./engine/entry-operations.ts";
 export {
   type Call,
@@ -111,6 +111,7 @@ export {
   writeEntries,
 } from "./server/tools/entries.ts";
 export { findByName } from "./server/tools/find.ts";
+export { type KeyType, keyTypeOf, keyTypes, readKeyTypes } from "./server/tools/key-types.ts";
 export type { LockListing, LockReport } from "./server/tools/lock-operations.ts";
 export {
   countLeases,
@@ -126,6 +127,7 @@ export {
   openByName,
   openLogByName,
   openQueueByName,
+  storedCodec,
 } from "./server/tools/open.ts";
 export type { CollectionReport } from "./server/tools/operations.ts";
 export { readSettings, type Setting } from "./server/tools/settings.ts";

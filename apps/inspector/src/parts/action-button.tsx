@@ -10,6 +10,8 @@ export interface ActionProps {
   readonly label: string;
   /** Asks for a confirmation with this text. Without it or `discards`, the action runs at once. */
   readonly question?: string | undefined;
+  /** What the confirmation shows below the question, such as a list of changes. */
+  readonly details?: ComponentChildren;
   /** Makes the action dangerous, and says what is lost for good: "all 1,200 entries of orders". */
   readonly discards?: string | undefined;
   /** Disables the button. The text stands beside it, and gives the reason and the remedy. */
@@ -102,6 +104,7 @@ function Confirmation(props: ActionProps & { readonly onAnswer: (isConfirmed: bo
     >
       <h2>{label}?</h2>
       {question !== undefined && <p>{question}</p>}
+      {props.details}
       {discards !== undefined && (
         <p class="notice error">
           This discards <strong>{discards}</strong>. It cannot be undone.

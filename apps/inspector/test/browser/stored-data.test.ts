@@ -107,9 +107,9 @@ describe("a collection", () => {
     await page.getByRole("textbox", { name: "Keys that start with" }).fill("item-10");
     await link(page, '"item-107"').click();
 
-    const value = page.getByRole("textbox", { name: "Value as JSON" });
-    await expect.poll(() => value.inputValue()).toContain('"cents":7');
-    await value.fill((await value.inputValue()).replace('"cents":7', '"cents":700'));
+    const value = page.getByRole("textbox", { name: "Value", exact: true });
+    await expect.poll(() => value.inputValue()).toContain("cents: 7");
+    await value.fill((await value.inputValue()).replace("cents: 7", "cents: 700"));
     await page.getByRole("textbox", { name: "TTL in seconds" }).fill("3600");
     await confirm(page, "Save the entry", "expire in 3600 seconds");
     await row(page, /item-107.*700.* in (59 min|1 h) \d{4}-.* UTC/).waitFor();
@@ -122,15 +122,15 @@ describe("a collection", () => {
     expect(await prices.get("item-107")).toBeUndefined();
   });
 
-  it("keeps its value if the new one is not JSON, and is dropped only after a confirmation", async () => {
+  it("keeps its value if the new one is malformed, and is dropped only after a confirmation", async () => {
     const motto = await worker.open(defineCell("motto", { schema: v.string() }));
     await motto.set("hello");
     const page = await open("?s=data&sel=motto");
-    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    const value = page.getByRole("textbox", { name: "Value", exact: true });
     await expect.poll(() => value.inputValue()).toBe('"hello"');
     await value.fill("{oops");
-    await confirm(page, "Save the entry", "replaces the value");
-    await page.getByRole("status").filter({ hasText: "JSON" }).waitFor();
+    await page.getByText("The value is refused").waitFor();
+    expect(await page.getByRole("button", { name: "Save the entry" }).isDisabled()).toBe(true);
 
     await page.getByRole("button", { name: "Drop the collection" }).click();
     await page.getByRole("dialog").waitFor();
@@ -149,20 +149,20 @@ describe("a collection", () => {
     const credits = await worker.open(defineMap("credits", { schema: v.number() }));
     await credits.set("ann", 50);
     const page = await open("?s=data&sel=credits&key=ann");
-    const value = page.getByRole("textbox", { name: "Value as JSON" });
+    const value = page.getByRole("textbox", { name: "Value", exact: true });
     await expect.poll(() => value.inputValue()).toBe("50");
     await credits.set("ann", 100);
     await expect.poll(() => value.inputValue()).toBe("100");
 
     await value.fill("110");
     await credits.set("ann", 0);
-    await confirm(page, "Save the entry", "with 110");
+    await confirm(page, "Save the entry", "0 → 110");
     await page.getByText("was changed in the meantime").waitFor();
     await page.getByText("since you began to edit it").waitFor();
     expect([await credits.get("ann"), await value.inputValue()]).toEqual([0, "110"]);
     await expectWellMade(page, "entry-changed");
     await page.getByRole("button", { name: "Keep my edit" }).click();
-    await confirm(page, "Save the entry", "with 110");
+    await confirm(page, "Save the entry", "0 → 110");
     await page.getByText("Saved.").waitFor();
     expect(await credits.get("ann")).toBe(110);
 
@@ -176,7 +176,6 @@ describe("a collection", () => {
 
     await credits.set("bob", 1);
     await page.getByRole("textbox", { name: "Key", exact: true }).fill("bob");
-    await confirm(page, "Save the entry", "creates the entry bob");
     await page.getByText("already exists").waitFor();
     await link(page, "open it first").click();
     await expect.poll(() => value.inputValue()).toBe("1");

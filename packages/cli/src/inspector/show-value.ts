@@ -56,6 +56,7 @@ export function showValue(
   function write(part: unknown): string {
     if (typeof part === "string") return leaf(JSON.stringify(part.slice(0, lengthMax)));
     if (typeof part === "bigint") return leaf(`${part}n`);
+    if (Object.is(part, -0)) return leaf("-0");
     if (typeof part !== "object" || part === null) return leaf(String(part));
     if (parents.has(part)) return leaf("[circular]");
     if (parents.size === depthMax) return leaf("[too deep]");

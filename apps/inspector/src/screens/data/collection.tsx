@@ -11,7 +11,8 @@ import { useRead } from "../../parts/use-read.ts";
 import { go, route, searchFor, typedQuery } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
 import { timeColumn, ValueLine } from "./columns.tsx";
-import { type Collection, EntryEditor, hasKeys } from "./entry-editor.tsx";
+import { type Collection, EntryEditor } from "./entry-editor.tsx";
+import { hasKeys } from "./entry-form.ts";
 import { SpaceBadge } from "./spaces.tsx";
 import { DataStatus } from "./states.tsx";
 

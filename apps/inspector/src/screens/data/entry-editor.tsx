@@ -1,24 +1,24 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
-import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import { Field } from "../../parts/field.tsx";
+import { formatDateTime } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { ValueText } from "../../parts/value-text.tsx";
-import { clock } from "../../shell/app.ts";
 import { route } from "../../shell/route.ts";
 import { change, type OutputOf, whyReadOnly } from "../../shell/server.ts";
+import "../../styles/entry-editor.css";
+import { EntryChanges } from "./entry-changes.tsx";
+import { type EntryForm, hasKeys, type KeyType, useEntryForm } from "./entry-form.ts";
 import { DataStatus } from "./states.tsx";
 
 /** A collection as the server describes it. */
 export type Collection = NonNullable<OutputOf<"collection.describe">["collection"]>;
 
-/** False for the kinds that hold a single value. */
-export function hasKeys(kind: string): boolean {
-  return kind !== "cell" && kind !== "once";
-}
+const keyTypes: readonly KeyType[] = ["string", "number", "bigint", "boolean", "tuple"];
 
 /**
  * The whole value of the chosen entry, and a form that sets or deletes an entry. The form has only the fields that the
@@ -33,58 +33,16 @@ export function EntryEditor(props: {
   const isChosen = chosenKey !== undefined || !hasKeys(kind);
   const chosen = useRead("collection.entry", { name, key: chosenKey }, { isOn: isChosen });
   const entry = chosen.value?.entry;
-  const [key, value, priority, ttl] = [useSignal(""), useSignal(""), useSignal(""), useSignal("")];
+  const form = useEntryForm(name, kind, chosenKey, entry);
+  const { isEditing, isOtherKey, isOutdated, stopEditing, rebase } = form;
+  const preview = form.preview?.value;
   const card = useRef<HTMLElement>(null);
-
-  const isEditing = useSignal(false);
-  /** The entry that the form was filled from. The server refuses a save if its revision has changed. */
-  const base = useSignal<{ key: string; revision: string | undefined }>({
-    key: "",
-    revision: undefined,
-  });
-  const stopEditing = (): void => {
-    isEditing.value = false;
-  };
-  const rebase = (): void => {
-    base.value = { key: entry?.key ?? chosenKey ?? "", revision: entry?.revision };
-  };
-
-  useLayoutEffect(stopEditing, [name, chosenKey]);
-  // The form follows the entry until something is typed.
-  useLayoutEffect(() => {
-    if (isEditing.value) return;
-    rebase();
-    key.value = base.value.key;
-    value.value = entry?.json ?? "";
-    priority.value = String(entry?.priority ?? "");
-    ttl.value =
-      entry?.expiresAt === undefined
-        ? ""
-        : String(Math.max(1, Math.ceil((entry.expiresAt - clock.value) / 1_000)));
-  }, [name, chosenKey, entry?.revision, isEditing.value]);
+  /** The result of a save stays until the next keystroke. */
+  const keystrokes = useSignal(0);
   useEffect(() => {
     if (entry && chosenKey !== undefined) card.current?.scrollIntoView({ block: "nearest" });
   }, [chosenKey, entry === undefined]);
 
-  const isOtherKey = key.value !== base.value.key;
-  const isOutdated = isEditing.value && !isOtherKey && entry?.revision !== base.value.revision;
-  const edit = {
-    name,
-    key: key.value || undefined,
-    revision: isOtherKey ? undefined : base.value.revision,
-    value: kind === "set" ? undefined : value.value,
-    priority: priority.value === "" ? undefined : Number(priority.value),
-    ttlMs: ttl.value === "" ? undefined : Math.round(Number(ttl.value) * 1_000),
-  };
-  const lacksKey = hasKeys(kind) && key.value === "";
-  const whyNoKey = lacksKey ? "Choose an entry, or type its key." : undefined;
-  const what = hasKeys(kind) ? `the entry ${sanitize(key.value, 60)}` : "the value";
-  const newValue = sanitize(value.value, 120);
-  let effect = `This replaces ${what} with ${newValue}.`;
-  if (kind === "set") effect = `This adds ${what}.`;
-  else if (kind === "list" && lacksKey) effect = `This appends ${newValue} to the list.`;
-  else if (edit.revision === undefined) effect = `This creates ${what} as ${newValue}.`;
-  const expiry = ttl.value === "" ? "never expire" : `expire in ${sanitize(ttl.value, 20)} seconds`;
   return (
     <>
       <section
@@ -93,6 +51,7 @@ export function EntryEditor(props: {
         aria-labelledby="edit"
         onInput={() => {
           isEditing.value = true;
+          keystrokes.value += 1;
         }}
       >
         <h2 id="edit">
@@ -115,28 +74,38 @@ export function EntryEditor(props: {
             </button>
           </div>
         )}
+        {form.replaced?.whyNotEditable !== undefined && (
+          <p class="notice warning">
+            This value cannot be edited here: {sanitize(form.replaced.whyNotEditable, 600)}.
+          </p>
+        )}
         <ActionButton
           label="Save the entry"
-          question={`${effect} It will ${expiry}, and it is not checked against a schema.`}
-          disabledBecause={whyReadOnly.value ?? (kind === "list" ? undefined : whyNoKey)}
+          subject={String(keystrokes.value)}
+          question={questionOf(kind, form)}
+          details={preview && <EntryChanges preview={preview} />}
+          disabledBecause={whyReadOnly.value ?? whyNotSaved(form)}
           run={async () => {
-            const { isChanged } = await change("collection.set", edit);
+            const { isChanged } = await change("collection.set", form.edit);
             if (!isChanged) return "Nothing has changed.";
             stopEditing();
             return "Saved.";
           }}
         >
-          {hasKeys(kind) && <Field label={kind === "list" ? "Index" : "Key"} text={key} />}
-          {kind !== "set" && <Field label="Value as JSON" text={value} class="json" />}
-          {kind === "priority-queue" && <Field label="Priority" text={priority} />}
-          <Field label="TTL in seconds" text={ttl} />
+          <Fields kind={kind} form={form} />
         </ActionButton>
-        {isOtherKey && !lacksKey && (
+        {form.replaced?.expiresAt !== undefined && (
+          <p class="hint">
+            It expires at {formatDateTime(form.replaced.expiresAt)}. Leave the TTL empty to keep
+            that time.
+          </p>
+        )}
+        {preview?.isTaken && preview.key !== undefined && (
           <p class="hint">
             To change or delete an entry that exists,{" "}
             <Link
               screen="data"
-              to={{ ...route.value, screenState: { ...route.value.screenState, key: key.value } }}
+              to={{ ...route.value, screenState: { ...route.value.screenState, key: preview.key } }}
             >
               open it first
             </Link>
@@ -147,7 +116,7 @@ export function EntryEditor(props: {
       <DangerZone>
         <ActionButton
           label="Delete the entry"
-          discards={lacksKey ? "the entry that you choose above" : what}
+          discards={hasKeys(kind) ? `the entry ${sanitize(entry?.key ?? "", 60)}` : "the value"}
           disabledBecause={
             whyReadOnly.value ?? (entry && !isOtherKey ? undefined : "Choose an entry.")
           }
@@ -161,4 +130,94 @@ export function EntryEditor(props: {
       </DangerZone>
     </>
   );
+}
+
+function Fields({ kind, form }: { readonly kind: string; readonly form: EntryForm }) {
+  const { key, chosenType, value, priority, ttl, dropsExpiry } = form.fields;
+  return (
+    <>
+      {hasKeys(kind) && <Field label={kind === "list" ? "Index" : "Key"} text={key} />}
+      {form.keyType !== undefined && (
+        <label>
+          Type of the key{" "}
+          <select
+            value={form.keyType}
+            onInput={(event) => {
+              chosenType.value = keyTypes[event.currentTarget.selectedIndex];
+            }}
+          >
+            {keyTypes.map((type) => (
+              <option key={type} value={type}>
+                {type}
+              </option>
+            ))}
+          </select>
+        </label>
+      )}
+      {kind !== "set" && form.replaced?.whyNotEditable === undefined && (
+        <div class="entry-value">
+          <label for="entry-value">Value</label>
+          <textarea
+            id="entry-value"
+            rows={Math.min(24, value.value.split("\n").length + 1)}
+            spellcheck={false}
+            autocapitalize="off"
+            autocorrect="off"
+            value={value.value}
+            onInput={(event) => {
+              value.value = event.currentTarget.value;
+            }}
+          />
+          <span class="hint">
+            Write JSON, or JavaScript such as 7n, new Date("2026-01-31") and new Set([1, 2]).
+          </span>
+        </div>
+      )}
+      {kind === "priority-queue" && <Field label="Priority" text={priority} />}
+      {!dropsExpiry.value && <Field label="TTL in seconds" text={ttl} />}
+      {(form.replaced?.expiresAt !== undefined || dropsExpiry.value) && (
+        <label>
+          <input
+            type="checkbox"
+            checked={dropsExpiry.value}
+            onInput={(event) => {
+              dropsExpiry.value = event.currentTarget.checked;
+            }}
+          />{" "}
+          Never expire
+        </label>
+      )}
+    </>
+  );
+}
+
+function whyNotSaved({
+  problem,
+  preview,
+  replaced,
+  edit,
+  isOutdated,
+}: EntryForm): string | undefined {
+  if (problem !== undefined) return problem;
+  const refusal = preview?.error?.message;
+  if (refusal !== undefined)
+    return sanitize(`${refusal.charAt(0).toUpperCase()}${refusal.slice(1)}.`, 600);
+  if (preview?.value === undefined) return "Checking the edit …";
+  const { isTaken, differences } = preview.value;
+  if (isTaken) return "This entry already exists.";
+  const isSame = replaced && !isOutdated && differences.length === 0 && edit.ttlMs === undefined;
+  return isSame ? "Nothing differs from the stored entry." : undefined;
+}
+
+function questionOf(kind: string, { preview, replaced, edit, keyType }: EntryForm): string {
+  const key = preview?.value?.key;
+  const what = key === undefined ? "the value" : `the entry ${sanitize(key, 200)}`;
+  let effect = `This creates ${what}${keyType === undefined ? "" : `, whose key is a ${keyType}`}.`;
+  if (replaced !== undefined) effect = `This changes ${what}.`;
+  else if (kind === "list" && key === undefined) effect = "This appends a value to the list.";
+  let expiry = "It will never expire";
+  if (typeof edit.ttlMs === "number") expiry = `It will expire in ${edit.ttlMs / 1_000} seconds`;
+  else if (edit.ttlMs === undefined && replaced?.expiresAt !== undefined)
+    expiry = `It still expires at ${formatDateTime(replaced.expiresAt)}`;
+  return `${effect} ${expiry}, and it is not checked against a schema.`;
 }

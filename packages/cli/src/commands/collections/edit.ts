@@ -5,6 +5,9 @@ import {
   describeCollection,
   dropByName,
   type EntryEdit,
+  keyTypeOf,
+  parseKey,
+  readKeyTypes,
   removeEntry,
   writeEntries,
 } from "@mosaik/store/internal";
@@ -55,6 +58,10 @@ export async function setEntry(
       ...(options.priority !== undefined && { priority: options.priority }),
       ...(options.ttl !== undefined && { ttlMs: options.ttl }),
     };
+    if (entry.key !== undefined && !options.yes) {
+      const types = await readKeyTypes(opened, { signal: session.deadline });
+      await confirmKeyType(environment, options, entry.key, types);
+    }
     if ((await writeEntries(opened, [entry], { signal: session.deadline })) === 0)
       throw new CliError(
         "ALREADY_EXISTS",
@@ -63,6 +70,27 @@ export async function setEntry(
       );
     printer.one({ collection: name }, () => [[{ text: "set" }]]);
   });
+}
+
+/** Asks before the first key of another type is added, because a program that expects one type cannot iterate past it. */
+async function confirmKeyType(
+  environment: Environment,
+  options: ActFlags,
+  key: string,
+  types: readonly string[],
+): Promise<void> {
+  const type = keyTypeOf(parseKey(key));
+  if (types.length === 0 || types.includes(type)) return;
+  const others = types.map((other) => `${other}s`).join(" and ");
+  const remedy = types.includes("string")
+    ? `; for a string, write ${quoteArguments(JSON.stringify(key))}`
+    : "";
+  notice(
+    environment,
+    options,
+    `the key ${key} is a ${type}, but the other keys are ${others}, so programs may fail to read the collection${remedy}`,
+  );
+  await confirm(environment, options, `add the first key that is a ${type}?`);
 }
 
 /** Deletes one entry. */

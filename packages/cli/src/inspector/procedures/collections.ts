@@ -6,16 +6,22 @@ import {
   describeCollection,
   dropByName,
   findByName,
+  keyTypeOf,
   type Opened,
   openByName,
+  parseKey,
   readEntries,
+  readKeyTypes,
   removeEntry,
   revisionOf,
   startOfLastPage,
-  valueText,
+  storedCodec,
   writeEntries,
 } from "@mosaik/store/internal";
+
 import * as v from "valibot";
+import { textToEdit } from "../editing/conversion.ts";
+import { editOf, entryForm, previewOf } from "../editing/plan.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./inventory.ts";
@@ -84,28 +90,32 @@ export const collectionProcedures = {
       const opened = await openByName(node.data, name, { signal });
       const [found] = (await readEntries(opened, { key, limit: 1, signal })).entries;
       if (found === undefined) return { entry: undefined };
-      const { value: json, shown } = valueText(found.value, valueLengthMax);
-      const value = opened.kind === "set" ? undefined : showValue(found.value, valueLengthMax);
-      // A text that was cut must not be offered for editing, because saving it would lose the rest.
-      const editable = shown === undefined ? json : undefined;
-      return { entry: { ...found, value, json: editable, revision: revisionOf(found) } };
+      const hasValue = opened.kind !== "set";
+      return {
+        entry: {
+          ...found,
+          keyType: found.key === undefined ? undefined : keyTypeOf(parseKey(found.key)),
+          value: hasValue ? showValue(found.value, valueLengthMax) : undefined,
+          ...(hasValue ? textToEdit(found.value, storedCodec(opened)) : {}),
+          revision: revisionOf(found),
+        },
+      };
     },
   ),
-  "collection.set": defineMutation(
-    v.object({
-      name,
-      key,
-      revision,
-      value: v.optional(v.string()),
-      priority: v.optional(v.number("the priority must be a number")),
-      ttlMs: v.optional(v.number("the TTL must be a number")),
-    }),
-    async ({ name, ...entry }, { node, signal }) => {
-      const opened = await openByName(node.data, name, { signal });
-      const write = (inside: Opened) => writeEntries(inside, [entry], { signal });
-      return { isChanged: (await changeIfUnchanged(opened, entry, write, { signal })) > 0 };
-    },
+  "collection.keyTypes": defineQuery(v.object({ name }), async ({ name }, { node, signal }) =>
+    readKeyTypes(await openByName(node.data, name, { signal }), { signal }),
   ),
+  /** What `collection.set` would change with the same input. */
+  "collection.preview": defineQuery(entryForm, async (form, { node, signal }) =>
+    previewOf(await openByName(node.data, form.name, { signal }), form, signal),
+  ),
+  "collection.set": defineMutation(entryForm, async (form, { node, signal }) => {
+    const opened = await openByName(node.data, form.name, { signal });
+    const edit = editOf(opened, form);
+    const seen = { key: edit.key, revision: form.revision };
+    const write = (inside: Opened) => writeEntries(inside, [edit], { signal });
+    return { isChanged: (await changeIfUnchanged(opened, seen, write, { signal })) > 0 };
+  }),
   "collection.delete": defineMutation(
     v.object({ name, key, revision }),
     async ({ name, ...seen }, { node, signal }) => {

@@ -121,9 +121,13 @@ export interface EntryEdit {
   readonly key?: string | undefined;
   /** A value as `parseValue` reads it. */
   readonly value?: string | undefined;
+  /** The value itself, in place of `value`. */
+  readonly parsedValue?: unknown;
   readonly priority?: number | undefined;
-  /** Without it, the entry never expires. */
+  /** Without it or `keepTtl`, the entry never expires. */
   readonly ttlMs?: number | undefined;
+  /** If true, an entry that exists keeps its time of expiry. */
+  readonly keepTtl?: boolean | undefined;
 }
 
 /**
@@ -158,40 +162,42 @@ function prepareWrite(
 ): () => Promise<boolean> {
   const collection = collectionOf(opened);
   const options = { ttlMs: edit.ttlMs, signal: wait?.signal };
+  const replacing = { ...options, keepTtl: edit.keepTtl === true };
   const always = (write: () => Promise<unknown>) => () => write().then(() => true);
   if (collection.kind !== "priority-queue") refuse(opened, "priority", edit.priority);
   if (isSingle(opened)) refuse(opened, "key", edit.key);
   if (collection.kind === "set") {
-    refuse(opened, "value", edit.value);
+    refuse(opened, "value", edit.value ?? edit.parsedValue);
     const member = keyOf(opened, edit.key);
     const { handle } = collection;
     // A member that is there already gets the new TTL, as the entries of the other kinds do.
     return async () =>
       (await handle.add(member, options)) ||
-      handle.expire(member, edit.ttlMs, { signal: options.signal });
+      (!replacing.keepTtl && handle.expire(member, edit.ttlMs, { signal: options.signal }));
   }
-  if (edit.value === undefined) throw new RangeError(`an entry of "${opened.name}" needs a value`);
-  const value = parseTypedValue(edit.value);
+  if (edit.value === undefined && edit.parsedValue === undefined)
+    throw new RangeError(`an entry of "${opened.name}" needs a value`);
+  const value = edit.value === undefined ? edit.parsedValue : parseTypedValue(edit.value);
   switch (collection.kind) {
     case "map": {
       const key = keyOf(opened, edit.key);
-      return always(() => collection.handle.set(key, value, options));
+      return always(() => collection.handle.set(key, value, replacing));
     }
     case "cell":
-      return always(() => collection.handle.set(value, options));
+      return always(() => collection.handle.set(value, replacing));
     case "once":
       return () => collection.handle.setIfAbsent(value, options);
     case "list": {
       if (edit.key === undefined) return always(() => collection.handle.push(value, options));
       const index = indexOf(edit.key);
-      return always(() => collection.handle.set(index, value, options));
+      return always(() => collection.handle.set(index, value, replacing));
     }
     case "priority-queue": {
       const { priority } = edit;
       if (priority === undefined)
         throw new RangeError(`an entry of "${opened.name}" needs a priority`);
       const key = keyOf(opened, edit.key);
-      return always(() => collection.handle.set(key, value, { ...options, priority }));
+      return always(() => collection.handle.set(key, value, { ...replacing, priority }));
     }
   }
 }
