@@ -157,6 +157,11 @@ export function GroupScreen({ log, name }: { readonly log: string; readonly name
             <MoveGroup key={`${log}#${name}`} log={log} group={name} />
             <ActionButton
               label="Delete the group"
+              question={
+                group.isOvertaken
+                  ? "The gap of the events that it has missed will never be reported."
+                  : undefined
+              }
               discards={`the position of ${sanitize(name, 60)}, ${formatCountOf(group.lag, "event")} that it has not handled and its ${formatCountOf(group.deadLetters, "dead letter")}`}
               disabledBecause={
                 whyReadOnly.value ??
