@@ -10,10 +10,10 @@ import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, type NodeSession, withNode } from "../../network/join.ts";
+import { readMoveEffect } from "../../network/move-effect.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer } from "../../output/printer.ts";
 import { connectToData } from "../data/data-nodes.ts";
-import { readMoveEffect } from "./move-effect.ts";
 import { noOffset, openLog } from "./show.ts";
 
 /** Appends an event, and prints its offset. */

@@ -1,7 +1,7 @@
 import type { CollectionReport, ConsumerGroupReport } from "@mosaik/store/internal";
 import { openLogByName } from "@mosaik/store/internal";
 import * as v from "valibot";
-import { readMoveEffect } from "../../commands/log/move-effect.ts";
+import { readMoveEffect } from "../../network/move-effect.ts";
 import { defineMutation, defineQuery } from "../procedure.ts";
 import { showValue } from "../show-value.ts";
 import { listMatching } from "./inventory.ts";
