@@ -141,7 +141,7 @@ const timeOf = (at: Date | undefined): string => at?.toISOString() ?? "";
 const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "NAME", of: ({ name }) => name, style: () => "cyan" },
   { title: "QUEUE", importance: 3, of: ({ queue = "" }) => queue },
-  { title: "TIMES", importance: 3, of: ({ times }) => times },
+  { title: "TIMES", importance: 2, of: ({ times }) => times },
   { title: "TIME ZONE", importance: 1, of: ({ timeZone }) => timeZone },
   {
     title: "LAST RUN",
@@ -152,6 +152,7 @@ const scheduleColumns: readonly Column<ScheduleRow>[] = [
   { title: "AUTHOR", importance: 1, of: ({ author }) => peerLabel(author) },
   {
     title: "TROUBLE",
+    importance: 3,
     holds: "prose",
     of: ({ trouble }) => trouble?.text ?? "",
     style: () => "red",
