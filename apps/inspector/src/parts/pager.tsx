@@ -56,12 +56,15 @@ export function Pager(props: {
   return (
     <div class="pager">
       <span class="hint">{rows}</span>
-      {starts.some((start) => start !== undefined) &&
-        starts.map((start, at) => (
-          <button key={at} type="button" disabled={start === undefined} onClick={turnTo(start)}>
-            {labels[at]}
-          </button>
-        ))}
+      {starts.some((start) => start !== undefined) && (
+        <span class="turns">
+          {starts.map((start, at) => (
+            <button key={at} type="button" disabled={start === undefined} onClick={turnTo(start)}>
+              {labels[at]}
+            </button>
+          ))}
+        </span>
+      )}
     </div>
   );
 }

@@ -2,7 +2,14 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { encodeHex } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
-import { createNode, defineEventLog, defineMap, defineQueue, type Node } from "mosaik";
+import {
+  createLogger,
+  createNode,
+  defineEventLog,
+  defineMap,
+  defineQueue,
+  type Node,
+} from "mosaik";
 import type { Page } from "playwright";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
@@ -17,7 +24,13 @@ beforeAll(async () => {
   const key = systemRandom.bytes(32);
   writeFileSync(join(home, "reach.key"), encodeHex(key));
   const authorities = [ed25519.identity(key).peer];
-  const options = { network: "reach", authorities, listen: ["127.0.0.1:0"], mdns: false };
+  const options = {
+    network: "reach",
+    authorities,
+    listen: ["127.0.0.1:0"],
+    mdns: false,
+    log: createLogger(() => {}),
+  };
   node = await createNode({ ...options, tags: ["name=data-1"], data: "memory", founders: 1 });
   const joining = ["--network", "reach", "--seed", node.addresses[0] ?? ""];
   server = await startServer([...joining, "--authority-key", "reach.key"]);

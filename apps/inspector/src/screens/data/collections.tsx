@@ -47,6 +47,7 @@ function CollectionList() {
         <DataTable
           name="collections"
           caption="Table of collections"
+          isOnePage={list.value?.hasMore === true}
           columns={withSpace(columns)}
           rows={collections}
           keyOf={({ space, name }) => `${space} ${name}`}

@@ -59,6 +59,7 @@ function LogList() {
         <DataTable
           name="logs"
           caption="Table of event logs"
+          isOnePage={hasMore === true}
           columns={withSpace(columns)}
           rows={logs.filter(({ name }) => matches(name))}
           keyOf={({ space, name }) => `${space} ${name}`}

@@ -55,6 +55,7 @@ export function Schedules() {
         <DataTable
           name="schedules"
           caption="Table of schedules"
+          isOnePage={hasMore === true}
           columns={withSpace(columns)}
           rows={schedules}
           keyOf={({ space, queue, name }) => JSON.stringify([space, queue, name])}
