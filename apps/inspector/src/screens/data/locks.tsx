@@ -93,7 +93,7 @@ export function Locks() {
       {unread > 0 && (selected === "" || rows.length === 0) && (
         <p class="notice warning">
           Up to {formatCount(unread)} more cannot be listed until all data nodes are upgraded. The
-          command <code>mosaik data end-lease</code> ends any lock by its name.
+          command <code>mosaik data end-lease NAME</code> ends any lock by its name.
         </p>
       )}
       {selected !== "" && rows.length > 0 && (
