@@ -295,6 +295,7 @@ function Schedules({ schedules, isCut }: Report["schedules"]) {
       caption="Table of schedules"
       columns={scheduleColumns}
       rows={schedules}
+      isOnePage={isCut}
       keyOf={({ name }) => name}
     >
       {isCut && (
