@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { invoke } from "../../test/invoke.ts";
-import { withSubcommands } from "../config/options.ts";
-import { processEnvironment } from "../environment.ts";
-import { createProgram } from "../program.ts";
-import { completeAdvice } from "./advice.ts";
+import { withSubcommands } from "../src/config/options.ts";
+import { processEnvironment } from "../src/environment.ts";
+import { completeAdvice } from "../src/output/advice.ts";
+import { createProgram } from "../src/program.ts";
+import { invoke } from "./invoke.ts";
 
 /** Completes an advice as the command with these arguments would. */
 function adviceOf(name: string, args: readonly string[], advice: string): string {
