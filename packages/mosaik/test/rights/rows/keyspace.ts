@@ -13,10 +13,13 @@ import type { Grant } from "@mosaik/transport";
 import { z } from "zod";
 import { dataNodeOffer, spaceOffer } from "../../../../store/src/client/offers.ts";
 import { hasEntry } from "../../../../store/src/collections/map/operations.ts";
+import { call } from "../../../../store/src/engine/operation.ts";
 import { encodeReadOutcome } from "../../../../store/src/engine/requests.ts";
 import { defaultSpace } from "../../../../store/src/engine/spaces/names.ts";
 import { keyspaceProtocol } from "../../../../store/src/engine/wire.ts";
 import { placementProtocol } from "../../../../store/src/server/placement/wire.ts";
+import { readLockPage } from "../../../../store/src/server/tools/lock-operations.ts";
+import { toolsCollection } from "../../../../store/src/server/tools/operations.ts";
 import { defineEventLog, defineMap, defineQueue } from "../../../src/index.ts";
 import type { Scene, SceneNode } from "../scene.ts";
 import type { Attempt, Row } from "../table.ts";
@@ -105,6 +108,11 @@ export const rows: readonly Row[] = [
   }),
   row("reads who holds locks", ["list:data"], (visitor) => async () => {
     return (await listLocks(visitor.data)).total === 0;
+  }),
+  // `listLocks` would be refused before it asks for a page.
+  row("reads a page of the locks", ["list:data"], (visitor) => async () => {
+    const page = call(toolsCollection, readLockPage, { kind: "lock" });
+    return (await visitor.data.client.run(page)).locks.length === 0;
   }),
   row("edits entries and jobs as an operator", ["operate:node"], (visitor) => async () => {
     await writeEntries(await openByName(visitor.data, "prices"), [{ key: "nail", value: "0" }]);
