@@ -1,14 +1,7 @@
 import { DisappearedSection, DismissAction } from "@mosaik/discovery/internal";
 import { isTool } from "@mosaik/primitives/internal";
 import { spaceOfMachine } from "@mosaik/store/internal";
-import {
-  earliestStart,
-  formatMargin,
-  formatSpan,
-  hasMargin,
-  isChecking,
-  lossesOf,
-} from "mosaik/internal";
+import { earliestStart, formatMargin, formatSpan, hasMargin, isChecking } from "mosaik/internal";
 import type { Problem } from "mosaik/operations";
 import { useEffect, useRef } from "preact/hooks";
 import { hasDataNodes } from "../model/data.ts";
@@ -214,7 +207,6 @@ function Dismissals({ of }: { readonly of: Problem }) {
 function Figures() {
   const { streams, functions } = view.value;
   const now = figuresOf(view.value);
-  const lost = streams.reduce((sum, stream) => sum + lossesOf(stream).lastHour, 0);
   const figures = (
     [
       {
@@ -224,7 +216,7 @@ function Figures() {
         screen: "streams",
       },
       { name: "Items delivered", value: formatRate(now.items), trend: "items", screen: "streams" },
-      { name: "Items lost in 1 h", value: formatCount(lost), trend: "dropped", screen: "streams" },
+      { name: "Items lost in 1 h", value: formatCount(now.lost), trend: "lost", screen: "streams" },
       {
         name: "Function calls",
         value: formatRate(now.calls),

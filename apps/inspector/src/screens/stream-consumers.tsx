@@ -12,13 +12,13 @@ function stateOf({ state, report }: ConsumerAccount): string {
     : "not subscribed";
 }
 
-function LostItems({ of: { lost, skips, report } }: { readonly of: ConsumerAccount }) {
+function LostItems({ of: { lost, skipped, report } }: { readonly of: ConsumerAccount }) {
   const count = formatCount(lost.total);
-  if (lost.total === 0) return <>{count}</>;
+  if (lost.total + skipped === 0) return <>{count}</>;
   return (
     <span>
-      {skips ? count : <strong class="bad">{count}</strong>}
-      {skips && <small> skipped by choice</small>}
+      {lost.total === 0 ? count : <strong class="bad">{count}</strong>}
+      {skipped > 0 && <small> ({formatCount(skipped)} skipped by choice)</small>}
       {report === undefined && <small> known to producers</small>}
     </span>
   );
@@ -42,7 +42,7 @@ const columns: readonly Column<ConsumerAccount>[] = [
 /** The consumers of a stream that are in no group. Each keeps its row and its totals while it is disconnected. */
 export function StreamConsumers({ stream }: { readonly stream: ObservedStream }) {
   const { consumers, others } = lossesOf(stream);
-  const isLosing = ({ lost, skips }: ConsumerAccount): number => Number(lost.total > 0 && !skips);
+  const isLosing = ({ lost }: ConsumerAccount): number => Number(lost.total > 0);
   return (
     <>
       {consumers.length > 0 && (

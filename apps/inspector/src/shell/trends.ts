@@ -1,5 +1,5 @@
 import { signal } from "@preact/signals";
-import { sumOf } from "mosaik/internal";
+import { lossesOf, sumOf } from "mosaik/internal";
 import type { View } from "../model/view.ts";
 import { hasBegun, view } from "./app.ts";
 
@@ -7,10 +7,10 @@ import { hasBegun, view } from "./app.ts";
 const sampleMs = 1_000;
 const samplesMax = 300;
 
-const names = ["subscriptions", "items", "dropped", "calls"] as const;
+const names = ["subscriptions", "items", "lost", "calls"] as const;
 type Trends = Readonly<Record<(typeof names)[number], readonly number[]>>;
 
-const none: Trends = { subscriptions: [], items: [], dropped: [], calls: [] };
+const none: Trends = { subscriptions: [], items: [], lost: [], calls: [] };
 
 /** Recent values of the main figures, oldest first. */
 export const trends = signal<Trends>(none);
@@ -22,7 +22,7 @@ export function figuresOf({ streams, functions }: View) {
   return {
     subscriptions: subscriptions.length,
     items: sumOf(subscriptions.map(({ itemsPerSecond }) => itemsPerSecond)),
-    dropped: sumOf(subscriptions.map(({ droppedPerSecond }) => droppedPerSecond)),
+    lost: streams.reduce((sum, stream) => sum + lossesOf(stream).lastHour, 0),
     calls: sumOf(handlers.map(({ callsPerSecond }) => callsPerSecond)),
   };
 }

@@ -104,7 +104,8 @@ test.each(seeds)("the reported losses are the gaps of the programs, seed %i", as
   await cluster.advanceUntil(feed.sleep(20_000));
 
   const reports = await readReports(cluster, [feed, plain, picky, crew]);
-  const total = readers.reduce((sum, { gaps }) => sum + gaps, group.gaps);
+  // The last two readers skip items by their own choice, which is no loss.
+  const total = readers.slice(0, -2).reduce((sum, { gaps }) => sum + gaps, group.gaps);
   expect(slow.gaps > 0).toBe(policy !== "wait");
   const mixtures = [
     reports,
@@ -114,7 +115,9 @@ test.each(seeds)("the reported losses are the gaps of the programs, seed %i", as
   ];
   for (const mixture of mixtures) {
     const losses = count(mixture);
-    expect(losses.consumers.map(({ lost }) => lost.total)).toEqual(readers.map(({ gaps }) => gaps));
+    expect(losses.consumers.map(({ lost, skipped }) => [lost.total, skipped])).toEqual(
+      readers.map(({ gaps }, at) => (at < readers.length - 2 ? [gaps, 0] : [0, gaps])),
+    );
     expect(losses.groups.get("archive")?.total).toBe(group.gaps);
     expect(losses).toMatchObject({ total, lastHour: total });
   }

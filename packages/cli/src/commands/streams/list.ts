@@ -131,6 +131,8 @@ interface SubscriptionRow {
   readonly bytes?: number;
   /** The items of this producer that the consumer has lost, also in earlier subscriptions. */
   readonly dropped?: number;
+  /** The items that it has left out by its own choice, if there are any. */
+  readonly skipped?: number;
   readonly waitingItems?: number;
   readonly uptimeMs?: number;
 }
@@ -178,7 +180,7 @@ function subscriptionRows(stream: ObservedStream): SubscriptionRow[] {
   const members = stream.subscriptions.filter(({ group }) => group !== undefined);
   const rows = [
     ...stream.producers.flatMap(groupRows),
-    ...consumers.flatMap(consumerRows),
+    ...consumers.flatMap((one) => withSkipped(consumerRows(one), one.skipped)),
     ...[...members, ...stream.passiveSubscriptions].map(subscriptionRow),
   ];
   const unnamed = { producer: "", consumer: "" };
@@ -254,6 +256,17 @@ function consumerRows(account: ConsumerAccount): SubscriptionRow[] {
   return [{ ...only, items: report.items, bytes: report.bytes }];
 }
 
+/** Takes the items that a consumer has skipped out of its losses. Their producers are not known, so the first rows get them. */
+function withSkipped(rows: readonly SubscriptionRow[], total: number): SubscriptionRow[] {
+  let left = total;
+  return rows.map((row) => {
+    const { dropped = 0 } = row;
+    const skipped = Math.min(left, dropped);
+    left -= skipped;
+    return skipped === 0 ? row : { ...row, dropped: dropped - skipped, skipped };
+  });
+}
+
 function subscriptionRow(subscription: ObservedSubscription): SubscriptionRow {
   const { producer, consumer, items, bytes, dropped, waitingItems, uptimeMs } = subscription;
   const { group, unacknowledged, filter, filtered, lag, unreadable } = subscription;
@@ -279,6 +292,7 @@ const optionalTitles: ReadonlySet<string> = new Set([
   "FILTER",
   "LAG",
   "FILTERED",
+  "SKIPPED",
   "DEAD LETTERS",
 ]);
 
@@ -303,6 +317,7 @@ const subscriptionColumns: readonly Column<SubscriptionRow>[] = [
     align: "right",
   },
   { title: "FILTERED", importance: 1, of: ({ filtered }) => formatCount(filtered), align: "right" },
+  { title: "SKIPPED", importance: 1, of: ({ skipped }) => formatCount(skipped), align: "right" },
   { title: "DROPPED", importance: 3, of: ({ dropped }) => formatCount(dropped), align: "right" },
   {
     title: "DEAD LETTERS",

@@ -22,7 +22,9 @@ export interface ConsumerAccount {
   readonly report: ObservedConsumer | undefined;
   readonly subscriptions: readonly ObservedSubscription[];
   readonly lost: Losses;
-  /** The total of `lost` by producer. The empty name stands for producers that are not known. */
+  /** The items that it has left out by its own choice. They are no part of `lost`. */
+  readonly skipped: number;
+  /** The total of `lost` and `skipped` by producer. The empty name stands for producers that are not known. */
   readonly lostFrom: ReadonlyMap<string, number>;
   /** True if it has chosen to skip the items that it is too slow for. */
   readonly skips: boolean;
@@ -81,7 +83,8 @@ function sourcesOf({ producers, consumers, subscriptions }: Reports): Map<string
     const own: Sources = { peer, report, subscriptions: [], counts: [] };
     sources.set(`${peer} ${key ?? `#${id}`}`, own);
     byNumber.set(`${peer} ${id}`, own);
-    if (key === undefined && (keyless.get(peer)?.report?.gaps ?? -1) < report.gaps)
+    const rival = keyless.get(peer)?.report;
+    if (key === undefined && (rival === undefined || likelyLossOf(rival) < likelyLossOf(report)))
       keyless.set(peer, own);
   }
   const find = (peer: string, key = ""): Sources => {
@@ -110,6 +113,11 @@ function sourcesOf({ producers, consumers, subscriptions }: Reports): Map<string
   return sources;
 }
 
+/** Ranks the consumers of a node as the owners of its losses. The gaps of one that skips items say nothing about that. */
+function likelyLossOf(report: ObservedConsumer): number {
+  return skipsItems(report) ? -1 : report.gaps;
+}
+
 function accountOf(id: string, sources: Sources, unnamed: Losses): ConsumerAccount {
   const { peer, report, subscriptions, counts } = sources;
   const lostFrom = report === undefined ? countedByProducers(sources) : countedBy(report, sources);
@@ -119,6 +127,9 @@ function accountOf(id: string, sources: Sources, unnamed: Losses): ConsumerAccou
     report?.gapsLastHour === undefined
       ? recentPart(total, counted.total > 0 ? counted : unnamed)
       : report.gapsLastHour + recentPart(total - report.gaps, counted);
+  const skips = [report ?? {}, ...subscriptions].some(skipsItems);
+  // Such a consumer has not chosen to lose the newest item of a key, which producers count, or an unreadable item.
+  const lost = skips ? sum([counted, report?.unreadable ?? none]) : { total, lastHour };
   const isSubscribed = subscriptions.length + Object.keys(report?.producers ?? {}).length > 0;
   return {
     id,
@@ -126,9 +137,10 @@ function accountOf(id: string, sources: Sources, unnamed: Losses): ConsumerAccou
     state: isSubscribed ? "subscribed" : report === undefined ? "absent" : "disconnected",
     report,
     subscriptions,
-    lost: { total, lastHour },
+    lost,
+    skipped: Math.max(0, total - lost.total),
     lostFrom,
-    skips: [report ?? {}, ...subscriptions].some(skipsItems),
+    skips,
     readPerSecond: report?.readPerSecond ?? sumOf(subscriptions.map((one) => one.itemsPerSecond)),
   };
 }

@@ -42,7 +42,7 @@ export function reportedLoss(
     return "peer" in facts ? facts["peer"] === peer : nameOf(peer) === facts["consumer"];
   };
   const meant = consumers.filter(({ peer }) => reports.some((report) => isMeant(peer, report)));
-  const losing = meant.filter(({ lost, skips }) => lost.total > 0 && !skips);
+  const losing = meant.filter(({ lost }) => lost.total > 0);
   const present = meant.find(({ peer }) => nodes.some((node) => node.peer === peer));
   const lost = losing.reduce((sum, one) => sum + one.lost.total, 0);
   if (lost === 0) return undefined;
