@@ -53,6 +53,14 @@ function isDataNode({ offers }: { readonly offers: object }): boolean {
   return dataNodeOffer.kind in offers;
 }
 
+/** The missing nodes that have produced a stream. */
+export function missingProducersOf({ health }: View, stream: string): string[] {
+  const missing = health.missing.filter(({ offers }) =>
+    offers["stream.producer"]?.includes(stream),
+  );
+  return missing.map(({ peer }) => peer);
+}
+
 /** A stream or a function all of whose nodes have disappeared. */
 export interface DownChannel {
   readonly id: string;

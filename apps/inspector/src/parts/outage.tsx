@@ -1,9 +1,15 @@
-import { listOf } from "mosaik/internal";
+import { listOf, type ObservedStream } from "mosaik/internal";
 import { nameIn } from "../model/identity.ts";
-import { absentDataNodesIn, type DownChannel, isStoreDown } from "../model/outage.ts";
+import {
+  absentDataNodesIn,
+  type DownChannel,
+  isStoreDown,
+  missingProducersOf,
+} from "../model/outage.ts";
 import { view } from "../shell/app.ts";
 import { route } from "../shell/route.ts";
 import { type Column, textColumn } from "./data-table.tsx";
+import { formatCount } from "./format.ts";
 import { Link, PeerLink } from "./peer.tsx";
 import { TableSection } from "./table-section.tsx";
 import { Time } from "./time.tsx";
@@ -37,6 +43,30 @@ export function StoreOutage() {
       {isDown &&
         `Stored data can be neither read nor changed, and anything below is its last known state. Start ${absent.length === 1 ? "that node again with its folder" : "them again with their folders"}. `}
       {screen !== "storage" && <Link screen="storage">See the data nodes</Link>}
+    </p>
+  );
+}
+
+/** The number of a stream's producers, and of those that are missing. */
+export function ProducerCount({ stream }: { readonly stream: ObservedStream }) {
+  const missing = missingProducersOf(view.value, stream.id).length;
+  return (
+    <>
+      {formatCount(stream.producers.length)}
+      {missing > 0 && <strong class="bad"> ({formatCount(missing)} missing)</strong>}
+    </>
+  );
+}
+
+/** Names the producers of a stream that are missing. */
+export function MissingProducers({ stream }: { readonly stream: ObservedStream }) {
+  const { snapshot } = view.value;
+  const names = missingProducersOf(view.value, stream.id).map((peer) => nameIn(snapshot, peer));
+  if (names.length === 0) return null;
+  return (
+    <p class={`notice ${stream.producers.length === 0 ? "error" : "warning"}`}>
+      {names.length === 1 ? "The producer" : "The producers"} {listOf(names)}{" "}
+      {verbs.missing[names.length === 1 ? 0 : 1]}.
     </p>
   );
 }

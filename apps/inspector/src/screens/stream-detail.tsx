@@ -15,6 +15,7 @@ import { type ConsumerGroup, consumerGroupsOf, slowConsumerRuleOf } from "../mod
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
+import { MissingProducers } from "../parts/outage.tsx";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
@@ -188,6 +189,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
   };
   return (
     <ScreenFrame title={title} tools={<Link screen="streams">All streams</Link>}>
+      <MissingProducers stream={stream} />
       <StreamConsumers stream={stream} />
       <DataTable
         name="subscriptions"

@@ -2,7 +2,7 @@ import { longestQueueOf, lossesOf, type ObservedStream, sumOf } from "mosaik/int
 import { downChannelsIn } from "../model/outage.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { formatBytes, formatRate } from "../parts/format.ts";
-import { DownChannels } from "../parts/outage.tsx";
+import { DownChannels, ProducerCount } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
 import { SafeText } from "../parts/text.tsx";
@@ -34,7 +34,10 @@ const columns: readonly Column<ObservedStream>[] = [
     by: ({ codec }) => codec,
     cell: ({ codec }) => <SafeText text={codec} max={20} />,
   },
-  countColumn("producers", "Producers", ({ producers }) => producers.length),
+  {
+    ...countColumn<ObservedStream>("producers", "Producers", ({ producers }) => producers.length),
+    cell: (stream) => <ProducerCount stream={stream} />,
+  },
   countColumn("consumers", "Consumers", ({ consumers }) => consumers.length),
   countColumn("rate", "Produced", rateOf, formatRate),
   countColumn("bytes", "Sent to consumers", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
