@@ -64,13 +64,33 @@ test("two users who retry all failed jobs at the same moment run each job once",
   expect(runs).toBe(1_200);
 }, 120_000);
 
+test("the row of a retried job does not show the error from before the retry", async () => {
+  const queue = await node.open(
+    defineQueue("mended", { schema: v.number(), retry: { attempts: 1 } }),
+  );
+  const { id } = await queue.add(1);
+  {
+    await using _worker = queue.work(() => Promise.reject(new Error("broken")));
+    await expect.poll(() => queue.counts(), { timeout: 20_000 }).toMatchObject({ failed: 1 });
+  }
+  const input = { queue: "mended", filter: { idPrefix: id }, start: "" };
+  const reasons = async () =>
+    (await procedures["queue.jobs"].run(input, context)).jobs.map(({ reason }) => reason);
+  expect(await reasons()).toEqual([expect.stringContaining("broken")]);
+  await queue.retryMany([id]);
+  expect(await reasons()).toEqual([undefined]);
+}, 60_000);
+
 test("a list reads only the beginning of a large catalog, says so, and still finds the queues", async () => {
   const names = Array.from({ length: 1_100 }, (_, at) => `cart-${1_000 + at}`);
   await Promise.all(names.map((name) => node.open(defineMap(name, { schema: v.number() }))));
   await (await node.open(defineQueue("tasks", { schema: v.number() }))).add(1);
   const search = (search: string) => procedures["collection.list"].run({ search }, context);
   expect(await search("cart-1999")).toMatchObject({ collections: [{ name: "cart-1999" }] });
-  expect(await search("cart-2000")).toEqual({ collections: [], hasMore: true, silentSpaces: [] });
+  expect(await search("art-2000")).toEqual({ collections: [], hasMore: true, silentSpaces: [] });
+  // The start of a name reaches beyond that.
+  expect(await search("cart-2000")).toMatchObject({ collections: [{ name: "cart-2000" }] });
+  expect((await search("cart-20")).collections).toHaveLength(100);
   const { largest, isCut } = await procedures["data.largest"].run({}, context);
   expect([isCut, largest.some(({ name }) => name === "tasks")]).toEqual([true, true]);
   expect(await procedures["data.features"].run({}, context)).toMatchObject({

@@ -20,6 +20,7 @@ export { earliestStart, formatRemedy } from "./operations/health/problem.ts";
 export { isFallingBehind } from "./operations/health/problems/streams.ts";
 export { unknownNodeReason } from "./operations/health/stop-check.ts";
 export { assessNetwork, isChecking } from "./operations/health/verdict.ts";
+export { isErrorOutdated } from "./operations/job-error.ts";
 export { PeerWatcher, type WatchingNode } from "./operations/peer-watcher.ts";
 export { formatMetrics, metricsByArea, type NodeMetrics } from "./operations/prometheus.ts";
 export { type ReportField, reportSections, type SectionRequest } from "./operations/report.ts";

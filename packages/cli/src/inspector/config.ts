@@ -13,7 +13,7 @@ export const inspectorLimits = {
   bodyBytesMax: 1_024 * 1_024,
   /** The time limit of a request other than the feed, in milliseconds. */
   callTimeoutMs: 30_000,
-  /** The records of the inventory, or the schedules, that one call looks at in each space. There may be millions, and pages keep calling. */
+  /** The records of the inventory that one call looks at in each space. There may be millions, and pages keep calling. */
   scannedMax: 10_000,
   /** The most collections, queues, event logs or schedules of each space in one answer. */
   listedMax: 1_000,

@@ -137,11 +137,15 @@ export function keyspace(
 /** Yields the records of the inventory of one space, sorted by name, a page at a time. */
 export async function* inventoryPages(
   client: KeyspaceClient,
-  options: (WaitOptions & SpaceOptions & Pick<InventoryQuery, "onlyQueuesAndLogs">) | undefined,
+  options:
+    | (WaitOptions &
+        SpaceOptions &
+        Pick<InventoryQuery, "onlyQueuesAndLogs"> & { readonly after?: string })
+    | undefined,
 ): AsyncGenerator<readonly CollectionInfo[], void> {
   const place = spaceIn(options);
   const inventory = { ...inventoryCollection, ...place };
-  for (let after = ""; ; ) {
+  for (let after = options?.after ?? ""; ; ) {
     const query = { after, onlyQueuesAndLogs: options?.onlyQueuesAndLogs };
     const page = await client.run(call(inventory, readInventory, query), options);
     const last = page.at(-1);

@@ -42,17 +42,18 @@ const columns: readonly Column<Log>[] = [
 ];
 
 function LogList() {
-  const list = useRead("log.list", {});
-  const matches = (name: string): boolean =>
-    name.toLowerCase().includes(route.value.query.toLowerCase());
+  const search = route.value.query;
+  const list = useRead("log.list", { search });
   const { logs = [], groups = [], hasMore } = list.value ?? {};
   return (
     <ScreenFrame title="Event logs">
       <DataStatus of={list} />
       <SpaceNotices of={list.value} />
-      {list.value?.logs.length === 0 && (
+      {list.value && logs.length + groups.length === 0 && !hasMore && (
         <Empty title="No event logs">
-          An event log appears here once the application has opened it.
+          {search === ""
+            ? "An event log appears here once the application has opened it."
+            : "No event log or consumer group has a name that matches the search."}
         </Empty>
       )}
       {logs.length > 0 && (
@@ -61,14 +62,11 @@ function LogList() {
           caption="Table of event logs"
           isOnePage={hasMore === true}
           columns={withSpace(columns)}
-          rows={logs.filter(({ name }) => matches(name))}
+          rows={logs}
           keyOf={({ space, name }) => `${space} ${name}`}
         />
       )}
-      <ConsumerGroups
-        groups={groups.filter(({ log, name }) => matches(`${log} ${name}`))}
-        namesLogs
-      />
+      <ConsumerGroups groups={groups} namesLogs />
       {hasMore && <MoreRows command="mosaik event-logs ls" />}
     </ScreenFrame>
   );

@@ -28,7 +28,8 @@ export function DataStatus({ of: { value, error } }: { readonly of: Polled<unkno
 export function MoreRows({ command }: { readonly command: string }) {
   return (
     <p class="hint">
-      Only the first rows are searched and shown. <code>{command}</code> lists more.
+      There may be more. Search for the start of a name to reach any of them. <code>{command}</code>{" "}
+      lists them too.
     </p>
   );
 }

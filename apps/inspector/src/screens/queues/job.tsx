@@ -1,5 +1,6 @@
 import { parseGroupName } from "@mosaik/store/internal";
 import { useSignal } from "@preact/signals";
+import { isErrorOutdated } from "mosaik/internal";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -135,9 +136,7 @@ function Why({ job }: { readonly job: Job }) {
     );
   }
   if (error === undefined || state === "completed" || state === "cancelled") return null;
-  // A retry or a restart resets the counts, but keeps the error from before it.
-  const isTroubled = job.failures + job.losses + job.postponements > 0 || job.compensating;
-  if (state !== "failed" && !isTroubled && !failingStep?.isRetrying) return null;
+  if (isErrorOutdated(job) && !failingStep?.isRetrying) return null;
   const worker = attempts.findLast((attempt) => failingStep?.isRetrying || attempt.error)?.worker;
   return (
     <section

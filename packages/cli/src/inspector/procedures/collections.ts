@@ -18,7 +18,6 @@ import {
   storedCodec,
   writeEntries,
 } from "@mosaik/store/internal";
-
 import * as v from "valibot";
 import { textToEdit } from "../editing/conversion.ts";
 import { editOf, entryForm, previewOf } from "../editing/plan.ts";
@@ -53,6 +52,7 @@ export const collectionProcedures = {
         context,
         "all",
         (record) => hasEntries(record) && record.name.toLowerCase().includes(text),
+        search,
       );
       return { collections: reports, hasMore: isCut, silentSpaces };
     },

@@ -112,14 +112,12 @@ async function askRunners({ inspectionOf, signal }: ProcedureContext, peers: rea
   return reports;
 }
 
+/** A search looks at all schedules, or the later ones could not be reached. */
 async function searchSchedules({ node, signal }: ProcedureContext, space: string, search: string) {
   const schedules: ScheduleInfo[] = [];
-  const { scannedMax, listedMax } = inspectorLimits;
-  let scanned = 0;
   for await (const each of listSchedulesIn(node.data.client, space, { signal })) {
-    if (scanned++ === scannedMax) return { schedules, hasMore: true };
     if (!`${each.name} ${each.queue ?? ""}`.toLowerCase().includes(search.toLowerCase())) continue;
-    if (schedules.length === listedMax) return { schedules, hasMore: true };
+    if (schedules.length === inspectorLimits.listedMax) return { schedules, hasMore: true };
     schedules.push(each);
   }
   return { schedules, hasMore: false };

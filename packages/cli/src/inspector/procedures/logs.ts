@@ -22,17 +22,19 @@ type LogListItem = Pick<CollectionReport, "name" | "space" | "bytes"> &
 
 /** Event logs, their events and their consumer groups. Dead letters are the failed jobs of the queue `LOG#GROUP`. */
 export const logProcedures = {
-  /** All event logs and consumer groups, or only one log and its groups. */
+  /** The event logs and consumer groups that match a search, or only one log and its groups. */
   "log.list": defineQuery(
-    v.object({ log: v.optional(log) }),
-    async (only, context) => {
+    v.object({ log: v.optional(log), search: v.optional(v.string()) }),
+    async ({ search = "", ...only }, context) => {
       const { reports, isCut, silentSpaces } = await listMatching(
         context,
         "queues-and-logs",
         ({ kind, name }) => {
           const [log, group] = name.split("#");
+          if (!name.replace("#", " ").toLowerCase().includes(search.toLowerCase())) return false;
           return (kind === "event-log" || group !== undefined) && log === (only.log ?? log);
         },
+        only.log ?? search.split(" ")[0],
       );
       const logs: LogListItem[] = [];
       const groups: (ConsumerGroupReport & { readonly isPaused: boolean })[] = [];

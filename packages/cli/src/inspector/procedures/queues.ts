@@ -12,6 +12,7 @@ import {
   sampleTimeline,
 } from "@mosaik/store/internal";
 import type { JobStep, QueueMinute } from "mosaik";
+import { isErrorOutdated } from "mosaik/internal";
 import * as v from "valibot";
 import { checkSchedules } from "../../network/schedule-trouble.ts";
 import { firstLineOf } from "../../output/text.ts";
@@ -162,7 +163,9 @@ export const queueProcedures = {
       });
       const sleeping = page.jobs.filter(({ state }) => state === "sleeping").map(({ id }) => id);
       const waiting = await readWaits(context, name, sleeping);
-      const jobs = page.jobs.map(({ id, state, key, at, attempt, value, error, declineReason }) => {
+      const jobs = page.jobs.map((job) => {
+        const { id, state, key, at, attempt, value, declineReason } = job;
+        const error = isErrorOutdated(job) ? undefined : job.error;
         const reason = declineReason ?? (error && summarizeError(error));
         const shown = showValue(value, valueLengthMax, "line");
         return {
