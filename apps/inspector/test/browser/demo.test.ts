@@ -39,7 +39,7 @@ it("the whole graph of the demo fits its window, and marks the processes that a 
   await graph.getByRole("link", { name: "1 missing" }).waitFor();
   await graph.getByRole("link", { name: "missing", exact: true }).waitFor();
   expect(await graph.locator(".box > .missing").allTextContents()).toEqual(["sensor-2"]);
-  expect(await graph.locator(".box.is-missing").allTextContents()).toEqual(["recorder-1"]);
+  expect(await graph.locator(".box.is-missing > strong").allTextContents()).toEqual(["recorder-1"]);
   expect(await graph.locator(".arrow.broken").count()).toBe(2);
   expect(await boxesOf(page)).toEqual(before);
   await expectTidy(page, "demo-killed");
