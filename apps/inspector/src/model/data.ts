@@ -9,6 +9,7 @@ import {
   placementOf,
   spacesOffered,
 } from "mosaik/internal";
+import type { GroupHealth } from "mosaik/operations";
 import { absentDataNodesIn, isStoreDown } from "./outage.ts";
 import { observedNodesOf } from "./reports.ts";
 import { type Snapshot, sectionOf } from "./snapshot.ts";
@@ -72,6 +73,27 @@ export function spacesIn({ snapshot, health }: View): Space[] {
   return [...new Set([...running, ...lost])]
     .sort((a, b) => (order(a) < order(b) ? -1 : 1))
     .map((name) => ({ name, dataNodes: served.get(name) ?? [], isLost: !running.has(name) }));
+}
+
+/** The groups of the spaces whose data nodes have all disappeared. Nobody reports their ids, so these are stand-ins. */
+export function lostSpaceGroupsIn(view: View): GroupHealth[] {
+  return spacesIn(view).flatMap(({ name, isLost }) => {
+    const voters = view.health.missing.filter((node) => spacesOffered(node).includes(name)).length;
+    if (!isLost || voters === 0) return [];
+    return {
+      id: `space-${name}`,
+      name: `the group of the key space ${name}`,
+      leader: undefined,
+      leaderName: undefined,
+      voters,
+      present: 0,
+      mayLose: -Math.floor(voters / 2) - 1,
+      dependsOnOneHost: false,
+      canCommit: false,
+      commitsPerSecond: undefined,
+      isLost: true,
+    };
+  });
 }
 
 /** The moves that are under way. Both spaces report a move, and its source knows more about it. */

@@ -51,8 +51,8 @@ it("rates, failures and durations are those of the latest calls, on both sides",
 });
 
 it("one failure in twenty slow calls is about 5 % at every look, and stays in the total", () => {
-  let snapshot = emptySnapshot;
-  for (let calls = 40; calls <= 300; calls++) {
+  let snapshot = applyFacts(emptySnapshot, [report(40_000, { calls: 40, failed: 2 }, {})]);
+  for (let calls = 41; calls <= 300; calls++) {
     const counts = { calls, failed: Math.floor(calls / 20) };
     snapshot = applyFacts(snapshot, [report(calls * 1_000, counts, {})]);
     const share = functionsOf(snapshot)[0]?.handlers[0]?.failedShare ?? 0;
@@ -73,4 +73,27 @@ it("names the handlers that a caller avoids, and why", () => {
   } as const;
   const [quote] = functionsOf(applyFacts(emptySnapshot, [report(1_000, {}, { handlers })]));
   expect(quote?.callers[0]?.avoided).toEqual([{ handler: "b", state: "circuit-open" }]);
+});
+
+it("calls that ended before the page was opened have no share of the last minute", () => {
+  const facts = [1_000, 5_000].map((at) => report(at, { calls: 50, failed: 10 }, {}));
+  const [quote] = functionsOf(applyFacts(emptySnapshot, facts));
+  expect(quote?.handlers).toMatchObject([{ failedShare: undefined, failed: 10 }]);
+});
+
+it("a function that is down keeps the failures of its former callers", () => {
+  const f1 = {
+    ...identity,
+    pending: 0,
+    outcomes: { HANDLER_FAILED: 55 },
+    totalMs: 1,
+    handlers: {},
+  };
+  const to = { served: {}, called: {}, calledEarlier: { f1 } };
+  const fact: Fact = { at: 1_000, kind: "section", peer: "a", name: "functions", delta: { to } };
+  const snapshot = applyFacts(emptySnapshot, [fact]);
+  expect(functionsOf(snapshot)).toEqual([]);
+  expect(functionsOf(snapshot, ["f1"])).toMatchObject([
+    { name: "quote", callers: [{ failed: 55 }] },
+  ]);
 });

@@ -50,8 +50,8 @@ export interface RemoteFunction {
 
 type Draft = RemoteFunction & { readonly handlers: Handler[]; readonly callers: Caller[] };
 
-/** The functions of the network, sorted by name. */
-export function functionsOf(snapshot: Snapshot): RemoteFunction[] {
+/** The functions of the network, sorted by name. `down` has the ids of those whose handlers have all disappeared. */
+export function functionsOf(snapshot: Snapshot, down: readonly string[] = []): RemoteFunction[] {
   const found = new Map<string, Draft>();
   const draft = (reported: ServedFunctionInfo | CalledFunctionInfo): Draft => {
     const { function: id, name, version } = reported;
@@ -66,10 +66,12 @@ export function functionsOf(snapshot: Snapshot): RemoteFunction[] {
     for (const called of Object.values(reported?.called ?? {}))
       draft(called).callers.push(callerOf(peer, called));
   }
-  // A function that nobody serves or calls any more is not listed for the sake of its former callers.
+  // A function that nobody serves or calls any more is not listed for the sake of its former callers, unless it is down.
   for (const peer of snapshot.peers.values()) {
-    for (const called of Object.values(sectionOf(peer, FunctionsSection)?.calledEarlier ?? {}))
-      found.get(called.function)?.callers.push(callerOf(peer, called));
+    for (const called of Object.values(sectionOf(peer, FunctionsSection)?.calledEarlier ?? {})) {
+      if (found.has(called.function) || down.includes(called.function))
+        draft(called).callers.push(callerOf(peer, called));
+    }
   }
   const order = (one: RemoteFunction): string => `${one.name} ${`${one.version}`.padStart(5)}`;
   return [...found.values()].sort((a, b) => (order(a) < order(b) ? -1 : 1));
@@ -155,7 +157,10 @@ function recent<Value>(
   };
 }
 
-/** The counts of a minute ago. A page that has only just begun to watch, and has seen few calls, uses all calls so far. */
+/**
+ * The counts of a minute ago. A page that has only just begun to watch, and has seen few calls, uses all calls so far.
+ * If it has seen none, those calls may be of any age, and none is used.
+ */
 function startOfShare<Value>(
   now: Counts,
   earlier: Earlier<Value> | undefined,
@@ -169,7 +174,8 @@ function startOfShare<Value>(
     if (then === undefined || then.calls > from.calls || then.failed > from.failed) return none;
     [from, spanMs] = [then, elapsedMs];
   }
-  return spanMs < rateHistoryMs && now.calls - from.calls < shareCallsMin ? none : from;
+  const seen = now.calls - from.calls;
+  return spanMs < rateHistoryMs && seen > 0 && seen < shareCallsMin ? none : from;
 }
 
 const none: Counts = { calls: 0, failed: 0, totalMs: 0 };

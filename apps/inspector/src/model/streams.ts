@@ -74,3 +74,16 @@ export function slowConsumerRuleOf({
   if (groups.some(({ required }) => required)) rules.push("waits for a required group");
   return rules.join("; ");
 }
+
+/** True if some losses are known only to producers, which do not know what a consumer had received but not read. */
+export function mayHaveLostMore(
+  stream: Pick<ObservedStream, "producers" | "consumers" | "subscriptions">,
+): boolean {
+  const { consumers, groups, others } = lossesOf(stream);
+  const hasMember = (name: string): boolean => stream.consumers.some(({ group }) => group === name);
+  return (
+    others.total > 0 ||
+    consumers.some(({ report, lost }) => report === undefined && lost.total > 0) ||
+    [...groups].some(([name, { total }]) => total > 0 && !hasMember(name))
+  );
+}

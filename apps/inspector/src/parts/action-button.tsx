@@ -3,6 +3,7 @@ import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { sanitize } from "../model/sanitize.ts";
 import { hrefOf, route } from "../shell/route.ts";
+import { Advice } from "./text.tsx";
 
 /** What a button does and says. */
 export interface ActionProps {
@@ -75,7 +76,7 @@ export function ActionButton(props: Action) {
       </button>
       {disabledBecause !== undefined && (
         <span id={reasonId} class="why-disabled">
-          {disabledBecause}
+          <Advice text={disabledBecause} />
         </span>
       )}
       {discards !== undefined && disabledBecause === undefined && (

@@ -83,3 +83,8 @@ export function formatAge(at: Date | number, now: number): string {
 function pad(value: number, length = 2): string {
   return String(value).padStart(length, "0");
 }
+
+/** A count of losses, qualified if there may be more. */
+export function formatLosses(count: number, mayBeMore: boolean): string {
+  return `${mayBeMore && count > 0 ? "at least " : ""}${formatCount(count)}`;
+}

@@ -41,7 +41,7 @@ export function StoreOutage() {
     <p class={`notice ${isDown ? "error" : "warning"}`} data-testid="outage">
       <strong>{sentences.join(" ") || "The data nodes of this network are gone."}</strong>{" "}
       {isDown &&
-        `Stored data can be neither read nor changed, and anything below is its last known state. Start ${absent.length === 1 ? "that node again with its folder" : "them again with their folders"}. `}
+        `Stored data can be neither read nor changed. Start ${absent.length === 1 ? "that node again, with its folder if it has one" : "them again, with their folders if they have any"}. Data that was only in memory does not come back. `}
       {screen !== "storage" && <Link screen="storage">See the data nodes</Link>}
     </p>
   );

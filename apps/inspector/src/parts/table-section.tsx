@@ -29,3 +29,13 @@ export function TableSection<Row>({
     </section>
   );
 }
+
+/** One of several tables of a screen. Its caption is its heading, because narrow screens hide the titles of columns. */
+export function HeadedTable<Row>(table: TableProps<Row>) {
+  return (
+    <>
+      <h2>{table.caption}</h2>
+      <DataTable {...table} />
+    </>
+  );
+}

@@ -26,3 +26,21 @@ export function Id({ id, letters = 8 }: { readonly id: string; readonly letters?
     </span>
   );
 }
+
+/** Advice in which the options of commands are never split between lines. */
+export function Advice({ text }: { readonly text: string | undefined }) {
+  const parts = text?.split(/(--[a-z][a-z-]*)/) ?? [];
+  return (
+    <>
+      {parts.map((part, at) =>
+        at % 2 === 0 ? (
+          part
+        ) : (
+          <code key={at} class="option">
+            {part}
+          </code>
+        ),
+      )}
+    </>
+  );
+}

@@ -1,10 +1,11 @@
 import type { Caller, Handler, RemoteFunction } from "../model/functions.ts";
 import { nameIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
-import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
+import { type Column, countColumn, troubleColumn } from "../parts/data-table.tsx";
 import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
 import { Link, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
+import { HeadedTable } from "../parts/table-section.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { view } from "../shell/app.ts";
 
@@ -93,6 +94,7 @@ export function FunctionDetail({ of }: { readonly of: RemoteFunction }) {
       title={version === 1 ? title : `${title}, version ${version}`}
       tools={<Link screen="functions">All functions</Link>}
     >
+      {handlers.length === 0 && <p class="notice error">No inspected node serves this function.</p>}
       <p class="hint">
         “Failed” and “Duration” are those of about the last minute. A declared error is no failure.
       </p>
@@ -103,16 +105,14 @@ export function FunctionDetail({ of }: { readonly of: RemoteFunction }) {
           <code>the handler returned</code> if its answer could not be sent.
         </p>
       )}
-      <h2>Served by</h2>
-      <DataTable
+      <HeadedTable
         name="handlers"
         caption="Served by"
         columns={handlerColumns}
         rows={handlers}
         keyOf={({ handler }) => handler}
       />
-      <h2>Called by</h2>
-      <DataTable
+      <HeadedTable
         name="callers"
         caption="Called by"
         columns={callerColumns}

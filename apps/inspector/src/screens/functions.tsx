@@ -1,5 +1,5 @@
 import { sumOf } from "mosaik/internal";
-import { failuresOf, type RemoteFunction } from "../model/functions.ts";
+import { failuresOf, functionsOf, type RemoteFunction } from "../model/functions.ts";
 import { downChannelsIn } from "../model/outage.ts";
 import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
 import { formatRate, formatRtt } from "../parts/format.ts";
@@ -75,12 +75,17 @@ const columns: readonly Column<RemoteFunction>[] = [
 
 /** The list of functions, or the details of the selected one. */
 export function Functions() {
-  const { functions } = view.value;
+  const channels = downChannelsIn(view.value, "functions");
+  const ids = channels.map(({ id }) => id);
+  const functions = ids.length === 0 ? view.value.functions : functionsOf(view.value.snapshot, ids);
+  const down = channels.map((channel) => ({
+    ...channel,
+    name: channel.name ?? functions.find(({ id }) => id === channel.id)?.name,
+  }));
   const { selected, query } = route.value;
   const one = functions.find(({ id }) => id === selected);
   if (one !== undefined) return <FunctionDetail key={one.id} of={one} />;
   const rows = functions.filter(({ name }) => name.toLowerCase().includes(query.toLowerCase()));
-  const down = downChannelsIn(view.value, "functions");
   return (
     <ScreenFrame title="Functions">
       <DownChannels rows={down} />

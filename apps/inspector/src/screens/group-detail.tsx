@@ -17,7 +17,7 @@ import {
 } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
-import { Id, SafeText } from "../parts/text.tsx";
+import { Advice, Id, SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { clock, view } from "../shell/app.ts";
 import { whyNotReadGroup } from "../shell/nodes.ts";
@@ -92,7 +92,9 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
         </div>
         <div>
           <dt>Term</dt>
-          <dd>{best.term}</dd>
+          <dd>
+            <code>{best.term}</code>
+          </dd>
         </div>
         <div>
           <dt>Committed</dt>
@@ -286,7 +288,13 @@ function LogTail({ group }: { readonly group: ObservedGroup }) {
   return (
     <section aria-labelledby="log-tail">
       <h2 id="log-tail">Log</h2>
-      {whyNot ? <p class="hint">{whyNot}</p> : <SectionStatus section={section} />}
+      {whyNot ? (
+        <p class="hint">
+          <Advice text={whyNot} />
+        </p>
+      ) : (
+        <SectionStatus section={section} />
+      )}
       {!whyNot && section.state === "ready" && (
         <Scrolled label="Log, newest first">
           <ol class="log">

@@ -1,5 +1,6 @@
 import { formatMargin, hasMargin, type ObservedGroup } from "mosaik/internal";
 import type { GroupHealth } from "mosaik/operations";
+import { lostSpaceGroupsIn } from "../model/data.ts";
 import { shortOf } from "../model/identity.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
 import { Link, PeerLink } from "../parts/peer.tsx";
@@ -14,6 +15,11 @@ type Row = ObservedGroup | GroupHealth;
 
 function isReported(row: Row): row is ObservedGroup {
   return "best" in row;
+}
+
+/** A lost group that this page has never seen has only a stand-in for its id. */
+function hasOwnId(row: Row): boolean {
+  return isReported(row) || view.value.health.history.groups.some(({ id }) => id === row.id);
 }
 
 function ifReported<Value>(of: (group: ObservedGroup) => Value): (row: Row) => Value | undefined {
@@ -35,7 +41,12 @@ const columns: readonly Column<Row>[] = [
       </Link>
     ),
   },
-  { name: "id", title: "Id", by: ({ id }) => id, cell: ({ id }) => <code>{shortOf(id)}</code> },
+  {
+    name: "id",
+    title: "Id",
+    by: ({ id }) => id,
+    cell: (row) => (hasOwnId(row) ? <code>{shortOf(row.id)}</code> : "–"),
+  },
   {
     name: "leader",
     title: "Leader",
@@ -88,7 +99,7 @@ export function Groups() {
   const { groups: reported, health } = view.value;
   // The health may be a moment older than the reports. A group must not vanish in that moment.
   const unreported = health.groups.filter(({ id }) => !reported.some((one) => one.id === id));
-  const groups: readonly Row[] = [...reported, ...unreported];
+  const groups: readonly Row[] = [...reported, ...unreported, ...lostSpaceGroupsIn(view.value)];
   const { selected, query } = route.value;
   const group = groups.find(({ id }) => id === selected);
   const wanted = query.toLowerCase();

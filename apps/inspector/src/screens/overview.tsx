@@ -8,8 +8,9 @@ import { hasDataNodes } from "../model/data.ts";
 import { groupEvents, hidesOwnEvents, isOwnEvent, isRoutine } from "../model/event-groups.ts";
 import { nameIn, tagsOf } from "../model/identity.ts";
 import { sectionOf } from "../model/snapshot.ts";
+import { mayHaveLostMore } from "../model/streams.ts";
 import { EventList } from "../parts/event-list.tsx";
-import { formatCount, formatDateTime, formatRate } from "../parts/format.ts";
+import { formatCount, formatDateTime, formatLosses, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerLink, RoleMark } from "../parts/peer.tsx";
 import { Sparkline } from "../parts/sparkline.tsx";
@@ -216,7 +217,12 @@ function Figures() {
         screen: "streams",
       },
       { name: "Items delivered", value: formatRate(now.items), trend: "items", screen: "streams" },
-      { name: "Items lost in 1 h", value: formatCount(now.lost), trend: "lost", screen: "streams" },
+      {
+        name: "Items lost in 1 h",
+        value: formatLosses(now.lost, streams.some(mayHaveLostMore)),
+        trend: "lost",
+        screen: "streams",
+      },
       {
         name: "Function calls",
         value: formatRate(now.calls),

@@ -1,7 +1,8 @@
 import { type ConsumerAccount, lossesOf, type ObservedStream } from "mosaik/internal";
-import { type Column, countColumn, DataTable, textColumn } from "../parts/data-table.tsx";
-import { formatCount, formatCountOf, formatRate } from "../parts/format.ts";
+import { type Column, countColumn, textColumn } from "../parts/data-table.tsx";
+import { formatCount, formatCountOf, formatLosses, formatRate } from "../parts/format.ts";
 import { peerColumn } from "../parts/peer.tsx";
+import { HeadedTable } from "../parts/table-section.tsx";
 
 function stateOf({ state, report }: ConsumerAccount): string {
   if (state === "absent") return "left or disconnected";
@@ -13,7 +14,7 @@ function stateOf({ state, report }: ConsumerAccount): string {
 }
 
 function LostItems({ of: { lost, skipped, report } }: { readonly of: ConsumerAccount }) {
-  const count = formatCount(lost.total);
+  const count = formatLosses(lost.total, report === undefined);
   if (lost.total + skipped === 0) return <>{count}</>;
   return (
     <span>
@@ -29,7 +30,10 @@ const columns: readonly Column<ConsumerAccount>[] = [
   textColumn("state", "State", stateOf),
   countColumn("rate", "Reads", ({ readPerSecond }) => readPerSecond, formatRate),
   countColumn("items", "Received", ({ report }) => report?.items),
-  countColumn("recent", "Lost in 1 h", ({ lost }) => lost.lastHour),
+  {
+    ...countColumn<ConsumerAccount>("recent", "Lost in 1 h", ({ lost }) => lost.lastHour),
+    cell: ({ lost, report }) => formatLosses(lost.lastHour, report === undefined),
+  },
   {
     name: "lost",
     title: "Lost",
@@ -46,7 +50,7 @@ export function StreamConsumers({ stream }: { readonly stream: ObservedStream })
   return (
     <>
       {consumers.length > 0 && (
-        <DataTable
+        <HeadedTable
           name="consumers"
           caption="Consumers"
           columns={columns}
@@ -56,7 +60,7 @@ export function StreamConsumers({ stream }: { readonly stream: ObservedStream })
       )}
       {others.total > 0 && (
         <p class="hint">
-          Consumers or groups that the producers do not name have lost{" "}
+          Consumers or groups that the producers do not name have lost at least{" "}
           {formatCountOf(others.total, "item")}, {formatCount(others.lastHour)} in the last hour.
         </p>
       )}

@@ -12,13 +12,14 @@ import { nameIn } from "../model/identity.ts";
 import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { type ConsumerGroup, consumerGroupsOf, slowConsumerRuleOf } from "../model/streams.ts";
-import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
+import { type Column, countColumn } from "../parts/data-table.tsx";
 import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { MissingProducers } from "../parts/outage.tsx";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
+import { HeadedTable } from "../parts/table-section.tsx";
 import { SafeText } from "../parts/text.tsx";
 import { useSection } from "../parts/use-section.ts";
 import { view } from "../shell/app.ts";
@@ -191,7 +192,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
     <ScreenFrame title={title} tools={<Link screen="streams">All streams</Link>}>
       <MissingProducers stream={stream} />
       <StreamConsumers stream={stream} />
-      <DataTable
+      <HeadedTable
         name="subscriptions"
         caption="Subscriptions"
         columns={columns}
@@ -202,7 +203,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
         keyOf={({ producer, id }) => `${producer} ${id}`}
       />
       {groups.length > 0 && (
-        <DataTable
+        <HeadedTable
           name="groups"
           caption="Consumer groups"
           columns={groupColumns}
@@ -210,7 +211,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
           keyOf={({ name }) => name}
         />
       )}
-      <DataTable
+      <HeadedTable
         name="producers"
         caption="Producers"
         columns={producerColumns}
@@ -218,7 +219,7 @@ export function StreamDetail({ stream }: { readonly stream: ObservedStream }) {
         keyOf={({ peer }) => peer}
       />
       {refusals.length > 0 && (
-        <DataTable
+        <HeadedTable
           name="refusals"
           caption="Refused"
           columns={refusalColumns}

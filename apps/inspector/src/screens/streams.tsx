@@ -1,7 +1,8 @@
 import { longestQueueOf, lossesOf, type ObservedStream, sumOf } from "mosaik/internal";
 import { downChannelsIn } from "../model/outage.ts";
+import { mayHaveLostMore } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatRate } from "../parts/format.ts";
+import { formatBytes, formatLosses, formatRate } from "../parts/format.ts";
 import { DownChannels, ProducerCount } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
@@ -16,6 +17,21 @@ const rateOf = ({ producers }: ObservedStream): number | undefined =>
   sumOf(producers.map(({ itemsPerSecond }) => itemsPerSecond));
 const bytesOf = ({ subscriptions }: ObservedStream): number | undefined =>
   sumOf(subscriptions.map(({ bytesPerSecond }) => bytesPerSecond));
+
+function lossColumn(
+  name: string,
+  title: string,
+  span: "lastHour" | "total",
+): Column<ObservedStream> {
+  const by = (stream: ObservedStream): number => lossesOf(stream)[span];
+  return {
+    name,
+    title,
+    numeric: true,
+    by,
+    cell: (stream) => formatLosses(by(stream), mayHaveLostMore(stream)),
+  };
+}
 
 const columns: readonly Column<ObservedStream>[] = [
   {
@@ -42,8 +58,8 @@ const columns: readonly Column<ObservedStream>[] = [
   countColumn("rate", "Produced", rateOf, formatRate),
   countColumn("bytes", "Sent to consumers", bytesOf, (bytes) => `${formatBytes(bytes)}/s`),
   countColumn("waiting", "Longest queue", longestQueueOf),
-  countColumn("lost", "Lost in 1 h", (stream) => lossesOf(stream).lastHour),
-  countColumn("lostInAll", "Lost", (stream) => lossesOf(stream).total),
+  lossColumn("lost", "Lost in 1 h", "lastHour"),
+  lossColumn("lostInAll", "Lost", "total"),
   countColumn("refused", "Refused", ({ refusals }) => refusals.length),
 ];
 

@@ -77,6 +77,6 @@ it("the page shows the gaps that a slow consumer's program has counted, also aft
 
   await slow.close();
   await expect.poll(() => cell("State"), patience).toBe("left or disconnected");
-  expect(await cell("Lost in 1 h")).toBe(gaps);
+  expect(await cell("Lost in 1 h")).toBe(`at least ${gaps}`);
   expect(faults).toEqual([]);
 });

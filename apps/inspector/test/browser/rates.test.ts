@@ -43,7 +43,7 @@ it("rates, failures and metrics agree with what the programs have counted", asyn
 
   await page.getByText("Filtered by the role “server”").waitFor();
   await pictures(page, "topology");
-  await page.getByRole("button", { name: "Clear the filter" }).click();
+  await page.getByRole("button", { name: "Clear the filter" }).first().click();
   await page.getByText("Filtered by").waitFor({ state: "detached" });
   expect(page.url()).not.toContain("role");
 

@@ -213,7 +213,8 @@ it("a rate falls to zero once the counters of a node have stopped changing", () 
     ];
     return messageFlows(viewOf(node("web"), ...adds, section("web", "node", {}, at)))[0]?.perSecond;
   };
-  expect([rateAt(4_000), rateAt(8_000)]).toEqual([2, 0]);
+  // At first, a pause after one increase may be the wait for the next batch.
+  expect([rateAt(4_000), rateAt(8_000), rateAt(25_000)]).toEqual([2, undefined, 0]);
 });
 
 it("a node that cannot be inspected is drawn from its offers and from the connections of its data node", () => {

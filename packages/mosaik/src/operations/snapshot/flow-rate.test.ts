@@ -40,6 +40,20 @@ describe.each([1, 2, 3, 4, 5])("a reader that looks about once a second (seed %i
     expect(new Set(rates.map((rate) => rate?.toFixed(1)))).toEqual(new Set(["0.1"]));
   });
 
+  test.each([0, 2_000, 5_000, 8_000, 9_500])(
+    "shows no other rate for such a flow when it begins to look %i ms after an item",
+    (phaseMs) => {
+      const rates = ratesOf((at) => 7 + batches(1, 10_000)(at + phaseMs), 0, 35_000);
+      expect(new Set(rates.map((rate) => rate?.toFixed(1)))).toEqual(new Set([undefined, "0.1"]));
+    },
+  );
+
+  test("calls a quiet counter idle after a long look, or at once if it has never counted", () => {
+    expect(new Set(ratesOf(() => 7, 0, 20_000))).toEqual(new Set([undefined]));
+    expect(new Set(ratesOf(() => 7, 20_000, 90_000))).toEqual(new Set([0]));
+    expect(new Set(ratesOf(() => 0, 1, 20_000))).toEqual(new Set([0]));
+  });
+
   test("sees a steady 20 a second as that", () => {
     expectAbout(ratesOf(batches(1, 50), 3_000, 300_000), 20, 0.03);
   });
@@ -54,7 +68,7 @@ describe.each([1, 2, 3, 4, 5])("a reader that looks about once a second (seed %i
   });
 
   test.each([
-    { everyMs: 50, withinMs: 15_000 },
+    { everyMs: 50, withinMs: 10_000 },
     { everyMs: 10_000, withinMs: 45_000 },
   ])(
     "sees an item every $everyMs ms stop for good within $withinMs ms",

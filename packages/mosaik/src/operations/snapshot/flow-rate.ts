@@ -15,18 +15,26 @@ export interface Earlier<Value> extends PastValue<Value> {
 /** A rate spans this many increases of its counter: 15 seconds of a fast flow, or a minute of one item in ten seconds. */
 const increasesPerRate = 6;
 /** A flow has stopped when it has been quiet for this many times its longest recent pause, and for five seconds. */
-const pausesUntilStopped = { lone: 2, repeated: 3 } as const;
+const pausesUntilStopped = { lone: 2, repeated: 3, even: 1.5 } as const;
 const stoppedAfterMinMs = 2 * rateSpanMs;
+/** A flow is even if it has grown in this many samples in a row. */
+const increasesOfEvenFlow = 4;
+/** A shorter look cannot tell a slow flow from none. A flow that pauses for longer rounds to 0.0 a second. */
+const longLookMs = 20_000;
 
 /**
  * The rate of a counter per second, over a time that suits its flow. It is measured from one increase to another, so it
- * does not depend on whether a rare item or a batch has just arrived. It is `undefined` until the counter has been seen
- * twice. `countOf` finds the counter in an earlier value.
+ * does not depend on whether a rare item or a batch has just arrived. It is `undefined` until the reader has seen enough.
+ * A reader without a history has looked only twice and will not look again, so it gets the rate between its looks.
+ *
+ * @param countOf - Finds the counter in an earlier value.
+ * @param isHeldUp - True if something is known to block the flow, so that a short quiet look already means zero.
  */
 export function flowRate<Value>(
   count: number,
   earlier: Earlier<Value> | undefined,
   countOf: (value: Value) => number | undefined,
+  isHeldUp = false,
 ): number | undefined {
   const counts = countsSinceReset(count, earlier, countOf);
   const [oldest] = counts;
@@ -35,19 +43,33 @@ export function flowRate<Value>(
     .filter(({ value }, at) => value > (counts[at - 1] ?? oldest).value)
     .slice(-increasesPerRate - 1);
   const [first, last] = [increases[0], increases.at(-1)];
-  if (first === undefined || last === undefined) return 0;
+  const isShortLook = earlier?.history !== undefined && oldest.elapsedMs < longLookMs;
+  if (first === undefined || last === undefined)
+    return isShortLook && count > 0 && !isHeldUp ? undefined : 0;
   // A lone increase has no rhythm. All that is known is the pause before it.
   const isLone = first.elapsedMs - last.elapsedMs < rateSpanMs;
+  if (isLone && isShortLook && (count - oldest.value <= 1 || hasPause(counts))) return undefined;
   const marks = isLone ? [oldest, last] : increases;
   const [start = first] = marks;
   const pauseMs = Math.max(
     ...marks.map(({ elapsedMs }, at) => (marks[at - 1] ?? start).elapsedMs - elapsedMs),
   );
-  const pauses = isLone ? pausesUntilStopped.lone : pausesUntilStopped.repeated;
+  const isEven =
+    increases.length >= increasesOfEvenFlow &&
+    !hasPause(counts.slice(counts.indexOf(first), counts.indexOf(last) + 1));
+  const pauses = pausesUntilStopped[isLone ? "lone" : isEven ? "even" : "repeated"];
   if (last.elapsedMs >= Math.max(stoppedAfterMinMs, pauses * pauseMs)) return 0;
   const overdueMs = Math.max(0, last.elapsedMs - Math.max(rateSpanMs, pauseMs));
   const spanMs = start.elapsedMs - last.elapsedMs + overdueMs;
   return spanMs > 0 ? ((last.value - start.value) * 1_000) / spanMs : undefined;
+}
+
+/** True if the counter has stood still from one sample to the next. The present value may be too close to tell. */
+function hasPause(counts: readonly PastValue<number>[]): boolean {
+  return counts.some(({ value, elapsedMs }, at) => {
+    const before = counts[at - 1];
+    return before?.value === value && before.elapsedMs - elapsedMs >= rateSpanMs;
+  });
 }
 
 /** The values of the last minute, oldest first, beginning with the one that held when that minute began. */

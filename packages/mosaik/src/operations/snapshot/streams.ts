@@ -2,7 +2,7 @@ import type { ConsumedStream, ProducedStream } from "@mosaik/streams/internal";
 import { flowRate } from "./flow-rate.ts";
 import type { ComparedReport } from "./rates.ts";
 
-/** A stream, as its producers and consumers report it. Rates are `undefined` until two reports have arrived. */
+/** A stream, as its producers and consumers report it. Rates are `undefined` until enough reports have arrived. */
 export interface ObservedStream {
   readonly id: string;
   readonly name: string;
@@ -140,8 +140,10 @@ function addProducer(
   const itemsPerSecond = flowRate(produced.sequence, past, (then) => sameIn(then)?.sequence);
   stream.producers.push({ ...produced, peer, itemsPerSecond });
   for (const [id, { peer: consumer, ...reported }] of Object.entries(produced.consumers)) {
+    const isHeldUp = reported.waitingItems > 0;
     const rateOf = (counter: "items" | "bytes" | "dropped"): number | undefined =>
-      flowRate(reported[counter], past, (then) => sameIn(then)?.consumers[id]?.[counter]);
+      flowRate(reported[counter], past, (then) => sameIn(then)?.consumers[id]?.[counter], isHeldUp);
+    const sentPerSecond = rateOf("items");
     const was = past && sameIn(past.value)?.consumers[id];
     const [consumerId, consumed] =
       Object.entries(byPeer.get(consumer)?.streams?.consumed ?? {}).find(
@@ -157,8 +159,9 @@ function addProducer(
       policy: reported.lag ?? produced.lag.policy,
       unreadable: consumed?.producers[peer]?.unreadable ?? 0,
       waitingMax: queueCapacity(produced.lag, reported),
-      itemsPerSecond: rateOf("items"),
-      bytesPerSecond: rateOf("bytes"),
+      itemsPerSecond: sentPerSecond,
+      // The many bytes of a lone item tell no rate either.
+      bytesPerSecond: sentPerSecond === undefined ? undefined : rateOf("bytes"),
       droppedPerSecond: rateOf("dropped"),
       isDropping: was !== undefined && reported.dropped > was.dropped,
     });
@@ -174,12 +177,18 @@ function addConsumer(
   consumerId: string,
   consumed: ConsumedStream,
 ): void {
+  const isHeldUp = Object.values(consumed.refusals).includes("too-slow");
   // Items arrive in bursts, but earlier releases count nothing else.
-  const readPerSecond = flowRate(consumed.taken ?? consumed.items, earlier?.streams, (past) => {
-    const then = past.consumed[consumerId];
-    const isSame = then?.stream === consumed.stream && then.key === consumed.key;
-    return isSame ? (then.taken ?? then.items) : undefined;
-  });
+  const readPerSecond = flowRate(
+    consumed.taken ?? consumed.items,
+    earlier?.streams,
+    (past) => {
+      const then = past.consumed[consumerId];
+      const isSame = then?.stream === consumed.stream && then.key === consumed.key;
+      return isSame ? (then.taken ?? then.items) : undefined;
+    },
+    isHeldUp,
+  );
   stream.consumers.push({ ...consumed, peer, id: consumerId, readPerSecond });
   for (const [producer, reason] of Object.entries(consumed.refusals)) {
     stream.refusals.push({ producer, consumer: peer, consumerId, reason, by: "consumer" });
