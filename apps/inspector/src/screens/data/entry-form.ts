@@ -1,7 +1,7 @@
-import { useSignal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
 import { useLayoutEffect } from "preact/hooks";
 import { parseNumber } from "../../parts/typed-number.ts";
-import { usePoll, useRead } from "../../parts/use-read.ts";
+import { type Polled, usePoll, useRead } from "../../parts/use-read.ts";
 import { type InputOf, type OutputOf, read } from "../../shell/server.ts";
 
 type Entry = OutputOf<"collection.entry">["entry"];
@@ -18,12 +18,32 @@ export function hasKeys(kind: string): boolean {
 }
 
 /** The fields of the entry editor, the edit that they make, and what the server says that this edit would change. */
+export interface EntryForm {
+  readonly fields: Readonly<Record<"key" | "value" | "priority" | "ttl", Signal<string>>> & {
+    readonly chosenType: Signal<KeyType | undefined>;
+    readonly dropsExpiry: Signal<boolean>;
+  };
+  readonly keyType: KeyType | undefined;
+  readonly isEditing: Signal<boolean>;
+  readonly isOtherKey: boolean;
+  readonly isOutdated: boolean;
+  /** The entry that saving replaces, as the user has seen it. */
+  readonly replaced: Entry;
+  readonly edit: InputOf<"collection.set">;
+  /** Why the form cannot be saved, as far as the page can tell without the server. */
+  readonly problem: string | undefined;
+  readonly preview: Polled<OutputOf<"collection.preview">> | undefined;
+  readonly stopEditing: () => void;
+  readonly rebase: () => void;
+}
+
+/** Keeps the form for the chosen entry of a collection. */
 export function useEntryForm(
   name: string,
   kind: string,
   chosenKey: string | undefined,
   entry: Entry,
-) {
+): EntryForm {
   const [key, value, priority, ttl] = [useSignal(""), useSignal(""), useSignal(""), useSignal("")];
   const chosenType = useSignal<KeyType | undefined>(undefined);
   const dropsExpiry = useSignal(false);
@@ -90,16 +110,11 @@ export function useEntryForm(
     isEditing,
     isOtherKey,
     isOutdated: isEditing.value && !isOtherKey && entry?.revision !== base.value?.revision,
-    /** The entry that saving replaces, as the user has seen it. */
     replaced,
     edit,
-    /** Why the form cannot be saved, as far as the page can tell without the server. */
     problem,
     preview: problem === undefined ? preview : undefined,
     stopEditing,
     rebase,
   };
 }
-
-/** What {@link useEntryForm} returns. */
-export type EntryForm = ReturnType<typeof useEntryForm>;

@@ -1,7 +1,7 @@
 import { rateHistoryMs, rateSpanMs } from "../config.ts";
 
 /** A value as it was some time ago. */
-export interface PastValue<Value> {
+interface PastValue<Value> {
   readonly value: Value;
   readonly elapsedMs: number;
 }

@@ -6,7 +6,7 @@ import { sumOf } from "./rates.ts";
 import type { ObservedConsumer, ObservedStream, ObservedSubscription } from "./streams.ts";
 
 /** A number of lost items. */
-export interface Losses {
+interface Losses {
   readonly total: number;
   readonly lastHour: number;
 }

@@ -6,7 +6,7 @@ import type { SeekResult } from "./group-api.ts";
 import { getProgress } from "./operations/group-operations.ts";
 
 /** What a seek would do at this moment. */
-export interface SeekPreview extends SeekResult {
+interface SeekPreview extends SeekResult {
   /** The offsets of the log's oldest event and of its next one. A seek beyond `nextOffset` is refused. */
   readonly firstOffset: number;
   readonly nextOffset: number;

@@ -8,7 +8,7 @@ import { prefixesOfSearch } from "./key-search.ts";
 import type { Opened } from "./open.ts";
 
 /** Which page {@link browseEntries} returns. */
-export interface BrowseQuery extends WaitOptions {
+interface BrowseQuery extends WaitOptions {
   /** The start of the keys, as a person types it. */
   readonly search: string;
   /** The `previous` or `next` of another page, or empty for the first page. */
@@ -17,7 +17,7 @@ export interface BrowseQuery extends WaitOptions {
 }
 
 /** A page of entries with the starts of its neighbours. */
-export interface BrowsedPage {
+interface BrowsedPage {
   readonly entries: readonly EntryReport[];
   /** How many entries came before it when it was reached. */
   readonly skipped: number;
