@@ -21,7 +21,7 @@ export interface InvokeOptions {
   readonly columns?: number;
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
-  readonly input?: string | AsyncIterable<string>;
+  readonly input?: string | Uint8Array | AsyncIterable<string | Uint8Array>;
   /** Makes the input a terminal, so that a command with `columns` asks its questions. */
   readonly isInteractive?: boolean;
   readonly signal?: AbortSignal;
@@ -53,7 +53,7 @@ export async function invoke(
   options: InvokeOptions = {},
 ): Promise<Invoked> {
   const stop = new AbortController();
-  const { until, by = "SIGINT", signal = stop.signal } = options;
+  const { input = [], until, by = "SIGINT", signal = stop.signal } = options;
   const end = new Interrupted(by, by === "SIGINT" ? 130 : 143);
   const out = sink(
     options.columns,
@@ -66,7 +66,7 @@ export async function invoke(
   const err = sink(options.columns, options.onErr);
   const environment: Environment = {
     stdin: Readable.from(
-      typeof options.input === "string" ? [Buffer.from(options.input)] : (options.input ?? []),
+      typeof input === "string" || input instanceof Uint8Array ? [Buffer.from(input)] : input,
     ),
     stdout: out.stream,
     stderr: err.stream,
