@@ -1,7 +1,9 @@
 import { decodeBase64, encodeBase64 } from "hono/utils/encode";
 import {
   copyValue,
-  decodeUtf8,
+  decodeInput,
+  encodeUtf8,
+  findChangedNumber,
   isBinary,
   jsonCodec,
   parseIsoTime,
@@ -51,38 +53,24 @@ function replaceNative(this: Record<string, unknown>, key: string, value: unknow
  * @throws a problem if it is malformed or too deep, or has a key such as `__proto__` or a number that would change.
  */
 export function decodeJson(bytes: Uint8Array, place: RequestLocation): unknown {
-  const decoded = jsonCodec.decode(bytes);
+  const text = decodeText(bytes, place);
+  const decoded = jsonCodec.decode(encodeUtf8(text));
   if (!decoded.ok) throw invalidRequest({ ...place, message: decoded.error.message });
-  const text = decodeUtf8(bytes);
-  // Parsing with a reviver is slow, so it is only done if the text may have such a number.
-  const path = /\d{16}|\d[eE]\+?\d{3}/.test(text) ? JSON.parse(text, findChangedNumber) : undefined;
-  if (path === undefined) return decoded.value;
+  const changed = findChangedNumber(text);
+  if (changed === undefined) return decoded.value;
   throw fieldProblem("INEXACT_NUMBER", {
     in: place.in,
-    path: [...place.path, ...path],
+    path: [...place.path, ...changed.path],
     message: "this number is too large for JavaScript to keep exactly; send it as a string",
   });
 }
 
-/**
- * A reviver that replaces each value with the path to its first number that parsing has changed, or with `undefined`.
- * An integer has changed if it would be written with other digits. Other numbers are approximate in every language, so
- * they only have to be finite.
- */
-function findChangedNumber(
-  _key: string,
-  value: unknown,
-  context?: { source?: string },
-): string[] | undefined {
-  if (typeof value === "number") {
-    const source = context?.source ?? "";
-    const isRounded = /^-?\d{16,}$/.test(source) && String(value) !== source;
-    return isRounded || !Number.isFinite(value) ? [] : undefined;
+function decodeText(bytes: Uint8Array, place: RequestLocation): string {
+  try {
+    return decodeInput(bytes, "the text");
+  } catch {
+    throw invalidRequest({ ...place, message: "the text is not UTF-8: send it in that encoding" });
   }
-  if (typeof value !== "object" || value === null) return undefined;
-  // The members have been revived already, and those that became `undefined` are gone.
-  const [found] = Object.entries<string[]>(value as Record<string, string[]>);
-  return found && [found[0], ...found[1]];
 }
 
 /** The schema of something that a client sends, with its description in the OpenAPI document. */

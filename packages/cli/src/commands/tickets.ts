@@ -1,6 +1,6 @@
 import { issueTicket } from "@mosaik/discovery/tickets";
 import type { PeerId } from "@mosaik/primitives";
-import { isId } from "@mosaik/primitives/internal";
+import { checkJsonNumbers, isId } from "@mosaik/primitives/internal";
 import { formatInvite, type Grant, parseInvite, type TicketLimits } from "@mosaik/transport";
 import { checkGrants, isInvite } from "@mosaik/transport/internal";
 import {
@@ -30,8 +30,8 @@ const algorithm = "EdDSA";
 
 /** The public key of an issuer, from its peer id or a file with it. */
 function issuerKey(environment: Environment, named: string): ReturnType<typeof importJWK> {
-  const peer = isId(named) ? named : readText(environment, named).trim();
-  if (!isId(peer))
+  const peer = isId(named.toLowerCase()) ? named : readText(environment, named).trim();
+  if (!isId(peer.toLowerCase()))
     throw new CliError(
       "USAGE",
       `'${named}' is neither a peer id nor a file that contains a peer id`,
@@ -120,6 +120,11 @@ function claimsOf(text: string | undefined): Readonly<Record<string, unknown>> {
     claims = JSON.parse(text);
   } catch (cause) {
     throw new CliError("USAGE", "the claims are not JSON", { cause });
+  }
+  try {
+    checkJsonNumbers(text);
+  } catch (cause) {
+    throw new CliError("USAGE", `in the claims, ${messageOf(cause)}`, { cause });
   }
   if (typeof claims !== "object" || claims === null || Array.isArray(claims)) {
     throw new CliError("USAGE", "the claims are not a JSON object");

@@ -30,7 +30,9 @@ export function parseFilter(text: string): Where {
 function parseOperand(text: string): unknown {
   try {
     return parseValue(text);
-  } catch {
+  } catch (cause) {
+    // Taken as a text, a number that is too large would silently match no number.
+    if (cause instanceof RangeError) throw new CliError("USAGE", cause.message, { cause });
     return text;
   }
 }

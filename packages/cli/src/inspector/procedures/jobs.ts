@@ -147,7 +147,10 @@ function parseSignalValue(text: string): unknown {
   try {
     return text.trim() === "" ? undefined : parseValue(text);
   } catch (cause) {
-    const message = "the value is not JSON, so no signal was sent; a string needs double quotes";
+    const message =
+      cause instanceof RangeError
+        ? `no signal was sent, because ${cause.message}`
+        : "the value is not JSON, so no signal was sent; a string needs double quotes";
     throw new MosaikError("INVALID_VALUE", message, { cause });
   }
 }

@@ -1,5 +1,11 @@
 import { jsonCodec, superjsonCodec } from "@mosaik/primitives";
-import { encodeUtf8, isSameValue, parseJson, superjsonText } from "@mosaik/primitives/internal";
+import {
+  checkJsonNumbers,
+  encodeUtf8,
+  isSameValue,
+  parseJson,
+  superjsonText,
+} from "@mosaik/primitives/internal";
 import { type CollectionKey, isCollectionKey } from "./key-format.ts";
 
 /** Formats a key for people, as JSON. A bigint is written as in JavaScript, such as `7n`. */
@@ -9,7 +15,11 @@ export function formatKey(key: CollectionKey): string {
   return Number.isFinite(key) || typeof key !== "number" ? JSON.stringify(key) : String(key);
 }
 
-/** Parses a key as {@link formatKey} writes it. Any other text is taken as a string, so `ann` needs no quotes. */
+/**
+ * Parses a key as {@link formatKey} writes it. Any other text is taken as a string, so `ann` needs no quotes.
+ *
+ * @throws RangeError if the key has a number that parsing would change.
+ */
 export function parseKey(text: string): CollectionKey {
   const key = keyFromJson(text);
   return isCollectionKey(key) ? key : text;
@@ -33,10 +43,11 @@ export function formatValue(value: unknown): string | undefined {
 /**
  * Parses a value from JSON or superjson.
  *
- * @throws SyntaxError if the text is neither, or could be both.
+ * @throws SyntaxError if the text is neither, or could be both. RangeError if it has a number that parsing would change.
  */
 export function parseValue(text: string): unknown {
   const value: unknown = parseJson(text);
+  checkJsonNumbers(text);
   // Without `meta`, an envelope is only ever printed around a value that looks like one.
   const isWrapped = isEnvelope(value);
   if (isWrapped && !("meta" in value) && !isEnvelope(value.json))
@@ -72,15 +83,18 @@ function isEnvelope(value: unknown): value is { json: unknown; meta?: unknown } 
 function keyFromJson(text: string): CollectionKey | undefined {
   // No key is an object, and an object in the text would pass for one of the numbers that are wrapped below.
   if (text.replace(/"(?:[^"\\]|\\.)*"/g, "").includes("{")) return undefined;
+  // Numbers without a JSON form are wrapped in an object.
+  const marked = text.replace(/"(?:[^"\\]|\\.)*"|-?(?:\d+n|Infinity)/g, (part) =>
+    part.startsWith('"') ? part : `{"number":"${part}"}`,
+  );
+  let key: CollectionKey | undefined;
   try {
-    // Numbers without a JSON form are wrapped in an object.
-    const marked = text.replace(/"(?:[^"\\]|\\.)*"|-?(?:\d+n|Infinity)/g, (part) =>
-      part.startsWith('"') ? part : `{"number":"${part}"}`,
-    );
-    return keyIn(JSON.parse(marked));
+    key = keyIn(JSON.parse(marked));
   } catch {
     return undefined;
   }
+  if (key !== undefined) checkJsonNumbers(marked);
+  return key;
 }
 
 function keyIn(value: unknown): CollectionKey | undefined {
