@@ -27,7 +27,8 @@ const site = (): Site => ({
 });
 
 /** Stacks have paths. */
-const withoutStacks = (out: string): string => out.replaceAll(/^ +at .*\n/gm, "");
+const withoutStacks = (out: string): string =>
+  out.replaceAll(/^ {4}.*(:\d+:\d+\)?|\((index \d+|<anonymous>)\))\n/gm, "");
 
 /** Compares the transcripts of a command with its golden file. */
 const golden = (name: string, ...runs: readonly (readonly string[])[]): Promise<void> => {

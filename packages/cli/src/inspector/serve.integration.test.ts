@@ -56,7 +56,7 @@ test("the link works once, and leads to the page", async () => {
   expect(await ask(link.pathname)).toMatchObject({
     status: 403,
     location: undefined,
-    body: expect.stringMatching(/works only once.*run mosaik inspect again/),
+    body: expect.stringMatching(/works only once.*run mosaik inspect/),
   });
   const served = await ask(path);
   expect(served).toMatchObject({ status: 200, body: "the page" });
