@@ -60,20 +60,6 @@ it("a node is found only at the address from which it answers", async () => {
   expect([...found]).toEqual([own]);
 });
 
-it.runIf(isOnLan)("a node for this machine only takes no answer of the network", async () => {
-  const [own, lan, here] = [1, 2, 3].map(
-    (port) => `/ip4/127.0.0.1/tcp/${port}/p2p/${peer(`${port}`)}`,
-  );
-  if (own === undefined || lan === undefined || here === undefined)
-    throw new Error("three addresses");
-  const found = look(own);
-  const foundFromLan = look(lan, { isThisMachineOnly: false });
-  await holds("its answer to the network", () => foundFromLan.has(own));
-  look(here);
-  await holds("the node of this machine", () => found.has(here));
-  expect([...found]).toEqual([here]);
-});
-
 it.runIf(isOnLan)(
   "two nodes of one machine that listen to the network find each other",
   async () => {

@@ -1,15 +1,16 @@
 import { createSocket, type RemoteInfo } from "node:dgram";
 import type { Clock, Logger, NetworkId, Random, Timer } from "@mosaik/primitives";
-import { backoffMs, every } from "@mosaik/primitives/internal";
+import { backoffMs, every, readVariable } from "@mosaik/primitives/internal";
 import multicastDns from "multicast-dns";
 import { lanAddressesMax, lanInterfacesMs, lanQueryBackoff } from "../options.ts";
-import { isLocal, isLocalAddress } from "./addresses.ts";
+import { isLocal, isLocalAddress, isSameHost } from "./addresses.ts";
+import { LanSender } from "./lan-sender.ts";
 import { ownHosts } from "./own-hosts.ts";
 
 /** Options of {@link LanDiscovery}. */
 export interface LanDiscoveryInit {
   readonly network: NetworkId;
-  /** If true, only the loopback interface is used, and answers from other machines are ignored. */
+  /** If true, packets leave only on the loopback interface, and those from other machines are ignored. */
   readonly isThisMachineOnly: boolean;
   /** The addresses of this node, with its id. */
   readonly addresses: () => readonly string[];
@@ -25,6 +26,7 @@ export class LanDiscovery {
   readonly #init: LanDiscoveryInit;
   readonly #service: string;
   readonly #socket: multicastDns.MulticastDNS;
+  readonly #sender: LanSender;
   #timer: Timer | undefined;
   #stopJoining: (() => void) | undefined;
   #queries = 0;
@@ -33,15 +35,19 @@ export class LanDiscovery {
     this.#init = init;
     this.#service = serviceTag(init.network);
     // A single digit is a switch: "1" means true.
-    const port = Number(/^\d{2,}$/.exec(process.env["MOSAIK_MDNS"] ?? "")?.[0]) || 5353;
+    const port =
+      Number(/^\d{2,}$/.exec(readVariable(process.env, "MOSAIK_MDNS") ?? "")?.[0]) || 5353;
     // Bind to no specific address, because a socket that is bound to the loopback address receives
     // no multicast.
     const place = init.isThisMachineOnly ? { interface: "127.0.0.1", bind: "0.0.0.0" } : {};
     const socket = createSocket({ type: "udp4", reuseAddr: true });
     // With `multicast`, the library would list the interfaces in a timer of its own, where we cannot catch an error.
     this.#socket = multicastDns({ port, socket, multicast: false, ...place });
-    this.#socket.on("query", ({ questions = [] }) => {
-      if (questions.some(({ name }) => name === this.#service)) this.#answer();
+    this.#sender = new LanSender(socket, init.isThisMachineOnly, init.log);
+    this.#socket.on("query", ({ questions = [] }, { address }) => {
+      if (!questions.some(({ name }) => name === this.#service)) return;
+      if (init.isThisMachineOnly && !isThisMachine(address)) return;
+      this.#sender.answer(address, (from, done) => this.#answer(from, done));
     });
     this.#socket.on("response", (response, from) => this.#answered(response, from));
     const failed = (error: unknown): void =>
@@ -71,6 +77,7 @@ export class LanDiscovery {
   async close(): Promise<void> {
     this.#stopJoining?.();
     this.#timer?.cancel();
+    this.#sender.close();
     await new Promise<void>((resolve) => this.#socket.destroy(resolve));
   }
 
@@ -79,15 +86,21 @@ export class LanDiscovery {
    * connected.
    */
   #query(): void {
-    this.#socket.query([{ name: this.#service, type: "PTR" }]);
+    this.#sender.query((_, done) =>
+      this.#socket.query([{ name: this.#service, type: "PTR" }], done),
+    );
     const delayMs = backoffMs(lanQueryBackoff, ++this.#queries, this.#init.random);
     this.#timer = this.#init.clock.after(delayMs, () => this.#query());
   }
 
-  #answer(): void {
-    const own = this.#init.addresses().filter(isLocal).slice(0, lanAddressesMax);
+  #answer(from: string, done: (error: Error | null) => void): void {
+    const all = this.#init.addresses().filter(isLocal);
+    // Other machines accept only the address that the answer comes from, so that one must fit in.
+    const ranked = new Set([...all.filter((one) => isSameHost(one, [from])), ...all]);
+    const listed = [...ranked].slice(0, lanAddressesMax);
+    const own = all.filter((one) => listed.includes(one));
     const [first] = own;
-    if (first === undefined) return;
+    if (first === undefined) return done(null);
     const name = `${first.slice(-52)}.${this.#service}`; // the peer's id fits into a label
     const records = own.map((address) => ({
       name,
@@ -95,27 +108,37 @@ export class LanDiscovery {
       ttl: 120,
       data: `${prefix}${address}`,
     }));
-    this.#socket.respond([{ name: this.#service, type: "PTR", ttl: 120, data: name }, ...records]);
+    this.#socket.respond(
+      [{ name: this.#service, type: "PTR", ttl: 120, data: name }, ...records],
+      done,
+    );
   }
 
   #answered(response: multicastDns.ResponsePacket, { address }: RemoteInfo): void {
     const { answers = [], additionals = [] } = response;
     const isOurs = answers.some(({ type, name }) => type === "PTR" && name === this.#service);
-    const { isThisMachineOnly } = this.#init;
-    if (!isOurs || (isThisMachineOnly && !address.startsWith("127."))) return;
+    if (!isOurs) return;
+    // Nodes of earlier releases on this machine answer along the default route, even to a query on loopback.
+    const isFromHere = isThisMachine(address);
+    if (this.#init.isThisMachineOnly && !isFromHere) return;
     const addresses = [...answers, ...additionals].flatMap((record) => {
       if (record.type !== "TXT" || !record.name.endsWith(this.#service)) return [];
       const text = [record.data].flat().join("");
       return text.startsWith(prefix) ? [text.slice(prefix.length)] : [];
     });
     // Accept only the sender's own addresses. Otherwise anyone on the LAN could make all nodes dial
-    // arbitrary addresses.
-    const isFromHere = ownHosts().includes(address);
+    // arbitrary addresses. A node of this machine answers on every interface, and each answer gives
+    // the same list, so that it is dialled once.
+    const hosts = isFromHere ? ownHosts().filter((host) => !host.includes(":")) : [address];
     const usable = addresses.filter(
-      (one) => one.startsWith(`/ip4/${address}/`) || (isFromHere && isLocalAddress(one)),
+      (one) => isSameHost(one, hosts) || (isFromHere && isLocalAddress(one)),
     );
     if (usable.length > 0) this.#init.found(usable.slice(0, lanAddressesMax));
   }
+}
+
+function isThisMachine(host: string): boolean {
+  return host.startsWith("127.") || ownHosts().includes(host);
 }
 
 const prefix = "dnsaddr="; // as other programs of libp2p do
