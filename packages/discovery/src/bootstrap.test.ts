@@ -253,3 +253,33 @@ it("tells the transport who answers for each seed, also for a name whose peer is
     [name, far.peer],
   ]);
 });
+
+it.each([
+  ["seldom while it has peers", ["/memory/1"], 3],
+  ["often while it is alone", [], 6],
+])("a node looks up a name that gets no answer %s", async (_, others, expected) => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const name = "/memory/1000";
+  let lookups = 0;
+  const resolve = async (): Promise<never> => {
+    lookups += 1;
+    await world.sleep(10_000);
+    throw new Error("EAI_AGAIN");
+  };
+  const names = { isName: (seed: string) => seed === name, resolve };
+  for (const [index, seeds] of [[], [name, ...others]].entries()) {
+    await world.settle(
+      composeNode({
+        network: "names",
+        seeds,
+        transport: async (context) => Object.assign(await memory.transport()(context), { names }),
+        services: { discovery: discovery() },
+        tuning: { system: { clock, random: world.random(`node ${index}`), ed25519 } },
+      }),
+    );
+  }
+  await world.run(85_000);
+  expect(Math.min(lookups, 6)).toBe(expected);
+});

@@ -393,6 +393,7 @@ export class Bootstrap {
       sinceMs: clock.monotonic(),
       problems: this.#context.diagnostics.problems(),
     };
+    const startedAtMs = clock.monotonic();
     const found = await this.#context.resolve(name).catch((error: unknown) => {
       if (!this.#closed) this.#failed(contact, name, error);
       return [];
@@ -400,8 +401,12 @@ export class Bootstrap {
     contact.isDialling = false;
     if (this.#closed) return;
     if (found.length === 0) {
+      // A lookup without an answer holds a thread that the application needs too, so a node with peers seldom repeats it.
+      const { backoff, resolveMs, slowDialMs } = bootstrapLimits;
+      const isSilent = clock.monotonic() - startedAtMs >= slowDialMs;
+      const canWait = isSilent && this.#context.connections.value.size > 0;
       contact.nextAtMs =
-        clock.monotonic() + backoffMs(bootstrapLimits.backoff, contact.attempts, random);
+        clock.monotonic() + (canWait ? resolveMs : backoffMs(backoff, contact.attempts, random));
     } else {
       answered(contact);
       contact.attempts = 0;

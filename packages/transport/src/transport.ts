@@ -148,9 +148,10 @@ export interface AddressNames {
   /**
    * Returns the addresses that the name currently stands for, at least one.
    *
+   * @param signal - Aborts when the node closes.
    * @throws `UNAVAILABLE` with the detail `unreachable` if the name cannot be resolved.
    */
-  resolve(address: string): Promise<readonly string[]>;
+  resolve(address: string, signal?: AbortSignal): Promise<readonly string[]>;
 }
 
 /** Properties of a protocol that matter to a transport. */

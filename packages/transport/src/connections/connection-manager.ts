@@ -440,7 +440,8 @@ export class ConnectionManager {
   }
 
   async #resolve(address: string): Promise<readonly string[]> {
-    const resolving = this.#transport.names?.resolve(address) ?? Promise.resolve([address]);
+    const { signal } = this.#environment;
+    const resolving = this.#transport.names?.resolve(address, signal) ?? Promise.resolve([address]);
     resolving.catch(() => this.#history.dialling(address, resolving)); // a dial that failed
     return resolving;
   }

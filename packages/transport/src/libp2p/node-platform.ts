@@ -7,6 +7,7 @@ import { socketTls } from "./connecting/tls.ts";
 import type { Platform } from "./node.ts";
 import { Tunnelling } from "./relays/tunnelling.ts";
 import { withOwnPorts } from "./sockets/own-ports.ts";
+import { withQueuedLookups } from "./sockets/queued-lookups.ts";
 import { sharedPortOf, withSharedPorts } from "./sockets/shared-ports.ts";
 import { withoutSilentSockets } from "./sockets/silent-sockets.ts";
 import { checkWebSocketMasking } from "./sockets/websocket-masking.ts";
@@ -40,7 +41,11 @@ export const nodePlatform: Platform = {
   },
   transports: async (settings, log) => [
     withOwnPorts(
-      isNode ? withSharedPorts(withoutSilentSockets(socketTcp, settings.handshakesMax)) : socketTcp,
+      isNode
+        ? withSharedPorts(
+            withoutSilentSockets(withQueuedLookups(socketTcp), settings.handshakesMax),
+          )
+        : socketTcp,
     ),
     settings.listen.some(isWebSocket)
       ? withOwnPorts((await loadListeningWebSockets())(settings, log))

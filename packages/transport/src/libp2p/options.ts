@@ -359,6 +359,12 @@ export const lanQueryBackoff = {
   jitter: 0.2,
 } as const;
 
+/** How long a name waits for its turn to be looked up, in milliseconds, before it tries to skip the queue. */
+export const lookupPatienceMs = 50;
+
+/** How long an SRV name waits for the addresses of its other servers once one is known, in milliseconds. */
+export const lateServersMs = 1_000;
+
 /** How often mDNS looks for new interfaces, in milliseconds. */
 export const lanInterfacesMs = 5_000;
 
