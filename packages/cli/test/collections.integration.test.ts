@@ -94,9 +94,9 @@ test.concurrent("an import restores what was exported: all pages, long values, b
   const distant = await invoke(args, {
     input: '{"key":"a","value":1,"expiresAt":"2999-01-01T00:00:00Z"}\n',
   });
-  expect(distant.err).toContain("expiresAt in line 1 is more than 30 years away");
+  expect(distant.err).toContain("line 1: expiresAt is more than 30 years away");
   const impossible = await invoke(args, {
     input: '{"key":"a","value":1,"expiresAt":"2030-02-30T00:00:00Z"}\n',
   });
-  expect(impossible.err).toContain("expiresAt in line 1 is not a time");
+  expect(impossible.err).toContain("line 1: expiresAt is not a time");
 });

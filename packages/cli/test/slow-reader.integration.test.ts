@@ -1,9 +1,12 @@
+import { setImmediate } from "node:timers/promises";
 import {
   createNode,
   defineEventLog,
+  defineFunction,
   defineMap,
   defineStream,
   defineTopic,
+  itemsOf,
   type Node,
 } from "mosaik";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -16,6 +19,12 @@ beforeAll(async () => {
   node = await createNode({ network: "pager", data: "memory", listen: ["127.0.0.1:0"] });
   await (await node.open(defineMap("prices", { schema: z.number() }))).set("apple", 3);
   await (await node.open(defineEventLog("orders", { schema: z.number() }))).append(1);
+  node.functions.serve(
+    defineFunction("count", { output: itemsOf(z.number()) }),
+    async function* () {
+      yield 1;
+    },
+  );
 });
 afterAll(() => node.close());
 
@@ -26,7 +35,9 @@ function mosaik(line: string, options: InvokeOptions) {
 
 test.each<[line: string, cause?: () => unknown]>([
   ["collections export prices"],
+  ["collections export prices --json"],
   ["collections watch prices"],
+  ["functions call count"],
   ["event-logs read orders"],
   ["events --old"],
   ["peers ls --watch"],
@@ -77,12 +88,20 @@ test("`streams sub -o value` reports on stderr that a producer has dropped items
   expect((await running).err).toMatch(/\d+ items missed/);
 });
 
-test("`streams sub` does not wait for a pager, which would stall the producer", async () => {
-  await using producer = node.streams.produce(defineStream<number>("ticks"));
-  const onStalled = vi.fn();
-  const running = mosaik("streams sub ticks --consume --limit 2", { onStalled });
+test("`streams sub` leaves to the lag policy what a pager does not take, and reports the gap", async () => {
+  const lag = { policy: "drop-oldest", maxItems: 2 } as const;
+  await using producer = node.streams.produce(defineStream<string>("ticks"), { lag });
+  const onStalled = vi.fn(async () => {
+    for (const item of [...flood, ...flood, "last"]) {
+      await producer.send(item);
+      await setImmediate(); // a command that went on reading would keep up with this pace
+    }
+  });
+  const running = mosaik("streams sub ticks --consume", { onStalled, until: /last/ });
   await producer.when.subscribed();
-  for (const item of [1, 2]) await producer.send(item);
-  expect((await running).exitCode).toBe(0);
-  expect(onStalled).not.toHaveBeenCalled();
+  await producer.send("x".repeat(100_000));
+  const lines = (await running).out.trim().split("\n");
+  const counts: number[] = lines.map((line) => JSON.parse(line).gap ?? 1);
+  expect(lines.length).toBeLessThan(flood.length);
+  expect(counts.reduce((sum, count) => sum + count)).toBe(2 * flood.length + 2);
 });

@@ -623,7 +623,7 @@ export function createCommands(environment: Environment): AnyCommand[] {
         "read entries from stdin, in the format of export, and write them to a collection",
       )
         .argument("<name>", collectionText)
-        .action(run(async () => (await import("./collections/edit.ts")).importEntries)),
+        .action(run(async () => (await import("./collections/import.ts")).importEntries)),
       command(
         "configure",
         acting,

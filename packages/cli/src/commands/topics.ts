@@ -1,4 +1,3 @@
-import { buffer } from "node:stream/consumers";
 import { discovery } from "@mosaik/discovery";
 import type { Codec } from "@mosaik/primitives";
 import {
@@ -17,7 +16,7 @@ import {
 } from "@mosaik/streams/topics";
 import { composeNode } from "@mosaik/transport";
 import { countOf } from "mosaik/internal";
-import { readArgument } from "../config/input.ts";
+import { readArgument, readBytes } from "../config/input.ts";
 import type { JoinFlags } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
@@ -89,7 +88,7 @@ export async function publishToTopic(
   checkSubject(subject);
   const value =
     given === "-" && options.codec === "raw"
-      ? await buffer(environment.stdin)
+      ? await readBytes(environment)
       : parsePayload(await readArgument(environment, given), topic.codec);
   const printer = new Printer(environment, options);
   await withCustomNode(

@@ -34,6 +34,9 @@ export function formatCount(count: number | undefined): string {
   return count === undefined ? "" : String(count);
 }
 
+/** Joined texts are written once they have this many characters, which is half of what a pipe holds. */
+const joinedLengthMax = 32 * 1_024;
+
 const howToSeeAll = "Widen the terminal, or add --json.";
 
 /** The lines of a table, and a note on the columns that it leaves out. Commands use {@link Printer.table}. */
@@ -76,6 +79,8 @@ export class Printer {
   readonly #color: boolean;
   /** Concurrent writers share this wait, because Node.js warns about more than ten listeners. */
   #draining: Promise<void> | undefined;
+  /** The text that {@link joinWrites} holds back. It is `undefined` while each text is written at once. */
+  #joined: string | undefined;
 
   /** @param piped - default format if the output is not a terminal. */
   constructor(environment: Environment, options: PrintFlags, piped: Format = "json") {
@@ -117,7 +122,10 @@ export class Printer {
   ): Promise<void> {
     if (this.format === "table") return this.#tablePages(pages, columns);
     if (this.format !== "json") {
-      for await (const rows of pages) this.list(name, rows, columns);
+      for await (const rows of pages) {
+        this.list(name, rows, columns);
+        await this.drained();
+      }
       return;
     }
     // The opening waits for the first rows, so that a listing that fails at once prints nothing.
@@ -126,6 +134,7 @@ export class Printer {
       if (rows.length === 0) continue;
       this.#write((opening ?? ",") + sanitizeJson(rows.map(jsonOf).join(",")));
       opening = undefined;
+      await this.drained();
     }
     this.#write(`${opening ?? ""}]}\n`);
   }
@@ -150,7 +159,29 @@ export class Printer {
     else this.#json({ v: 1, ...facts });
   }
 
-  /** Waits for a slow reader of the output, such as a pager. What it has not taken stays in memory. */
+  /**
+   * Joins the texts of each turn into few writes, until the result is disposed of. With a system call for each short
+   * line, a command falls behind a busy stream although its reader is fast.
+   */
+  joinWrites(): Disposable {
+    this.#joined = "";
+    return {
+      [Symbol.dispose]: () => {
+        this.flush();
+        this.#joined = undefined;
+      },
+    };
+  }
+
+  /** Writes what {@link joinWrites} holds back, so that a notice can follow it. */
+  flush(): void {
+    const text = this.#joined;
+    if (!text) return;
+    this.#joined = "";
+    this.#environment.stdout.write(text);
+  }
+
+  /** Waits for a slow reader of the output, such as a pager. Output without an end must call it, or fill the memory. */
   async drained(): Promise<void> {
     const { stdout, signal } = this.#environment;
     if (!stdout.writableNeedDrain) return;
@@ -176,8 +207,9 @@ export class Printer {
   /** Prints a plain value; sanitised on terminals, unchanged elsewhere. */
   value(value: string | Uint8Array): void {
     if (this.#environment.stdout.isTTY !== true) {
+      if (typeof value === "string") return this.#write(`${value}\n`);
+      this.flush();
       this.#environment.stdout.write(value);
-      if (typeof value === "string") this.#write("\n");
       return;
     }
     const text = typeof value === "string" ? value : new TextDecoder().decode(value);
@@ -196,6 +228,7 @@ export class Printer {
       this.lines(isFirst ? lines : [[], ...lines]);
       for (const title of leftOut) missing.add(title);
       isFirst = false;
+      await this.drained();
     }
     this.lines(isFirst ? this.table([], columns) : leftOutLines([...missing], howToSeeAll));
   }
@@ -209,7 +242,13 @@ export class Printer {
   }
 
   #write(text: string): void {
-    this.#environment.stdout.write(text);
+    if (this.#joined === undefined) {
+      this.#environment.stdout.write(text);
+      return;
+    }
+    if (this.#joined === "") process.nextTick(() => this.flush());
+    this.#joined += text;
+    if (this.#joined.length >= joinedLengthMax) this.flush();
   }
 }
 

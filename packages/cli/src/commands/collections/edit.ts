@@ -1,4 +1,3 @@
-import { isMosaikError } from "@mosaik/primitives";
 import { quoteArguments } from "@mosaik/primitives/internal";
 import {
   type CollectionReport,
@@ -12,7 +11,7 @@ import {
   writeEntries,
 } from "@mosaik/store/internal";
 import { countOf } from "mosaik/internal";
-import { readArgument, readLines } from "../../config/input.ts";
+import { readArgument } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
@@ -27,15 +26,7 @@ import {
   quoted,
   type SpacesFlag,
 } from "../data/data-nodes.ts";
-import { parseLine } from "./lines.ts";
 import { noCollection, openCollection } from "./list.ts";
-
-/**
- * An import writes batches of at most this many entries and characters. A longer line is written by
- * itself.
- */
-const batchEntries = 256;
-const batchLength = 64 * 1_024;
 
 /** Sets one entry. For a cell, and to append to a list, `first` is the value and there is no `second`. */
 export async function setEntry(
@@ -165,70 +156,4 @@ function contentsOf({ size, queue, group, log }: CollectionReport): string {
     ? countOf(group.lag, "unhandled event")
     : countOf(waiting + delayed + running + sleeping + declined, "unfinished job");
   return `${unfinished} and ${countOf(failed, "dead letter")}`;
-}
-
-/**
- * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
- * appended.
- */
-export async function importEntries(
-  environment: Environment,
-  name: string,
-  options: ActFlags,
-): Promise<void> {
-  const printer = new Printer(environment, options);
-  await withNode(environment, options, async (session) => {
-    await connectToData(environment, options, session, "act");
-    await openCollection(session, name); // A wrong name is refused before any input arrives.
-    if (environment.stdin.isTTY === true)
-      notice(
-        environment,
-        options,
-        "waiting for entries on standard input, one per line (Ctrl-D to end)",
-      );
-    let written = 0;
-    let expired = 0;
-    try {
-      for await (const batch of batchesOf(readLines(environment), () => expired++)) {
-        // A write would create the collection again, without its limit, if it has been dropped in the meantime.
-        const opened = await openCollection(session, name);
-        const entries =
-          opened.kind === "list" ? batch.map(({ key: _index, ...entry }) => entry) : batch;
-        written += await writeEntries(opened, entries, { signal: session.deadline });
-      }
-    } catch (error) {
-      if (isMosaikError(error)) written += Number(error.data?.["written"] ?? 0);
-      if (written > 0)
-        notice(environment, options, `${written} entries were written before the error`);
-      throw error;
-    }
-    const text = `${written} ${written === 1 ? "entry" : "entries"} written${expired > 0 ? `, ${expired} had expired` : ""}`;
-    printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
-  });
-}
-
-async function* batchesOf(
-  lines: AsyncIterable<string>,
-  expired: () => void,
-): AsyncGenerator<EntryEdit[]> {
-  let batch: EntryEdit[] = [];
-  let length = 0;
-  let number = 0;
-  for await (const line of lines) {
-    number++;
-    if (line.trim() === "") continue;
-    const entry = parseLine(line, number, Date.now());
-    if (entry === undefined) {
-      expired();
-      continue;
-    }
-    if (batch.length === batchEntries || (batch.length > 0 && length + line.length > batchLength)) {
-      yield batch;
-      batch = [];
-      length = 0;
-    }
-    batch.push(entry);
-    length += line.length;
-  }
-  if (batch.length > 0) yield batch;
 }

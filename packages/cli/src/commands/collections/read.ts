@@ -1,16 +1,22 @@
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 import { isMosaikError } from "@mosaik/primitives";
 import { onAbort, quoteArguments } from "@mosaik/primitives/internal";
-import { type EntryReport, readEntries, valueText } from "@mosaik/store/internal";
+import {
+  type EntryQuery,
+  type EntryReport,
+  type Opened,
+  readEntries,
+  valueText,
+} from "@mosaik/store/internal";
 import { refuseEmpty } from "../../config/empty-arguments.ts";
 import { behindDashes, type InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { CliError } from "../../errors.ts";
+import { CliError, systemCodeOf } from "../../errors.ts";
 import { withNode } from "../../network/join.ts";
 import { type Column, type Facts, notice, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 import { connectToData } from "../data/data-nodes.ts";
-import { startCommand } from "../node/child-command.ts";
+import { type ChildCommand, startCommand } from "../node/child-command.ts";
 import { factsOf } from "./lines.ts";
 import { openCollection } from "./list.ts";
 
@@ -97,30 +103,33 @@ async function printEntries(
       (field === "key" ? texts.get(facts)?.key : valueText(texts.get(facts)?.value).value) ?? "",
   });
   const columns = what === "keys" ? [column("key")] : [column("key"), column("value")];
-  // Formats with one line for each entry are printed as the pages arrive, so their size has no limit.
-  const isStreamed = printer.format === "ndjson" || printer.format === "value";
   await withNode(environment, options, async (session) => {
     await connectToData(environment, options, session, "read");
     const opened = await openCollection(session, name);
     const { prefix } = options;
-    const rows: Facts[] = [];
-    let left = options.limit ?? Number.POSITIVE_INFINITY;
     let incompleteCount = 0;
-    for (let start: string | undefined = ""; start !== undefined && left > 0; ) {
-      const limit = Math.min(left, pageEntries);
-      const page = await readEntries(opened, { prefix, start, limit, signal: session.deadline });
-      for (const entry of page.entries) {
-        const facts = factsOf(what === "keys" ? keyOnly(entry) : entry);
-        if (facts["shown"] !== undefined) incompleteCount++;
-        texts.set(facts, entry);
-        rows.push(facts);
+    async function* pages(): AsyncGenerator<Facts[]> {
+      let left = options.limit ?? Number.POSITIVE_INFINITY;
+      for (let start: string | undefined = ""; start !== undefined && left > 0; ) {
+        const limit = Math.min(left, pageEntries);
+        const page = await readEntries(opened, { prefix, start, limit, signal: session.deadline });
+        yield page.entries.map((entry) => {
+          const facts = factsOf(what === "keys" ? keyOnly(entry) : entry);
+          if (facts["shown"] !== undefined) incompleteCount++;
+          texts.set(facts, entry);
+          return facts;
+        });
+        left -= page.entries.length;
+        start = page.next;
       }
-      if (isStreamed) printer.list(what, rows.splice(0), columns);
-      await printer.drained();
-      left -= page.entries.length;
-      start = page.next;
     }
-    if (!isStreamed) printer.list(what, rows, columns);
+    // A table is laid out as a whole, so that all of its rows line up.
+    if (printer.format !== "table") await printer.pages(what, pages(), columns);
+    else {
+      const rows: Facts[] = [];
+      for await (const page of pages()) rows.push(...page);
+      printer.list(what, rows, columns);
+    }
     if (incompleteCount > 0) throw incomplete(incompleteCount);
   });
 }
@@ -163,53 +172,81 @@ export async function watchCollection(
       notice(environment, options, `watching '${name}' for changes (Ctrl-C to stop)`);
     const { signal } = session;
     const handle = async (change: ChangeKind, entry: EntryReport): Promise<void> => {
-      if (command.length === 0) return print(printer, change, entry);
-      const exitCode = await run(environment, command, change, entry, signal);
+      if (command.length === 0) {
+        print(printer, change, entry);
+        return printer.drained();
+      }
+      signal.throwIfAborted();
+      const running = startFor(environment, command, change, entry, () => {
+        const get = quoteArguments(name, ...(entry.key === undefined ? [] : [entry.key]));
+        const text = `MOSAIK_VALUE is not set, because the value is too large for a variable; to read it: mosaik collections get ${get}`;
+        notice(environment, options, text);
+      });
+      using _stopping = onAbort(signal, running.end);
+      const exitCode = await running.exit;
       if (exitCode !== 0) notice(environment, options, `${command[0]} exited with ${exitCode}`);
     };
     let before = new Map<string | undefined, EntryReport>();
-    const query = { key, prefix: options.prefix, limit: pageEntries, signal };
+    const query = { key, prefix: options.prefix, signal };
     for (; ; await pause(pollMs, signal)) {
-      const page = await readEntries(opened, query).catch((error: unknown) => {
+      const entries = await readWatched(opened, query).catch((error: unknown) => {
         // The client has waited for the data nodes for ten seconds. A watch outlasts a longer outage too.
         if (!isMosaikError(error) || !error.retryable) throw error;
         notice(environment, options, `still watching, but ${error.message}`);
       });
-      if (page === undefined) continue;
-      // An entry that no longer fits into the page would look as if it had been deleted.
-      if (page.next !== undefined) {
-        const message = `cannot watch more than ${pageEntries} entries, or very large values`;
-        const narrower = options.prefix === undefined ? "use --prefix" : "use a longer prefix";
-        throw new CliError("TOO_LARGE", message, { hint: `watch a single key, or ${narrower}` });
-      }
-      const now = new Map(page.entries.map((entry) => [entry.key, entry]));
-      for (const entry of now.values()) {
+      if (entries === undefined) continue;
+      const now = new Map(entries.map((entry) => [entry.key, keyOnly(entry)]));
+      for (const entry of entries) {
         if (before.get(entry.key)?.version !== entry.version) await handle("set", entry);
       }
       for (const entry of before.values()) if (!now.has(entry.key)) await handle("delete", entry);
       before = now;
-      await printer.drained();
     }
   });
 }
 
-/** Runs the command with the change in its environment, and returns its exit code. */
-async function run(
+/** Reads all watched entries, which takes several pages if their values are large. */
+async function readWatched(opened: Opened, query: EntryQuery): Promise<EntryReport[]> {
+  const entries: EntryReport[] = [];
+  for (let start: string | undefined = ""; start !== undefined; ) {
+    if (entries.length === pageEntries) {
+      const narrower = query.prefix === undefined ? "use --prefix" : "use a longer prefix";
+      throw new CliError("TOO_LARGE", `cannot watch more than ${pageEntries} entries`, {
+        hint: `watch a single key, or ${narrower}`,
+      });
+    }
+    const page = await readEntries(opened, {
+      ...query,
+      start,
+      limit: pageEntries - entries.length,
+    });
+    entries.push(...page.entries);
+    start = page.next;
+  }
+  return entries;
+}
+
+/** Starts the command with the change in its environment, but without a value that the system finds too large. */
+function startFor(
   environment: Environment,
   command: readonly string[],
   change: ChangeKind,
   { key = "", value: stored }: EntryReport,
-  signal: AbortSignal,
-): Promise<number> {
-  signal.throwIfAborted();
+  onLeftOut: () => void,
+): ChildCommand {
   const { value = "", shown } = valueText(stored);
-  const running = startCommand(environment, command, {
-    MOSAIK_CHANGE: change,
-    MOSAIK_KEY: key,
-    ...(change === "set" && shown === undefined && { MOSAIK_VALUE: value }),
-  });
-  using _stopping = onAbort(signal, running.end);
-  return await running.exit;
+  const variables = { MOSAIK_CHANGE: change, MOSAIK_KEY: key };
+  if (change === "set" && shown === undefined) {
+    try {
+      return startCommand(environment, command, { ...variables, MOSAIK_VALUE: value });
+    } catch (error) {
+      if (systemCodeOf(error) !== "E2BIG") throw error;
+      onLeftOut();
+    }
+  }
+  // A value that is inherited from an outer watch would pass for that of this change.
+  const env = { ...environment.env, MOSAIK_VALUE: undefined };
+  return startCommand({ ...environment, env }, command, variables);
 }
 
 function print(printer: Printer, change: ChangeKind, entry: EntryReport): void {

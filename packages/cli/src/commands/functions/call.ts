@@ -11,7 +11,8 @@ import { isMosaikError } from "@mosaik/primitives";
 import { nameWithoutZone } from "@mosaik/primitives/internal";
 import { parseTypedValue } from "@mosaik/store/internal";
 import { composeNode } from "@mosaik/transport";
-import { readArgument, readLines } from "../../config/input.ts";
+import { countOf } from "mosaik/internal";
+import { inLine, RefusedLine, readArgument, readLines } from "../../config/input.ts";
 import type { CallFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
@@ -53,7 +54,8 @@ export async function callFunction(
   if (given !== undefined && given !== "-") parseTypedValue(given); // fails early if it is not valid
   await withCustomNode(environment, options, startFunctionNode, async (session) => {
     const { definition, isSelected } = await findFunction(environment, name, options, session);
-    const input = await inputOf(environment, definition, given);
+    const progress: Progress = { sent: 0, line: undefined };
+    const input = await inputOf(environment, definition, given, progress);
     const call = {
       signal: session.deadline,
       timeoutMs: Number.POSITIVE_INFINITY,
@@ -68,14 +70,37 @@ export async function callFunction(
       );
       return printer.list("answers", rows, answerColumns);
     }
-    const output = await session.node.functions
-      .call(definition, input, call)
-      .catch((error: unknown) =>
-        explained(whileWaiting(error, `the answer of '${definition.name}'`)),
-      );
-    if (!isIterable(output)) return print(printer, output);
-    for await (const item of output) print(printer, item);
+    try {
+      const output = await session.node.functions
+        .call(definition, input, call)
+        .catch((error: unknown) =>
+          explained(whileWaiting(error, `the answer of '${definition.name}'`)),
+        );
+      if (!isIterable(output)) return print(printer, output);
+      for await (const item of output) {
+        print(printer, item);
+        await printer.drained();
+      }
+    } catch (error) {
+      throw withProgress(error, progress);
+    }
   });
+}
+
+/** How far a call has read the lines of its streamed input. */
+interface Progress {
+  sent: number;
+  /** The number of the line that is being sent. */
+  line: number | undefined;
+}
+
+/** Adds the count of the items before a refused line to its error. Other errors are returned as they are. */
+function withProgress(error: unknown, { sent, line }: Progress): unknown {
+  // An error without a peer comes from this node, which encodes each item as soon as it has read it.
+  const isUnsendable = isMosaikError(error, "TOO_LARGE") && error.data["peer"] === undefined;
+  const named = isUnsendable && line !== undefined ? inLine(line, error) : error;
+  if (!(named instanceof RefusedLine)) return error;
+  return named.after(`${countOf(sent, "item")} sent before it, and the call was cancelled`);
 }
 
 function print(printer: Printer, output: unknown): void {
@@ -147,8 +172,9 @@ async function inputOf(
   environment: Environment,
   definition: FunctionDefinition<unknown, unknown>,
   given: string | undefined,
+  progress: Progress,
 ): Promise<unknown> {
-  if (definition.input !== undefined) return itemsFrom(environment, given);
+  if (definition.input !== undefined) return itemsFrom(environment, given, progress);
   if (given === undefined) return undefined;
   return parseTypedValue(await readArgument(environment, given));
 }
@@ -157,10 +183,14 @@ async function inputOf(
 async function* itemsFrom(
   environment: Environment,
   given: string | undefined,
+  progress: Progress,
 ): AsyncGenerator<unknown> {
   if (given !== undefined && given !== "-") return yield parseTypedValue(given);
-  for await (const line of readLines(environment)) {
-    if (line.trim() !== "") yield parseTypedValue(line);
+  for await (const { number, value } of readLines(environment, parseTypedValue)) {
+    progress.line = number;
+    yield value;
+    progress.line = undefined;
+    progress.sent += 1;
   }
 }
 

@@ -38,6 +38,7 @@ export async function printLeader(
         );
       printed = key;
       if (watch === undefined) return;
+      await printer.drained();
       await pause(watch === true ? watchEveryMs : watch, session.signal);
     }
   });

@@ -1,9 +1,16 @@
 import { type Codec, isMosaikError, rawCodec } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
+import { parseTypedValue } from "@mosaik/store/internal";
 import type { Producer } from "@mosaik/streams";
 import { countOf } from "mosaik/internal";
-import { readLines } from "../../config/input.ts";
+import {
+  inLine,
+  type ParsedLine,
+  RefusedLine,
+  readLines,
+  readRawLines,
+} from "../../config/input.ts";
 import type { InspectFlags } from "../../config/options.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
@@ -63,10 +70,13 @@ export async function publish(
         throw new CliError("NOT_FOUND", message, { hint: "mosaik streams ls" });
       });
       const consumers = producer.consumers.filter(({ passive }) => !passive).length;
-      const sent = await sendAll(environment, item, options, producer, session.signal);
+      const { sent, refusal } = await sendAll(environment, item, options, producer, session.signal);
+      // The items before a refused line are delivered too, so that the user can go on from that line.
       await producer.flush({ signal: session.deadline }).catch((error: unknown) => {
+        if (refusal !== undefined) notice(environment, options, refusal.message);
         throw whileWaiting(error, `the consumers of '${name}' to take the items`);
       });
+      if (refusal !== undefined) throw refusal.after(`${countOf(sent, "item")} sent before it`);
       printer.one({ stream: name, sent, consumers }, () => [
         [{ text: `${sent} items sent to ${consumers} consumers` }],
       ]);
@@ -84,23 +94,58 @@ function connectToAll({ node, deadline: signal }: NodeSession<CliNode>): void {
   void Promise.allSettled(others.map((peer) => node.discovery.sync(peer, { signal })));
 }
 
+/** Sends the item as often as asked, or the lines of standard input up to the first that is refused. */
 async function sendAll(
   environment: Environment,
   item: string,
   options: PubOptions,
   producer: Producer<unknown>,
   signal: AbortSignal,
-): Promise<number> {
+): Promise<{ readonly sent: number; readonly refusal?: RefusedLine }> {
   const { count = 1, interval = 0 } = options;
+  const { codec } = producer.definition;
   let sent = 0;
-  const lines = item === "-" ? readLines(environment) : Array(count).fill(item);
-  for await (const line of lines) {
-    if (item === "-" && line.trim() === "") continue;
+  const send = async (value: unknown): Promise<void> => {
     if (sent > 0 && interval > 0) await pause(interval, signal);
-    await producer.send(parsePayload(line, producer.definition.codec), { signal });
+    await producer.send(value, { signal });
     sent += 1;
+  };
+  if (item !== "-") {
+    const value = parsePayload(item, codec);
+    while (sent < count) await send(value);
+    return { sent };
   }
-  return sent;
+  const lines =
+    codec.id === rawCodec.id
+      ? rawItems(environment, options)
+      : readLines(environment, parseTypedValue);
+  try {
+    for await (const { number, value } of lines) {
+      await send(value).catch((error: unknown) => {
+        throw inLine(number, error);
+      });
+    }
+  } catch (error) {
+    if (error instanceof RefusedLine) return { sent, refusal: error };
+    throw error;
+  }
+  return { sent };
+}
+
+/** The lines of standard input as they are. A carriage return may be data, so it is pointed out but not removed. */
+function rawItems(
+  environment: Environment,
+  options: PubOptions,
+): AsyncIterable<ParsedLine<Uint8Array>> {
+  let isTold = false;
+  return readRawLines(environment, ({ number, bytes }) => {
+    if (!isTold && bytes.at(-1) === 0x0d) {
+      isTold = true;
+      const text = `line ${number} ends with a carriage return, which stays a part of a raw item`;
+      notice(environment, options, text);
+    }
+    return bytes;
+  });
 }
 
 /** A text of the given size, as JSON unless the codec is raw. */

@@ -72,29 +72,29 @@ export async function subscribe(
       options,
       `subscribed to '${name}' from ${consumer.producers.length} producers`,
     );
-    using _offline = watchOffline(consumer, (text) => notice(environment, options, text));
+    using _joining = printer.joinWrites();
+    const tell = (text: string): void => {
+      printer.flush();
+      notice(environment, options, text);
+    };
+    using _offline = watchOffline(consumer, tell);
     let left = options.limit ?? Number.POSITIVE_INFINITY;
     using _closing = onAbort(signal, () => void consumer.close());
     for await (const delivery of consumer.deliveries()) {
       if (delivery.kind === "item") {
         const schemaError = schemaErrorOf(delivery.item, schema);
-        if (schemaError !== undefined)
-          notice(environment, options, `${peerLabel(delivery.producer)}: ${schemaError}`);
+        if (schemaError !== undefined) tell(`${peerLabel(delivery.producer)}: ${schemaError}`);
         if (schemaError !== undefined || !conditions.every((holds) => holds(delivery.item)))
           continue;
       } else if (printer.format === "value") {
-        notice(
-          environment,
-          options,
-          `${peerLabel(delivery.producer)}: ${gapText(delivery.count).text}`,
-        );
+        tell(`${peerLabel(delivery.producer)}: ${gapText(delivery.count).text}`);
         continue;
       }
-      // This does not wait for the reader of the output, because a pager would then cause gaps, or
-      // stall the producer with `--consume`.
       print(printer, delivery, definition.codec);
       if (delivery.kind === "item") left -= 1;
       if (left <= 0) break;
+      // Meanwhile the items wait in the consumer's window, and then meet the producer's lag policy.
+      await printer.drained();
     }
     signal.throwIfAborted();
   });

@@ -130,6 +130,12 @@ export interface EntryEdit {
   readonly keepTtl?: boolean | undefined;
 }
 
+/** The options of {@link writeEntries}. */
+interface WriteOptions extends WaitOptions {
+  /** Called before the call fails, with the index of the entry that is to blame and its own error. */
+  readonly onFailure?: (index: number, error: unknown) => void;
+}
+
 /**
  * Stores entries in their order, and returns how many it has stored: a `once` that has a value keeps that value. Each
  * entry is a write of its own, so if some fail, `data.written` of the error has the number of the others.
@@ -139,9 +145,16 @@ export interface EntryEdit {
 export async function writeEntries(
   opened: Opened,
   edits: readonly EntryEdit[],
-  options?: WaitOptions,
+  options?: WriteOptions,
 ): Promise<number> {
-  const writes = edits.map((edit) => prepareWrite(opened, edit, options));
+  const writes = edits.map((edit, index) => {
+    try {
+      return prepareWrite(opened, edit, options);
+    } catch (error) {
+      options?.onFailure?.(index, error);
+      throw error;
+    }
+  });
   const outcomes = await Promise.allSettled(writes.map((write) => write()));
   const written = outcomes.filter((one) => one.status === "fulfilled" && one.value).length;
   const errors = outcomes.flatMap((one): unknown[] =>
@@ -150,6 +163,8 @@ export async function writeEntries(
   if (errors.length === 0) return written;
   // The first failure may promise that nothing was written, although another write is in doubt.
   const error = errors.find((one) => isMosaikError(one, "UNKNOWN_OUTCOME")) ?? errors[0];
+  const index = outcomes.findIndex((one) => one.status === "rejected" && one.reason === error);
+  options?.onFailure?.(index, error);
   if (written === 0) throw error;
   throw afterParts(error, `${written} of ${edits.length} entries were written`, { written });
 }
@@ -275,13 +290,27 @@ export function parseTypedValue(text: string): unknown {
   try {
     return parseValue(text);
   } catch (cause) {
-    const shown = text.slice(0, 64).toWellFormed();
-    let problem = `${shown} is not JSON; a string needs double quotes`;
-    if (text.trim() === "") problem = "is empty";
-    else if (/^\s*{\s*"json"/.test(text))
-      problem = `${shown} looks like superjson, but is malformed or has no meta; write a plain value without the envelope, and wrap an object whose own field is named json in {"json":…}`;
-    throw new RangeError(`the value ${problem}`, { cause });
+    throw new RangeError(`the value ${problemOf(text, cause)}`, { cause });
   }
+}
+
+/** Explains why `parseValue` has refused a text with `cause`. */
+function problemOf(text: string, cause: unknown): string {
+  if (text.trim() === "") return "is empty";
+  const shown = text.slice(0, 64).toWellFormed();
+  const reason = (cause instanceof Error ? cause.message : String(cause)).toWellFormed();
+  let parsed: unknown;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    if (/^\s*["[{]/.test(text)) return `${shown} is not JSON: ${reason}`;
+    return `${shown} is not JSON; a string needs double quotes`;
+  }
+  const isBareEnvelope =
+    typeof parsed === "object" && parsed !== null && Object.keys(parsed).join() === "json";
+  if (isBareEnvelope && cause instanceof SyntaxError)
+    return `${shown} looks like superjson, but is malformed or has no meta; write a plain value without the envelope, and wrap an object whose own field is named json in {"json":…}`;
+  return `${shown} is refused: ${reason}`;
 }
 
 function collectionOf(opened: Opened) {

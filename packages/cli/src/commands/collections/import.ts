@@ -1,0 +1,113 @@
+import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { type EntryEdit, writeEntries } from "@mosaik/store/internal";
+import { inLine, type ParsedLine, RefusedLine, readLines } from "../../config/input.ts";
+import type { ActFlags } from "../../config/options.ts";
+import type { Environment } from "../../environment.ts";
+import { withNode } from "../../network/join.ts";
+import { notice, Printer } from "../../output/printer.ts";
+import { connectToData } from "../data/data-nodes.ts";
+import { parseLine } from "./lines.ts";
+import { openCollection } from "./list.ts";
+
+/**
+ * An import writes batches of at most this many entries and characters. A longer line is written by
+ * itself.
+ */
+const batchEntries = 256;
+const batchLength = 64 * 1_024;
+
+/**
+ * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
+ * appended.
+ */
+export async function importEntries(
+  environment: Environment,
+  name: string,
+  options: ActFlags,
+): Promise<void> {
+  const printer = new Printer(environment, options);
+  await withNode(environment, options, async (session) => {
+    await connectToData(environment, options, session, "act");
+    await openCollection(session, name); // A wrong name is refused before any input arrives.
+    if (environment.stdin.isTTY === true)
+      notice(
+        environment,
+        options,
+        "waiting for entries on standard input, one per line (Ctrl-D to end)",
+      );
+    let written = 0;
+    let expired = 0;
+    /** The last line of the batches that are complete, and of those that may have been written in part. */
+    let doneUpTo = 0;
+    let triedUpTo = 0;
+    try {
+      for await (const batch of batchesOf(environment, () => expired++)) {
+        // A write would create the collection again, without its limit, if it has been dropped in the meantime.
+        const opened = await openCollection(session, name);
+        const entries = batch.map(({ value }) =>
+          opened.kind === "list" ? { ...value, key: undefined } : value,
+        );
+        const last = batch.at(-1)?.number ?? doneUpTo;
+        let refusal: unknown;
+        const onFailure = (index: number, error: unknown): void => {
+          refusal = inLine(batch[index]?.number ?? last, error);
+        };
+        const wait = { signal: session.deadline, onFailure };
+        written += await writeEntries(opened, entries, wait).catch((error: unknown) => {
+          if (!isMosaikError(error)) throw refusal ?? error;
+          const part = Number(error.data["written"] ?? 0);
+          written += part;
+          if (part > 0 || error.code !== "TOO_LARGE") triedUpTo = last;
+          // The batch has another code than its failed write if it is no longer safe to repeat.
+          if (!(refusal instanceof MosaikError) || refusal.code === error.code)
+            throw refusal ?? error;
+          throw new RefusedLine(error.code, refusal.message, { cause: error });
+        });
+        doneUpTo = last;
+      }
+    } catch (error) {
+      const done = progressText(written, doneUpTo, triedUpTo);
+      if (error instanceof RefusedLine) throw error.after(done);
+      if (written > 0) notice(environment, options, done);
+      throw error;
+    }
+    const text = `${entriesText(written)} written${expired > 0 ? `, ${expired} had expired` : ""}`;
+    printer.one({ collection: name, entries: written, expired }, () => [[{ text }]]);
+  });
+}
+
+/** Says how far a failed import has come, so that it can be continued. */
+function progressText(written: number, doneUpTo: number, triedUpTo: number): string {
+  const count = `${entriesText(written)} written`;
+  if (triedUpTo > doneUpTo)
+    return `${count}; lines ${doneUpTo + 1} to ${triedUpTo} may be written in part, and no later ones`;
+  return written === 0 ? "nothing was written" : `${count}, up to line ${doneUpTo}`;
+}
+
+function entriesText(count: number): string {
+  return `${count} ${count === 1 ? "entry" : "entries"}`;
+}
+
+async function* batchesOf(
+  environment: Environment,
+  expired: () => void,
+): AsyncGenerator<ParsedLine<EntryEdit>[]> {
+  let batch: ParsedLine<EntryEdit>[] = [];
+  let total = 0;
+  const parse = (text: string) => ({ entry: parseLine(text, Date.now()), length: text.length });
+  for await (const { number, value } of readLines(environment, parse)) {
+    const { entry, length } = value;
+    if (entry === undefined) {
+      expired();
+      continue;
+    }
+    if (batch.length === batchEntries || (batch.length > 0 && total + length > batchLength)) {
+      yield batch;
+      batch = [];
+      total = 0;
+    }
+    batch.push({ number, value: entry });
+    total += length;
+  }
+  if (batch.length > 0) yield batch;
+}
