@@ -19,7 +19,7 @@ export const eventStreamHeaders: Readonly<Record<string, string>> = {
 };
 
 /** Formats a server-sent event. JSON has no line breaks, so the data is always one line. */
-export function formatEvent(name: "item" | "gap" | "end", data: unknown): string {
+export function formatEvent(name: "start" | "item" | "gap" | "end", data: unknown): string {
   return `event: ${name}\ndata: ${formatJson(data)}\n\n`;
 }
 

@@ -202,10 +202,13 @@ export function createGateway(node: GatewayNode, options: GatewayOptions): Gatew
       const events = createEventStream(reply, {
         clock,
         signal,
-        report: (error) => report(log, context, error),
+        report: (error) => adviseFor(route, report(log, context, error)),
         onEnd: end,
       });
       return new Response(events, { headers: eventStreamHeaders });
+    } catch (error) {
+      if (route.isSubscription !== true) throw error;
+      throw adviseFor(route, report(log, context, error));
     } finally {
       if (!isStreaming) end();
     }
@@ -307,6 +310,12 @@ function report(log: Logger, { req }: Context, thrown: unknown): HttpProblem {
     log[level]("a request has failed", { method: req.method, name: req.param("name"), error });
   }
   return problem;
+}
+
+/** An unknown outcome is the ordinary end of a subscription. Its handler may have run, so it is still not retryable. */
+function adviseFor({ isSubscription }: Route, problem: HttpProblem): HttpProblem {
+  if (isSubscription !== true || problem.code !== "UNKNOWN_OUTCOME") return problem;
+  return new HttpProblem(problem.code, { detail: "The subscription has ended, so call again." });
 }
 
 function responseOf({ status, headers, body }: HttpReply): Response {

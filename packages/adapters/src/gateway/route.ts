@@ -78,6 +78,8 @@ export interface Route {
   readonly declaredErrors?: Readonly<Record<string, JsonSchema>>;
   /** True if a request may stay open for long. It then counts as a stream, and is ended when the gateway closes. */
   readonly isLongLived?: boolean;
+  /** True if it calls a function with `subscription: true`, whose client should call again when the call is cut off. */
+  readonly isSubscription?: boolean;
   answer(request: RouteRequest): Promise<HttpReply | ServerEvents>;
 }
 

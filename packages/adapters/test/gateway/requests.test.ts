@@ -147,6 +147,20 @@ describe("a map", () => {
     expect((await shop.send("GET /maps/stock/entries/nail")).status).toBe(404);
   });
 
+  test("asks servers not to compress a value, and knows its ETag if one has made it weak", async () => {
+    const entry = "/maps/stock/entries/screw";
+    const write = async (headers: Record<string, string>, count: number) =>
+      (await shop.send(`PUT ${entry}`, { json: { count }, headers })).status;
+    await write({}, 1);
+    const { headers } = await shop.send(`GET ${entry}`);
+    expect(headers.get("cache-control")).toBe("no-store, no-transform");
+    const weak = `W/${headers.get("etag")}`;
+    expect(await write({ "if-none-match": `"other", ${weak}` }, 2)).toBe(412);
+    expect(await write({ "if-match": weak }, 3)).toBe(204);
+    expect(await write({ "if-match": weak }, 4)).toBe(412);
+    expect((await shop.send(`DELETE ${entry}`)).status).toBe(204);
+  });
+
   test("does what a write says about the TTL, and refuses If-Match on an expiring entry if it says nothing", async () => {
     const Codes = defineMap("codes", { schema: z.string() });
     const codes = await node.open(Codes);

@@ -13,14 +13,14 @@ test("a stream sends its items, heartbeats while it is idle, and a gap after a r
   await producer.send({ sku: "a\nb", cents: 1 });
 
   expect(await client.until(/cents/)).toBe(
-    ': open\n\nid: live\n\nevent: item\ndata: {"sku":"a\\nb","cents":1}\n\n',
+    'id: live\nevent: start\ndata: {}\n\nevent: item\ndata: {"sku":"a\\nb","cents":1}\n\n',
   );
   expect(await client.until(/\n\n/)).toBe(": heartbeat\n\n");
   const again = await follow(
     node,
     start("GET /streams/prices", { headers: { "last-event-id": "live" } }),
   );
-  expect(await again.until(/data/)).toContain('event: gap\ndata: {"count":null}');
+  expect(await again.until(/count/)).toContain('event: gap\ndata: {"count":null}');
 });
 
 test("a client that does not read holds up no producer, and is told how much it has missed", {
@@ -114,6 +114,29 @@ test("a call whose streamed output close() cuts off is not retryable", async () 
   await client.until(/data: 1/);
 
   const closed = gateway.close();
-  expect(await client.until(/problem/)).toMatch(/"code":"UNKNOWN_OUTCOME".*"retryable":false/);
+  expect(await client.until(/problem/)).toMatch(
+    /"code":"UNKNOWN_OUTCOME".*may or may not.*"retryable":false/,
+  );
   await node.advanceUntil(closed);
 });
+
+test.each(["gateway", "handler"] as const)(
+  "a subscriber is told to call again when the %s closes",
+  async (closing) => {
+    await using node = await createTestNode();
+    const Ticks = defineFunction("ticks", { output: itemsOf(z.int()), subscription: true });
+    const handler = node.functions.serve(Ticks, async function* (_, { signal }) {
+      yield 1;
+      await node.sleep(Number.POSITIVE_INFINITY, signal);
+    });
+    const { gateway, start } = connect(node, { functions: [Ticks] });
+    const client = await follow(node, start("POST /functions/ticks"));
+    await client.until(/data: 1/);
+
+    const closed = { gateway, handler }[closing].close();
+    expect(await client.until(/problem/)).toContain(
+      '"code":"UNKNOWN_OUTCOME","detail":"The subscription has ended, so call again.","retryable":false',
+    );
+    await node.advanceUntil(closed);
+  },
+);

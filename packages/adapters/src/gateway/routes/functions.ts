@@ -104,6 +104,7 @@ export function functionRoutes(context: RouteContext, definition: AnyFunction): 
       },
     },
     isLongLived: true,
+    isSubscription: definition.subscription,
     async answer(request) {
       const { signal } = request;
       if (request.text(idempotencyKey) !== undefined) {

@@ -164,7 +164,9 @@ export function mapRoutes(context: RouteContext, definition: AnyMapDefinition): 
       const value = await (await open(signal)).get(at, { signal });
       if (value === undefined)
         throw new HttpProblem("NOT_FOUND", { detail: "The map has no entry with this key." });
-      return jsonReply(200, value, { etag: entityTagOf(value) });
+      // A server that compresses a response may change its ETag, or remove it.
+      const headers = { etag: entityTagOf(value), "cache-control": "no-store, no-transform" };
+      return jsonReply(200, value, headers);
     },
   };
 
@@ -311,14 +313,19 @@ function entityTagOf(value: unknown): string {
   return `"${digest("mosaik/gateway/entity", formatJson(value)).slice(0, 32)}"`;
 }
 
-/** Evaluates If-Match and If-None-Match as RFC 9110 says. @throws a problem if one of them does not hold. */
+/**
+ * Evaluates If-Match and If-None-Match. Unlike in RFC 9110, a weak tag counts for both: servers that compress a response
+ * put `W/` before our tag, which is still the digest of the exact value.
+ *
+ * @throws a problem if one of them does not hold.
+ */
 function checkConditions(request: RouteRequest, current: unknown): void {
   const matching = current === undefined ? [] : ["*", entityTagOf(current)];
   const isMatch = (parameter: Parameter): boolean | undefined =>
     request
       .text(parameter)
       ?.split(",")
-      .some((tag) => matching.includes(tag.trim()));
+      .some((tag) => matching.includes(tag.trim().replace(/^W\/(?=")/, "")));
   if (isMatch(ifMatch) === false || isMatch(ifNoneMatch) === true)
     throw new HttpProblem("PRECONDITION_FAILED");
 }

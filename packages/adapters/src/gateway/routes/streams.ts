@@ -10,9 +10,12 @@ const lastEventId: Parameter = {
   name: "Last-Event-ID",
   in: "header",
   description:
-    "EventSource sends it when it reconnects. Missed items are not repeated, so the first event is then a `gap`.",
+    "EventSource sends it when it reconnects. Missed items are not repeated, so a `gap` then follows the `start` event.",
   schema: { type: "string" },
 };
+
+/** Only a client that has seen an id tells us when it reconnects, and some clients ignore an id that comes without data. */
+const opening = `id: live\n${formatEvent("start", {})}`;
 
 /** The route that follows a stream. Each client has a consumer of its own, so a slow client delays no other. */
 export function streamRoutes(
@@ -30,7 +33,8 @@ export function streamRoutes(
     responses: {
       200: {
         description:
-          "An `item` event for each new item. A `gap` event has the `count` of missed items, or null if it is unknown. " +
+          "A `start` event, and then an `item` event for each new item. " +
+          "A `gap` event has the `count` of missed items, or null if it is unknown. " +
           "The stream ends only with a `problem` event.",
         items: describeOutput(components, `streams.${name}.item`, definition.schema),
       },
@@ -43,7 +47,7 @@ export function streamRoutes(
         signal: request.signal,
         tuning: { windowBytes: streamWindowBytes },
       });
-      return { events: eventsOf(consumer, request.text(lastEventId) !== undefined) };
+      return { opening, events: eventsOf(consumer, request.text(lastEventId) !== undefined) };
     },
   };
   return [follow];
@@ -53,8 +57,6 @@ async function* eventsOf(
   consumer: Consumer<unknown>,
   hasReconnected: boolean,
 ): AsyncGenerator<string> {
-  // Only a client that has seen an id tells us when it reconnects.
-  yield "id: live\n\n";
   if (hasReconnected) yield formatEvent("gap", { count: null });
   for await (const delivery of consumer.deliveries()) {
     yield delivery.kind === "item"
