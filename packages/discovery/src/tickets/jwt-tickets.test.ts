@@ -65,6 +65,22 @@ describe("a rule for tickets", () => {
     expect(await rule(holder(...(tickets ? [tickets] : [])), now)).toBe(false);
   });
 
+  it("tries each listed key for a ticket that names none", async () => {
+    const generate = () => generateKeyPair("ES256");
+    const [first, second, unlisted] = await Promise.all([generate(), generate(), generate()]);
+    const keys = [await exportJWK(first.publicKey), await exportJWK(second.publicKey)];
+    const rotating = jwtTickets({ issuer: "login", keys: { keys } });
+    const inAMinute = Math.floor(now / 1_000) + 60;
+    const show = async ({ privateKey }: typeof first, exp = inAMinute) => {
+      const claims = new SignJWT({ iss: "login", sub: peer, network: "test", exp });
+      const ticket = await claims.setProtectedHeader({ alg: "ES256" }).sign(privateKey);
+      return rotating(holder(ticket), now);
+    };
+    const admitted = { until: new Date(inAMinute * 1_000) };
+    expect([await show(first), await show(second)]).toEqual([admitted, admitted]);
+    expect([await show(unlisted), await show(second, inAMinute - 120)]).toEqual([false, false]);
+  });
+
   /** A rule whose keys come from a server, without jose's own cache. */
   function withKeyServer(respond: () => Response) {
     const options = { cacheMaxAge: 0, [customFetch]: async () => respond() };

@@ -14,6 +14,8 @@ import {
   type JSONWebKeySet,
   type JWTPayload,
   type JWTVerifyGetKey,
+  type JWTVerifyOptions,
+  type JWTVerifyResult,
   jwtVerify,
 } from "jose";
 import { issuerKeySet } from "./issue-ticket.ts";
@@ -114,7 +116,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
       const trusted = issuers.find(({ name }) => name === iss);
       if (trusted === undefined) return invalid;
       const { name, key, algorithms } = trusted;
-      const { payload } = await jwtVerify<Claims>(ticket, key, {
+      const { payload } = await verifyWithAnyKey(ticket, key, {
         ...rules,
         issuer: name,
         algorithms,
@@ -162,6 +164,27 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
   return Object.assign(rule, { warning });
 }
 
+/** A ticket without a `kid` can match several keys of a set, and jose leaves it to its caller to try them. */
+async function verifyWithAnyKey(
+  ticket: string,
+  keys: JWTVerifyGetKey,
+  options: JWTVerifyOptions,
+): Promise<JWTVerifyResult<Claims>> {
+  try {
+    return await jwtVerify<Claims>(ticket, keys, options);
+  } catch (error) {
+    if (!(error instanceof errors.JWKSMultipleMatchingKeys)) throw error;
+    for await (const key of error) {
+      try {
+        return await jwtVerify<Claims>(ticket, key, options);
+      } catch (failure) {
+        if (!(failure instanceof errors.JWSSignatureVerificationFailed)) throw failure;
+      }
+    }
+    throw new errors.JWSSignatureVerificationFailed();
+  }
+}
+
 const invalid = { value: undefined, until: Number.POSITIVE_INFINITY };
 
 /** jose reports an HTTP error, or a response that is no JSON, with the code of its base class. */
@@ -178,7 +201,6 @@ function invalidUntil(error: unknown, now: number): number {
     return Number(error.payload.nbf) * 1_000;
   const lacksKey =
     error instanceof errors.JWKSNoMatchingKey ||
-    error instanceof errors.JWKSMultipleMatchingKeys ||
     error instanceof errors.JWSSignatureVerificationFailed;
   return lacksKey ? now + retryRefusalMs : invalid.until;
 }
