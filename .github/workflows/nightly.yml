@@ -46,6 +46,9 @@ jobs:
             run: pnpm --filter @mosaik/primitives add --save-dev zod@4.0.0 && pnpm fuzz packed-form packed-decoder
           - name: packed values with the newest Zod 4
             run: pnpm --filter @mosaik/primitives add --save-dev "zod@$(npm view zod@4 version --json | jq -r '.[]' | sort -V | tail -n 1)" && pnpm fuzz packed-form packed-decoder
+          # Applications bring their own versions of these libraries too.
+          - name: adapters with the oldest allowed peers
+            run: pnpm --filter @mosaik/adapters add --save-dev $(node tooling/scripts/oldest-peers.ts) && pnpm exec vitest run packages/adapters/test/{stores,socket.io,simulation}
     runs-on: ubuntu-latest
     timeout-minutes: 350
     env:
