@@ -71,6 +71,24 @@ async function scrapeStory(): Promise<Record<string, number>[]> {
   return pages;
 }
 
+/** Expects that exactly these alerts fire at a minute of a test. */
+function firing(minute: number, ...alerts: string[]): object {
+  return {
+    expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+    eval_time: `${minute * 60}s`,
+    exp_samples: alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
+  };
+}
+
+/** Checks the rules against series that have a value for each `interval`, at which the rules are evaluated too. */
+function checkRules(interval: string, series: Record<string, string>, checks: object[]): void {
+  const input_series = Object.entries(series).map(([series, values]) => ({ series, values }));
+  const tests = [{ interval, input_series, promql_expr_test: checks }];
+  const cases = { rule_files: writeRules(), evaluation_interval: interval, tests };
+  writeFileSync(join(folder, "cases.yml"), JSON.stringify(cases));
+  promtool("test", "rules", "cases.yml");
+}
+
 const hasPromtool = spawnSync("promtool", ["--version"]).status === 0;
 
 test("promtool accepts the alert rules, and they fire on what the Prometheus exporter prints", async ({
@@ -94,17 +112,13 @@ test("promtool accepts the alert rules, and they fire on what the Prometheus exp
   const input = names
     .filter((name) => /^mosaik_(problem|queue)/.test(name))
     .map((series) => ({ series, values: valuesOf(series) }));
-  const firing = (minute: number, ...alerts: string[]) => ({
-    expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
-    eval_time: `${minute}m`,
-    exp_samples: alerts.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
-  });
   const story = {
     interval: "1m",
     input_series: input,
     promql_expr_test: [
       firing(2),
-      firing(19, "JobsKeepFailing"),
+      firing(17, "JobsKeepFailing"),
+      firing(19, "JobsKeepFailing", "MosaikWarning"),
       firing(39, "MosaikWarning", "QueueIsBehind"),
       firing(45, "MosaikNotWatched"),
     ],
@@ -116,6 +130,7 @@ test("promtool accepts the alert rules, and they fire on what the Prometheus exp
         series: 'mosaik_problem{severity="error",title="no leader",remedy="Start a data node."}',
         values: "1 1",
       },
+      { series: 'mosaik_problems{severity="error"}', values: "1 1" },
     ],
     alert_rule_test: [
       { eval_time: "0m", alertname: "MosaikError", exp_alerts: [] },
@@ -138,3 +153,37 @@ test("promtool accepts the alert rules, and they fire on what the Prometheus exp
   );
   promtool("test", "rules", "cases.yml");
 }, 60_000);
+
+test.skipIf(!hasPromtool).each([
+  ["warning", "MosaikWarning", 15],
+  ["error", "MosaikError", 5],
+])("a crash loop fires an alert, although each %s is short", (severity, alert, seconds) => {
+  const series = {
+    [`mosaik_problems{instance="a",severity="${severity}"}`]: "1x11",
+    [`mosaik_problem{instance="a",severity="${severity}",title="first"}`]: "1 1 stale _ ".repeat(3),
+    [`mosaik_problem{instance="a",severity="${severity}",title="next"}`]: "stale _ 1 1 ".repeat(3),
+  };
+  const after = (steps: number): number => (steps * seconds) / 60;
+  checkRules(`${seconds}s`, series, [firing(0), firing(after(6), alert), firing(after(9), alert)]);
+});
+
+test.skipIf(!hasPromtool)("short warnings with breaks between them fire no alert", () => {
+  const series = {
+    'mosaik_problems{instance="a",severity="warning"}': "1 1 1 0 ".repeat(3),
+    'mosaik_problem{instance="a",severity="warning",title="short"}': "1 1 1 stale ".repeat(3),
+  };
+  const checks = Array.from({ length: 12 }, (_, step) => firing(step / 4));
+  checkRules("15s", series, checks);
+});
+
+test.skipIf(!hasPromtool)("one dead verdict of two fires an alert until it is back", () => {
+  const series = {
+    'up{instance="shop"}': "1x1600",
+    'mosaik_problems{instance="shop",severity="error"}': "0x1600",
+    'up{instance="billing"}': "1x9 0x1499 1x90",
+    'mosaik_problems{instance="billing",severity="error"}': "0x9 stale _x1499 0x90",
+    'up{instance="no verdict"}': "0x1600",
+  };
+  const dead = [13, 1_500].map((minute) => firing(minute, "MosaikNotWatched"));
+  checkRules("1m", series, [firing(9), firing(11), ...dead, firing(1_511)]);
+});

@@ -160,7 +160,7 @@ test("a node without a name is replaced by one with the same tags that started s
       readAt: new Date(now),
       node: { now, startedAt, packages: {} },
     }) as unknown as ObservedNode;
-  expect(titles(assess([seed, worker(now - 90_000)]))).toEqual(["old… disappeared"]);
+  expect(titles(assess([seed, worker(now - 90_000)]))).toEqual(["worker disappeared"]);
   expect(titles(assess([seed, worker(now - 30_000)]))).toEqual([]);
 });
 
@@ -202,7 +202,7 @@ test("a sibling that started shortly before a crash does not replace the crashed
       readAt: new Date(now),
       node: running(now, startedAt),
     });
-    return titles(assess([seed, worker])).includes("old… disappeared");
+    return titles(assess([seed, worker])).includes("worker disappeared");
   };
   expect(reported(now - 45_000)).toBe(true);
   expect(reported(now - 41_000)).toBe(false);
@@ -215,7 +215,7 @@ test("a node with a default name is replaced by the same script on any host", ()
   const titlesWith = (tag: string): string[] =>
     titles(assess([seed, node("new", { tags: [tag], readAt: new Date(now), node: started })]));
   expect(titlesWith("process=worker@pod-2")).toEqual([]);
-  expect(titlesWith("process=api@pod-2")).toEqual(["worker@pod-1/old disappeared"]);
+  expect(titlesWith("process=api@pod-2")).toEqual(["worker disappeared"]);
 });
 
 test("programs without a name are one problem, whenever they disappeared", () => {
@@ -229,9 +229,23 @@ test("programs without a name are one problem, whenever they disappeared", () =>
   const member = node("member", { offers: { "group.member": ["g"] } });
   expect(titles(assess([node("seed", { disappeared }), member])).sort()).toEqual([
     "db-1 disappeared",
-    "import@vm/a and import@vm/b disappeared",
+    "import disappeared",
     "import@vm/c disappeared",
   ]);
+});
+
+test("further crashes of a program without a name change only the evidence of its problem", () => {
+  const after = (...runs: string[]) => {
+    const records = runs.map((run) => [
+      run,
+      { tags: [`process=worker@pod-${run}`], offers: {}, at: now - 40_000 },
+    ]);
+    return assess([node("seed", { disappeared: Object.fromEntries(records) })]).problems[0];
+  };
+  const [once, later] = [after("a"), after("b", "c")];
+  expect(once?.title).toBe("worker disappeared");
+  expect(later).toMatchObject({ title: once?.title, remedy: once?.remedy });
+  expect(later?.evidence).toContain("worker@pod-b/b and worker@pod-c/c crashed");
 });
 
 /** The fields of a node that was read just now. */

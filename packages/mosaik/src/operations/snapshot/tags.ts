@@ -1,4 +1,4 @@
-import { isRoleTag, isTool, nodeName } from "@mosaik/primitives/internal";
+import { isRoleTag, isTool, nodeName, withoutHost } from "@mosaik/primitives/internal";
 
 /** Returns a peer's name, or the start of its id if its tags have none. */
 export function nameFrom(tags: Iterable<string>, peer: string): string {
@@ -18,6 +18,11 @@ export interface TagsAndRole {
 export function roleFrom({ tags, role }: TagsAndRole): string {
   const plain = [...tags].filter(isRoleTag);
   return plain.find((tag) => tag === role) ?? plain[0] ?? "node";
+}
+
+/** A name that all runs of a program share: the script in its default name, or else its role. */
+export function programNameFrom(node: TagsAndRole): string {
+  return nodeName([...node.tags].map(withoutHost), "")?.replace(/\/$/, "") ?? roleFrom(node);
 }
 
 /** False for a tool that does not listen, because it cannot be dialled. */

@@ -13,6 +13,7 @@ import {
   type ObservedNode,
 } from "../../snapshot/observed-node.ts";
 import { spacesOffered } from "../../snapshot/spaces.ts";
+import { programNameFrom } from "../../snapshot/tags.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
 
@@ -113,8 +114,22 @@ export const stopAdvice =
   "a program that is stopped by a signal needs `closeOnSignals: true` to leave gracefully";
 
 /** True for a node that had no given name and was in no group. It may be a worker, or a script that was meant to end. */
-function isAnonymous({ tags, offers }: GoneNode): boolean {
+function isAnonymous({ tags, offers }: GoneNode | ObservedNode): boolean {
   return givenName(tags) === undefined && !("group.member" in offers);
+}
+
+/**
+ * The names of nodes for a title or a remedy, which are labels of alerts. An anonymous node gets a new name with each
+ * start, so that each crash would notify anew. It therefore goes by the name of its program.
+ */
+function lastingNames(
+  { nameOf }: NetworkSnapshot,
+  nodes: readonly (GoneNode | ObservedNode)[],
+): string[] {
+  const names = nodes.map((node) =>
+    isAnonymous(node) ? programNameFrom(node) : nameOf(node.peer),
+  );
+  return [...new Set(names)].sort();
 }
 
 /** Reports all anonymous nodes that disappeared as one problem, so that scripts do not bury the other problems. */
@@ -127,8 +142,8 @@ function anonymousGone(snapshot: NetworkSnapshot, gone: readonly GoneNode[]): Fo
       id: `node ${first.peer}`,
       severity: "warning",
       subject: { kind: "node", id: first.peer },
-      title: `${listOf(peers.map(snapshot.nameOf).sort())} disappeared`,
-      evidence: `${countOf(peers.length, "program")} crashed, froze, lost the connection or exited without node.close()`,
+      title: `${listOf(lastingNames(snapshot, gone))} disappeared`,
+      evidence: `${listOf(peers.map(snapshot.nameOf).sort())} crashed, froze, lost the connection or exited without node.close()`,
       remedy: `start again what should be running, and let scripts call node.close() before they exit; ${stopAdvice}`,
       since: Math.min(first.at, snapshot.at),
       causedBy: peers,
@@ -190,10 +205,11 @@ function silentNodes({ nodes }: NetworkSnapshot, known: Peers): readonly Observe
   return reports.length === 0 ? [] : silent.filter(({ peer }) => !connected.has(peer));
 }
 
-function unanswering({ nameOf }: NetworkSnapshot, silent: readonly ObservedNode[]): FoundProblem[] {
+function unanswering(snapshot: NetworkSnapshot, silent: readonly ObservedNode[]): FoundProblem[] {
   const [first] = silent;
   if (first === undefined) return [];
-  const names = listOf(silent.map(({ peer }) => nameOf(peer)).sort());
+  const names = lastingNames(snapshot, silent);
+  const runs = listOf(silent.map(({ peer }) => snapshot.nameOf(peer)).sort());
   const isOne = silent.length === 1;
   return [
     found({
@@ -202,9 +218,9 @@ function unanswering({ nameOf }: NetworkSnapshot, silent: readonly ObservedNode[
       graceMs: reconnectMs,
       isOutage: true,
       subject: { kind: "node", id: first.peer },
-      title: `${names} ${isOne ? "does" : "do"} not answer`,
-      evidence: `no other node is connected to ${isOne ? "it: it" : "them: they"} crashed, froze or ${isOne ? "was" : "were"} cut off`,
-      remedy: `start ${names} again, or check the connection`,
+      title: `${listOf(names)} ${names.length === 1 ? "does" : "do"} not answer`,
+      evidence: `no other node is connected to ${runs}: ${isOne ? "it" : "they"} crashed, froze or ${isOne ? "was" : "were"} cut off`,
+      remedy: `start ${listOf(names)} again, or check the connection`,
       causedBy: silent.map(({ peer }) => peer),
     }),
   ];
