@@ -248,6 +248,19 @@ test("further crashes of a program without a name change only the evidence of it
   expect(later?.evidence).toContain("worker@pod-b/b and worker@pod-c/c crashed");
 });
 
+test("a program without a name keeps crashing if three runs in a row disappear, but not if siblings do", () => {
+  const titlesAfter = (...spans: [number, number][]): string[] => {
+    const runs = spans.map(([from, to], run) => [
+      `run${run}`,
+      { tags: ["worker"], offers: {}, foundAt: now - from * 1_000, at: now - to * 1_000 },
+    ]);
+    return titles(assess([node("seed", { disappeared: Object.fromEntries(runs) })]));
+  };
+  expect(titlesAfter([80, 62], [60, 42], [40, 22])).toEqual(["worker keeps crashing"]);
+  expect(titlesAfter([80, 62], [80, 42], [80, 22])).toEqual(["worker disappeared"]);
+  expect(titlesAfter([180, 162], [160, 142], [140, 122])).toEqual(["worker disappeared"]);
+});
+
 /** The fields of a node that was read just now. */
 const runningSince = (startedAt: number) => ({
   readAt: new Date(now),

@@ -24,6 +24,8 @@ export interface Disappearances {
   readonly gone: readonly GoneNode[];
   /** The times at which nodes disappeared, by name, or by peer id for nodes without a name. */
   readonly departures: ReadonlyMap<string, readonly number[]>;
+  /** All runs that disappeared and were not dismissed, even if they were replaced, in the same order. */
+  readonly lostRuns: readonly GoneNode[];
 }
 
 /** Finds the nodes that disappeared, from what the other nodes remember of them. */
@@ -50,7 +52,8 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
   const all = [...first.values()].sort((a, b) => a.at - b.at);
   const keyOf = (one: GoneNode): string => givenName(one.tags) ?? one.peer;
   const departures = new Map<string, number[]>();
-  for (const one of all.filter(({ peer }) => !dismissed.has(peer))) {
+  const lostRuns = all.filter(({ peer }) => !dismissed.has(peer));
+  for (const one of lostRuns) {
     departures.set(keyOf(one), [...(departures.get(keyOf(one)) ?? []), one.at]);
   }
   // A named node counts once, even if it was restarted several times with new keys. Dismissing its last run must not
@@ -64,7 +67,7 @@ export function findGone(nodes: readonly ObservedNode[]): Disappearances {
     return replaced.has(peer) || (name !== undefined && names.has(name));
   };
   const gone = latest.filter((one) => !dismissed.has(one.peer) && !isBack(one));
-  return { gone: gone.sort((a, b) => a.at - b.at), departures };
+  return { gone: gone.sort((a, b) => a.at - b.at), departures, lostRuns };
 }
 
 /**

@@ -65,7 +65,7 @@ export function snapshotOf(
   knownGroups: readonly KnownGroup[] = [],
 ): NetworkSnapshot {
   const nodes = withoutReplaced(listed);
-  const { gone, departures } = findGone(nodes);
+  const { gone, departures, lostRuns } = findGone(nodes);
   const tags = new Map([...gone, ...nodes].map((node) => [node.peer, node.tags]));
   const producers = new Map<string, string[]>();
   for (const { peer, offers } of nodes) {
@@ -105,6 +105,7 @@ export function snapshotOf(
     producers,
     gone,
     departures,
+    lostRuns,
     events,
     nameOf,
   };

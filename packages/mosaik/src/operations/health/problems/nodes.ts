@@ -16,6 +16,7 @@ import { spacesOffered } from "../../snapshot/spaces.ts";
 import { programNameFrom } from "../../snapshot/tags.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
+import { crashLoops } from "./crash-loops.ts";
 
 /** How long it may take to replace a connection, and for a node to answer, in milliseconds. */
 const reconnectMs = 1_000;
@@ -57,6 +58,7 @@ export function nodeFaults(snapshot: NetworkSnapshot): FoundProblem[] {
     ...clocks(snapshot),
     ...starved(snapshot),
     ...flapping(snapshot),
+    ...crashLoops(snapshot, snapshot.lostRuns.filter(isAnonymous)),
     ...versions(snapshot),
     ...forged(snapshot),
   ];
