@@ -85,10 +85,13 @@ export class OutagesRun implements WorkloadRun {
     const [worker, sibling] = this.#workers;
     const losesSibling = this.#dice.chance(0.5);
     if (losesSibling) sibling.crash();
-    for (let left = this.#dice.pick([2, 3, 4]); left > 0; left--) {
+    const kills = this.#dice.pick([2, 3, 4]);
+    for (let left = kills; left > 0; left--) {
       await worker.restart("killed", this.#dice.between(200, 5_000));
       await this.#sim.sleep(this.#dice.between(5_000, 10_000));
     }
+    // Three crashes in a row are a crash loop, which is reported for a minute.
+    if (kills >= 3) await this.#sim.sleep(60_000);
     if (losesSibling) {
       await this.#expect(watch, "the loss of one worker", [/^\S+ disappeared$/]);
       await worker.restart("close", this.#dice.between(0, 2_000));
