@@ -246,3 +246,6 @@ export const abandonedReportMs = 10_000;
 
 /** How often waiting calls check whether every seed has refused a node that has not joined yet, in milliseconds. */
 export const seedCheckMs = 250;
+
+/** How long a call waits before it asks a handler again that offers its function but said `not-found`, in milliseconds. */
+export const askAgainMs = 1_000;

@@ -91,6 +91,48 @@ describe("a subscription", () => {
       const items = await caller.functions.call(Follow, undefined, { prefer });
       expect((await items[Symbol.asyncIterator]().next()).value).toBe(server.peer);
     }));
+
+  it("that is closed during the trial of a circuit leaves the trial to the next call", () =>
+    inCluster(async (cluster) => {
+      const caller = await cluster.node({ options: { tuning: { circuitFailures: 1 } } });
+      const server = await cluster.node();
+      const broken = server.functions.serve(Follow, () => Promise.reject(new Error("broken")));
+      await expect(subscribe(caller)).rejects.toMatchObject({ code: "HANDLER_FAILED" });
+      void broken.close();
+      const served = serve(server);
+      await cluster.sleep(2_000);
+      const trial = await subscribe(caller);
+      void served.close();
+      serve(server);
+      expect(await trial.end).toMatchObject(ended("closed"));
+
+      serve(caller); // While the trial is taken, this handler gets all calls.
+      await cluster.sleep(100);
+      const prefer = ({ peer }: { readonly peer: string }) => (peer === server.peer ? 0 : 1);
+      const items = await caller.functions.call(Follow, undefined, { prefer });
+      expect((await items[Symbol.asyncIterator]().next()).value).toBe(server.peer);
+    }));
+
+  it("goes on after its function was closed and served again twice in quick succession", () =>
+    inCluster(async (cluster) => {
+      const started = await start(cluster);
+      const { caller, server } = started;
+      await cluster.sleep(5_000);
+      await started.served.close();
+      await cluster.sleep(30);
+      const served = serve(server);
+      const { end } = await subscribe(caller);
+      // The second withdrawal is undone before it is announced, so the caller sees no new entry.
+      const entry = () => caller.discovery.catalog.value.peers.get(server.peer);
+      const before = entry();
+      await served.close();
+      await end;
+      const again = subscribe(caller);
+      await cluster.sleep(30);
+      serve(server);
+      expect(await cluster.within(1_100, again)).toMatchObject({ handler: server.peer });
+      expect(entry()).toBe(before);
+    }));
 });
 
 describe.each([

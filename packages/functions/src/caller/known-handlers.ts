@@ -17,7 +17,7 @@ import type { HandlerLink } from "./handler-link.ts";
 /** The kind of offer under which the catalog lists the functions that a node serves. */
 export const handlerOffer = "function.handler";
 
-/** A refusal after which the call is not sent to that handler again. */
+/** A refusal after which the call is not sent to that handler again. Only `not-found` can end. */
 export type LastingRefusal = Exclude<CallRefusal, "answers-waiting">;
 
 /**

@@ -8,7 +8,13 @@ import {
   type Timer,
 } from "@mosaik/primitives";
 import { onAbort } from "@mosaik/primitives/internal";
-import { casualtiesMax, repeatPauseMs, repeatPauseShareMax, valueBytesMax } from "../config.ts";
+import {
+  askAgainMs,
+  casualtiesMax,
+  repeatPauseMs,
+  repeatPauseShareMax,
+  valueBytesMax,
+} from "../config.ts";
 import {
   type AnyFunction,
   decodeCallValue,
@@ -106,6 +112,8 @@ export class PendingCall implements OutgoingCall {
   #casualties = 0;
   /** Runs while the call waits before it is repeated. */
   #pause: Timer | undefined;
+  /** Runs while the call waits, and a handler has said that it does not serve the function. */
+  #askAgain: Timer | undefined;
   /** Set by the first item of a streamed output. It counts the call as a success if that lasts. */
   #lasting: Timer | undefined;
   /**
@@ -166,7 +174,7 @@ export class PendingCall implements OutgoingCall {
     }
     if (choice === "waiting") {
       const refusal = this.#seedRefusal();
-      return refusal === undefined ? this.#context.wait(this) : this.#fail(refusal);
+      return refusal === undefined ? this.#wait() : this.#fail(refusal);
     }
     if (choice === "refused") {
       return this.#silent?.size ? this.#context.wait(this) : this.#fail(this.#unavailable(false));
@@ -174,6 +182,8 @@ export class PendingCall implements OutgoingCall {
     // This handler may have failed together with the last one, and would use up the call's last chance.
     if (this.#casualties > 0 && !this.#context.isResponsive(choice.peer))
       return this.#attemptLater();
+    this.#askAgain?.cancel();
+    this.#askAgain = undefined;
     const link = choice.link.current;
     choice.start(now, this.request.key);
     this.#span?.set(peerAttribute, choice.peer);
@@ -181,6 +191,25 @@ export class PendingCall implements OutgoingCall {
     if (forms.input !== undefined) this.#context.attempted(this, link.readsPacked(forms));
     const number = link.start(this, this.request, this.#span?.context, now);
     this.#current = { handler: choice, link, number, startedAt: now };
+  }
+
+  /**
+   * Waits for a handler. One that said `not-found` may serve the function again without a new catalog entry, because
+   * quick changes of an entry cancel out. It is therefore asked again, if it still offers the function then.
+   */
+  #wait(): void {
+    this.#context.wait(this);
+    const refused = this.#refused;
+    if (refused === undefined || this.#askAgain !== undefined) return;
+    const peers = [...refused.keys()].filter((peer) => refused.get(peer)?.reason === "not-found");
+    // If the deadline came before the next refusal, a call that did not run would have an unknown outcome.
+    const isLate = this.deadline - this.#context.monotonic() < 1.5 * askAgainMs;
+    if (peers.length === 0 || isLate) return;
+    this.#askAgain = this.#context.clock.after(askAgainMs, () => {
+      this.#askAgain = undefined;
+      for (const peer of peers) refused.delete(peer);
+      this.attempt();
+    });
   }
 
   #attemptLater(): void {
@@ -496,6 +525,7 @@ export class PendingCall implements OutgoingCall {
     this.#isSettled = true;
     this.#aborting?.[Symbol.dispose]();
     this.#pause?.cancel();
+    this.#askAgain?.cancel();
     this.#lasting?.cancel();
     void this.#input?.stop();
     if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
