@@ -546,6 +546,29 @@ describe("the entrance", () => {
     expect(await nodes.world.settle(own.read(Content))).toBe("private");
   });
 
+  it.each([
+    ["lets its user", {}, ["private", 1]],
+    [
+      "that checks grants does not let its user",
+      { grants: { "*": [] } },
+      ["NOT_ALLOWED", "NOT_ALLOWED"],
+    ],
+  ])("of a node %s read content, or run an action for that user", async (_, access, expected) => {
+    const nodes = new Nodes();
+    const { world } = nodes;
+    // Without the read key, the node would have no protection, and its user could do more anyway.
+    const node = await nodes.node("node", { readKey, ...userKey("a") }, [], world.clock(), access);
+    const Echo = defineAction("echo", { version: 1, input: v.number(), output: v.number() });
+    const rules = { isRestricted: () => true, allowsSameUser: () => true };
+    node.tally.context.diagnostics.addSameUserAction(Echo, (input) => input, rules);
+    const client = await nodes.node("client", userKey("a"));
+    await world.settle(client.tally.context.connect(node.addresses[0] ?? ""));
+    const inspection = await world.settle(client.diagnostics.inspect(node.peer));
+    const attempts = [inspection.read(Content), inspection.act(Echo, 1)];
+    const outcomes = Promise.all(attempts.map((attempt) => attempt.catch(({ code }) => code)));
+    expect(await world.settle(outcomes)).toEqual(expected);
+  });
+
   it("gives a node with the same settings neither actions nor content", async () => {
     const nodes = new Nodes();
     const settings = { loopback: false, readKey };
