@@ -39,6 +39,14 @@ function asUser(line: string, cwd: string): Promise<string> {
   return run(command, args, { cwd, env: registry.env });
 }
 
+/** What the `doctor` of a project that uses pnpm says about its packages. */
+async function packagesFinding(cwd: string): Promise<unknown> {
+  // It exits with an error if it finds a problem, and that error contains its output.
+  const output = await asUser("pnpm exec mosaik doctor --json", cwd).catch(String);
+  const json = /^\{.*\}$/ms.exec(output)?.[0] ?? expect.unreachable(output);
+  return JSON.parse(json).findings.find(({ check }: { check: string }) => check === "packages");
+}
+
 describe("the release", () => {
   it.each([...packages.keys()])("has published %s with a changelog", async (name) => {
     const published = await (await fetch(`${registry.url}${name}`)).json();
@@ -114,11 +122,18 @@ describe("after the release", { timeout: installMs }, () => {
     "with-cli": "mosaik @mosaik/adapters @mosaik/cli",
     "adds-adapters": "mosaik",
   };
+  /** Further projects of users of pnpm, who get two versions of `mosaik` and need a cure. */
+  type Conflicting = "adds-cli" | "workspace/shop";
 
   /** One of those projects, in the hands of a user of npm or pnpm. */
-  function projectOf(manager: string, name: keyof typeof firstDay) {
+  function projectOf(manager: string, name: keyof typeof firstDay | Conflicting) {
     const home = join(folder, manager, name);
     return {
+      home,
+      async create(manifest: object = {}): Promise<void> {
+        await cp(join(import.meta.dirname, "projects/patches"), home, { recursive: true });
+        await writeFile(join(home, "package.json"), JSON.stringify(manifest));
+      },
       add: (wanted: string) => asUser(`${manager} add ${wanted}`, home),
       /** Runs a program, which must load each package once, and returns the loaded versions by name. */
       async run(program: string): Promise<ReadonlyMap<string, string | undefined>> {
@@ -133,12 +148,35 @@ describe("after the release", { timeout: installMs }, () => {
   beforeAll(async () => {
     for (const manager of managers) {
       for (const [name, wanted] of Object.entries(firstDay)) {
-        const home = join(folder, manager, name);
-        await cp(join(import.meta.dirname, "projects/patches"), home, { recursive: true });
-        await writeFile(join(home, "package.json"), "{}");
-        await asUser(`${manager} add ${wanted}`, home);
+        const project = projectOf(manager, name as keyof typeof firstDay);
+        await project.create();
+        await project.add(wanted);
       }
     }
+  }, publishMs);
+
+  beforeAll(async () => {
+    const single = projectOf("pnpm", "adds-cli");
+    await single.create();
+    await single.add("mosaik");
+
+    // The application of this workspace imports its definitions from a library, and both depend on `mosaik`.
+    const workspace = join(folder, "pnpm/workspace");
+    const mosaik = `^${versions.get("mosaik")}`;
+    const shop = { name: "shop", dependencies: { mosaik, definitions: "workspace:*" } };
+    await projectOf("pnpm", "workspace/shop").create(shop);
+    await mkdir(join(workspace, "definitions"));
+    const library = { name: "definitions", exports: "./index.mjs", dependencies: { mosaik } };
+    for (const [file, text] of Object.entries({
+      "package.json": "{}",
+      "pnpm-workspace.yaml": "packages: [shop, definitions]",
+      "definitions/package.json": JSON.stringify(library),
+      "definitions/index.mjs": 'export { defineStream } from "mosaik";',
+    })) {
+      await writeFile(join(workspace, file), text);
+    }
+    await asUser("pnpm add --workspace-root @mosaik/cli", workspace);
+    await asUser("pnpm install", workspace);
   }, publishMs);
 
   describe("a patch of @mosaik/transport", () => {
@@ -184,6 +222,29 @@ describe("after the release", { timeout: installMs }, () => {
         await project.add(earlier.join(" "));
         expect((await project.run(withInspector)).get(transport)).toBe(versions.get(transport));
       });
+    });
+
+    it.each([
+      ["a user of mosaik adds the CLI", "adds-cli", "@mosaik/cli", "@mosaik/cli/inspector"],
+      ["one app of a workspace is updated", "workspace/shop", "mosaik@latest", "definitions"],
+    ] as const)("needs the cure that the error names if %s", async (_, name, added, imported) => {
+      const project = projectOf("pnpm", name);
+      const program = `whole.mjs ${imported}`;
+      await project.add(added);
+      const crash = await project.run(program).then(() => "it runs", String);
+      expect(crash).toContain("[VersionConflictError]: two versions of");
+      const cure = /With pnpm, run `(pnpm [^`]+)`/.exec(crash)?.[1] ?? "";
+      expect(await packagesFinding(project.home)).toMatchObject({
+        level: "fail",
+        text: expect.stringContaining(
+          `mosaik is installed in 2 versions: ${versions.get("mosaik")}, ${patched.get("mosaik")}`,
+        ),
+        remedy: `update them together: ${cure}`,
+      });
+
+      await asUser(cure.replaceAll('"', ""), project.home); // No shell removes the quotes here.
+      expect((await project.run(program)).get(transport)).toBe(patched.get(transport));
+      expect(await packagesFinding(project.home)).toMatchObject({ level: "ok" });
     });
   });
 

@@ -23,6 +23,9 @@ type PeerRanges = Readonly<Record<string, string>>;
 /** The packages that a project lists if it uses `mosaik`, which brings all the others. */
 const besideMosaik = ["mosaik", "@mosaik/adapters", "@mosaik/cli"];
 
+/** Updates those of our packages that a project lists, in every project of a workspace. */
+const pnpmUpdate = 'pnpm update -r --latest mosaik "@mosaik/*"';
+
 /**
  * Records that a version of a package is being loaded. The same version may load any number of times, as it does
  * after a hot reload. A peer may be older than its range asks for, because a package manager may leave it so when a
@@ -85,6 +88,7 @@ function conflictError(
     : "Include any other @mosaik package that the project has. If it also has mosaik, import from mosaik instead, which brings its own.";
   const message =
     `${conflict}. Update the packages together with \`${command}\`, and restart. ${others} ` +
+    `With pnpm, run \`${pnpmUpdate}\` instead. ` +
     `\`npm ls ${name}\` or \`pnpm why ${name}\` shows what needs each version.`;
   return Object.assign(new Error(message), { name: conflictName, conflict });
 }

@@ -11,8 +11,9 @@ import { withNode } from "../../network/join.ts";
 import { completeAdvice } from "../../output/advice.ts";
 import { Printer } from "../../output/printer.ts";
 import { assessOnce } from "../status.ts";
+import { copiesCheck } from "./copies-check.ts";
 import { type Finding, failed, findingLines, passed, warning } from "./finding.ts";
-import { copiesCheck, filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
+import { filesCheck, folderCheck, listenCheck, webrtcCheck } from "./local-checks.ts";
 import { checkNodeSettings, portChecks } from "./node-checks.ts";
 import { foundersCheck, spaceChecks } from "./space-checks.ts";
 

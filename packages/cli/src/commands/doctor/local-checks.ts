@@ -4,9 +4,6 @@ import {
   fsyncSync,
   mkdirSync,
   openSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
   rmdirSync,
   rmSync,
   statfsSync,
@@ -24,8 +21,6 @@ const freeBytesMin = 256 * 1024 * 1024;
  * descriptor.
  */
 const openFilesMin = 1_024;
-/** Libraries that must be installed once: two copies do not recognise each other's objects. */
-const singletons = ["@libp2p/interface", "@mosaik/transport", "@mosaik/primitives"];
 
 /**
  * Checks that WebRTC works, which allows direct connections to browsers. It is an optional
@@ -67,21 +62,6 @@ function openFilesMax(): number | undefined {
   }; // as documented
   const soft = userLimits?.open_files?.soft;
   return typeof soft === "number" ? soft : undefined;
-}
-
-/** Checks that libraries which must not be duplicated are installed in one version. */
-export function copiesCheck(folder: string): Finding {
-  for (const name of singletons) {
-    const versions = copiesOf(folder, name);
-    if (versions.length < 2) continue;
-    const text = `${name} is installed in ${versions.length} versions: ${versions.join(", ")}`;
-    return failed(
-      "packages",
-      text,
-      "update the package that depends on the older one, then run dedupe",
-    );
-  }
-  return passed("packages", "no library is installed in more than one version");
 }
 
 /**
@@ -160,43 +140,5 @@ function writeAndRemove(file: string): void {
   } finally {
     closeSync(handle);
     rmSync(file, { force: true });
-  }
-}
-
-/** The distinct versions of a package that are installed below a folder, sorted. */
-function copiesOf(folder: string, name: string): string[] {
-  const versions = new Set<string>();
-  const seen = new Set<string>();
-  const waiting = [join(folder, "node_modules")];
-  for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
-    if (!existsSync(next)) continue;
-    const real = realpathSync(next);
-    if (seen.has(real)) continue;
-    seen.add(real);
-    const version = versionOf(join(next, name));
-    if (version !== undefined) versions.add(version);
-    for (const found of packagesIn(next)) waiting.push(join(found, "node_modules"));
-  }
-  return [...versions].sort();
-}
-
-function packagesIn(folder: string): string[] {
-  const names = readdirSync(folder);
-  return names.flatMap((name) => {
-    if (name === ".pnpm")
-      return readdirSync(join(folder, name)).map((one) => join(folder, name, one));
-    if (name.startsWith(".")) return [];
-    if (!name.startsWith("@")) return [join(folder, name)];
-    return readdirSync(join(folder, name)).map((one) => join(folder, name, one));
-  });
-}
-
-function versionOf(folder: string): string | undefined {
-  try {
-    const manifest: unknown = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-    const isRecord = typeof manifest === "object" && manifest !== null && "version" in manifest;
-    return isRecord ? String(manifest.version) : undefined;
-  } catch {
-    return undefined; // the package is not installed here
   }
 }
