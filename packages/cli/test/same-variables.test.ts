@@ -129,3 +129,41 @@ test("both ignore the variables of Kubernetes and of the application", async () 
   const { err } = await invoke(["status", "--network", "shop"], { env });
   expect(err).toContain("no seed was given");
 });
+
+test.each([
+  ["MOSAIK_FOUNDERS", "founders", "3", 3],
+  ["MOSAIK_REPLICAS", "replicas", "5", 5],
+  ["MOSAIK_RELAY", "relay", "true", true],
+  ["MOSAIK_QUOTA", "quotaBytes", "", undefined],
+] as const)(
+  "both ignore white space around %s, and a mark before it",
+  (variable, name, text, value) => {
+    const option = options.find((each) => variableOf(each) === variable) ?? expect.unreachable();
+    for (const env of [{ [variable]: ` ${text}\r` }, { [`\uFEFF${variable}`]: text }]) {
+      expect(optionsFromEnv({ network: "shop" }, env)[name]).toBe(value);
+      expect(openSources(environmentWith(env), undefined).find(option)?.value).toBe(value);
+    }
+  },
+);
+
+test.each([
+  ["MOSAIK_NETWORK", "shop ", 'MOSAIK_NETWORK is "shop\\u0020": remove the white space'],
+  ["MOSAIK_NETWORK", "'shop'", `MOSAIK_NETWORK is "'shop'": remove the quotes`],
+  ["MOSAIK_NETWORK", '"mosaik:hush"\r', "MOSAIK_NETWORK has quotes around its value"],
+  ["MOSAIK_DIR", '"data"', "remove the quotes"],
+  ["MOSAIK_FOUNDERS", '"3"', "MOSAIK_FOUNDERS has quotes around its value"],
+  ["MOSAIK_TAG", '"a,b"', "MOSAIK_TAG has quotes around its value"],
+  ["MOSAIK_SECRET", "\r", "empty"],
+  ["\uFEFFMOSAIK_SEEDS", "a:1", "did you mean MOSAIK_SEED?"],
+])("both refuse %s=%j", async (name, text, message) => {
+  const env = { MOSAIK_NETWORK: "shop", [name]: text };
+  expect(() => optionsFromEnv({}, env)).toThrow(message);
+  const { exitCode, err } = await invoke(["node", "--listen", "127.0.0.1:0"], { env });
+  expect([exitCode, err]).toEqual([2, expect.stringContaining(message)]);
+  expect(err).not.toContain("hush");
+});
+
+test("a flag with white space around a network's name is refused too", async () => {
+  const { err } = await invoke(["status", "--network", "shop\r"]);
+  expect(err).toContain('--network is "shop\\r": remove the white space');
+});

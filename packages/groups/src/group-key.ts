@@ -126,7 +126,7 @@ export function formatGroupKey(key: GroupKey): string {
 export function parseGroupKey(text: string): GroupKey {
   const trimmed = text.trim();
   const [, secret, , origin] =
-    /^mosaik-key:(([0-9a-f]{2}){16,64})(?:\.([0-9a-f]{128}))?$/.exec(trimmed) ?? [];
+    /^mosaik-key:(([0-9a-f]{2}){16,64})(?:\.([0-9a-f]{128}))?$/i.exec(trimmed) ?? [];
   if (secret === undefined) {
     throw new MosaikError("INVALID_CONFIG", "this is not a group key, or a part of it is missing", {
       detail: "group-key",

@@ -3,7 +3,9 @@ import { MosaikError } from "@mosaik/primitives";
 import {
   checkType,
   checkVariables,
+  decodeInput,
   isId,
+  readVariable,
   tryParseDuration,
   tryParseSize,
 } from "@mosaik/primitives/internal";
@@ -53,7 +55,8 @@ const variableNames = [
 /**
  * Reads the options of a node from environment variables. The `mosaik` command reads the same
  * variables, so one `.env` file configures both. An empty variable counts as not set, and lists are
- * separated by commas, with or without spaces.
+ * separated by commas. White space around a value is ignored, except that a network's name or a folder
+ * with it is refused. So is a value in quotes.
  *
  * | Variable | Option |
  * |---|---|
@@ -88,11 +91,12 @@ export function optionsFromEnv(
   const expected = "default options such as { network }";
   const isOptions = Object(defaults) === defaults && defaults !== globalThis.process?.env;
   checkType("the first argument of optionsFromEnv()", expected, defaults, isOptions);
+  if (env === globalThis.process?.env) checkEnvFiles();
+  const read = new EnvReader(env);
   // A variable that holds a secret may have any name.
-  const named = [env["MOSAIK_SECRET_ENV"] ?? "", env["MOSAIK_READ_KEY_ENV"] ?? ""];
+  const named = [read.text("SECRET_ENV") ?? "", read.text("READ_KEY_ENV") ?? ""];
   const variables = variableNames.map((name) => `MOSAIK_${name}`);
   checkVariables(env, variables, named);
-  const read = new EnvReader(env);
   const diagnostics = withoutUndefined({
     readKey: read.secret("READ_KEY"),
     loopback: loopbackOf(read),
@@ -149,6 +153,29 @@ export function optionsFromEnv(
   };
 }
 
+/** Node.js silently loads no variable from a file in UTF-16, so the node would start with its defaults. */
+function checkEnvFiles(): void {
+  const { execArgv = [] } = globalThis.process;
+  for (const [at, argument] of execArgv.entries()) {
+    const match = /^--env-file(?:-if-exists)?(?:=(.*))?$/s.exec(argument);
+    if (match === null) continue;
+    const path = match[1] ?? execArgv[at + 1] ?? "";
+    const fs = globalThis.process.getBuiltinModule("node:fs");
+    let bytes: Uint8Array | undefined;
+    try {
+      // Opening a pipe for the second time would block.
+      if (fs.statSync(path).isFile()) bytes = fs.readFileSync(path);
+    } catch {
+      // The file is optional, or the program has left the folder in which it was started.
+    }
+    // A zero byte is what ends a name early. A comment in Windows-1252 does no harm.
+    if (bytes?.includes(0))
+      throw invalid(
+        `Node.js cannot load the file ${path}, which is not UTF-8: save it in that encoding, and not as UTF-16`,
+      );
+  }
+}
+
 /** Reads variables by their names without the prefix `MOSAIK_`. */
 class EnvReader {
   readonly #env: Variables;
@@ -158,7 +185,7 @@ class EnvReader {
   }
 
   text(name: string): string | undefined {
-    return this.#env[`MOSAIK_${name}`] || undefined;
+    return readVariable(this.#env, `MOSAIK_${name}`);
   }
 
   /** @param check - throws for an item that is not valid. */
@@ -191,22 +218,26 @@ class EnvReader {
   file(name: string): string | undefined {
     const path = this.text(name);
     if (path === undefined) return undefined;
+    let bytes: Uint8Array;
     try {
       // Importing node:fs would prevent web pages from bundling this package.
-      return globalThis.process.getBuiltinModule("node:fs").readFileSync(path, "utf8");
+      bytes = globalThis.process.getBuiltinModule("node:fs").readFileSync(path);
     } catch (cause) {
       if (looksLikeSecret(path))
         throw invalid(`MOSAIK_${name} seems to hold a secret: expected the path of its file`);
       throw invalid(`MOSAIK_${name} names the file ${path}, which cannot be read`, cause);
     }
+    return checkVariable(name, () => decodeInput(bytes, `the file ${path}`));
   }
 
   /** A secret from the first of its three variables that is set. */
   secret(name: string): string | undefined {
-    const source = [name, `${name}_FILE`, `${name}_ENV`].find((each) => this.text(each));
+    const source = [name, `${name}_FILE`, `${name}_ENV`].find(
+      (each) => this.text(each) !== undefined,
+    );
     if (source === undefined) return undefined;
-    const named = this.#env[this.text(`${name}_ENV`) ?? ""];
-    const secret = (this.text(name) ?? this.file(`${name}_FILE`) ?? named ?? "").trim();
+    const given = this.text(name) ?? this.file(`${name}_FILE`);
+    const secret = (given ?? readVariable(this.#env, this.text(source) ?? "") ?? "").trim();
     // Starting without the secret would open the node to everyone.
     if (secret === "") throw invalid(`MOSAIK_${source} gives an empty secret`);
     return secret;
@@ -221,9 +252,9 @@ function splitList(text: string): string[] {
 }
 
 /** Adds the name of a variable to the error of a check. */
-function checkVariable(name: string, check: () => unknown): void {
+function checkVariable<Result>(name: string, check: () => Result): Result {
   try {
-    check();
+    return check();
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : cause;
     throw invalid(`MOSAIK_${name} is not valid: ${reason}`, cause);
@@ -303,7 +334,7 @@ function ticketsOf(read: EnvReader): NodeOptions["tickets"] {
   if (!process.getBuiltinModule("node:fs").statSync(path).isFile())
     return parseTicketFile(text, given);
   const { readFile } = process.getBuiltinModule("node:fs/promises");
-  return async () => parseTicketFile(await readFile(path, "utf8"), given);
+  return async () => parseTicketFile(decodeInput(await readFile(path), `the file ${given}`), given);
 }
 
 function joinRuleOf(text: string): TicketRule | undefined {

@@ -114,7 +114,10 @@ test("misuse is a sentence that says what is allowed", async () => {
       () => create({ ...loopback, seeds: "a:1" }),
       "seeds must be an array of strings, got a string",
     ],
-    [() => create({ ...loopback, tags: [5] }), "tags must be an array of strings, got an array"],
+    [
+      () => create({ ...loopback, tags: [5] }),
+      "tags must be an array of strings, got an array with a number at index 0",
+    ],
     [() => create({ ...loopback, secret: 5 }), "secret must be an array of strings, got a number"],
     [
       () => create({ ...loopback, listen: "a:1" }),

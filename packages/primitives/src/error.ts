@@ -240,11 +240,13 @@ export function validate<Output>(
  * ```
  */
 export function checkType(name: string, expected: string, value: unknown, isValid: boolean): void {
-  if (isValid) return;
+  if (!isValid) throw new TypeError(`${name} must be ${expected}, got ${describeType(value)}`);
+}
+
+function describeType(value: unknown): string {
+  if (value === undefined || value === null) return String(value);
   const type = Array.isArray(value) ? "array" : typeof value;
-  const got =
-    value === undefined || value === null ? value : `${/^[ao]/.test(type) ? "an" : "a"} ${type}`;
-  throw new TypeError(`${name} must be ${expected}, got ${got}`);
+  return `${/^[ao]/.test(type) ? "an" : "a"} ${type}`;
 }
 
 /**
@@ -253,8 +255,13 @@ export function checkType(name: string, expected: string, value: unknown, isVali
  * @throws `TypeError` if the value is neither `undefined` nor an array of strings.
  */
 export function checkStrings(name: string, value: unknown): void {
-  const isValid = Array.isArray(value) && value.every((item) => typeof item === "string");
-  checkType(name, "an array of strings", value, value === undefined || isValid);
+  if (value === undefined) return;
+  if (!Array.isArray(value)) return checkType(name, "an array of strings", value, false);
+  const at = value.findIndex((item) => typeof item !== "string");
+  if (at < 0) return;
+  throw new TypeError(
+    `${name} must be an array of strings, got an array with ${describeType(value[at])} at index ${at}`,
+  );
 }
 
 /**

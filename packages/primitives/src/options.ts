@@ -1,4 +1,5 @@
 import { checkType, MosaikError } from "./error.ts";
+import { variableName } from "./variables.ts";
 
 /**
  * The names of all options of a function. As a record, the list does not compile if an option is
@@ -203,14 +204,15 @@ export function checkVariables(
   wanted: readonly string[],
   others: readonly string[] = [],
 ): void {
-  for (const name of Object.keys(env)) {
+  for (const key of Object.keys(env)) {
+    const name = variableName(key);
     const upper = name.toUpperCase();
-    if (!upper.startsWith("MOSAIK_") || !env[name]) continue;
+    if (!upper.startsWith("MOSAIK_") || !env[key]) continue;
     if (wanted.includes(name) || others.includes(name)) continue;
     const meant = wanted.find(
       (known) => variableSynonyms[upper] === known || isNearMiss(upper, known),
     );
-    if (meant === undefined || env[meant]) continue;
+    if (meant === undefined || env[meant] || env[`\uFEFF${meant}`]) continue;
     const message = `${name} is set, but mosaik has no such variable: did you mean ${meant}? If it is your own variable, give it another name`;
     throw new MosaikError("INVALID_CONFIG", message);
   }

@@ -10,7 +10,7 @@ export const libp2pKeyHead: Uint8Array = /* @__PURE__ */ Uint8Array.of(0x08, 0x0
  */
 export function parseSecretKey(text: string): Uint8Array | undefined {
   const trimmed = text.trim();
-  if (/^[0-9a-f]{64}$/.test(trimmed)) return decodeHex(trimmed);
+  if (/^[0-9a-f]{64}$/i.test(trimmed)) return decodeHex(trimmed);
   const bytes = fromBase64Url(trimmed); // it reads plain base64 too
   if (bytes?.byteLength === 32) return bytes;
   const isLibp2p =

@@ -18,6 +18,15 @@ it.each([
   expect(() => checkSecrets(secret)).toThrow(/^secret could be guessed.*mosaik keygen/);
 });
 
+it.each([",", " , ", " ", "\r\n\r\n", ",\n"])("secrets may have %j between them", (between) => {
+  const secrets = ["7c1e9a40b35fd8266e04c7f1a9b28d53", "E4B07D9315A8C62F90D13B7E58FA24C6"];
+  expect(checkSecrets(` ${secrets.join(between)}\n`)).toEqual(secrets);
+});
+
+it("a blank secret is refused", () => {
+  expect(() => checkSecrets(" \n")).toThrow(RangeError);
+});
+
 it("random secrets of the shortest length are accepted", { tags: "slow" }, () => {
   const random = seededRandom(1);
   for (let count = 0; count < 20_000; count++) checkSecrets(encodeHex(random.bytes(16)));

@@ -38,14 +38,14 @@ function hasPattern(secret: string): boolean {
 
 /**
  * Checks the secrets of a network and returns them as a list. They may be given as a list, or as a
- * string with commas or line breaks between them.
+ * string with commas or white space between them.
  *
  * @throws `RangeError` if a secret does not look generated, or there are more than 4. The message
  * never contains a secret.
  */
 export function checkSecrets(given: string | readonly string[] | undefined): readonly string[] {
   const texts = given === undefined ? [] : [given].flat();
-  const secrets = texts.flatMap((text) => text.split(/\r?\n| *, */));
+  const secrets = texts.flatMap((text) => text.trim().split(/[\s,]+/));
   if (secrets.length > secretsMax || (given !== undefined && secrets.length === 0)) {
     const number = `expected 1 to ${secretsMax}, the one to prove with first`;
     throw new RangeError(`secret is a list of ${secrets.length} secrets: ${number}`);

@@ -14,7 +14,7 @@ import { createNode, type Node } from "mosaik";
 import { listenOn } from "mosaik/internal";
 import { drainOnClose, serveHealth, serveMetrics } from "mosaik/operations";
 import type { GatewayFlags } from "../config/options.ts";
-import { readSecret } from "../config/secrets.ts";
+import { checkModuleEncoding, readSecret } from "../config/secrets.ts";
 import type { Environment } from "../environment.ts";
 import { CliError } from "../errors.ts";
 import { withCustomNode } from "../network/join.ts";
@@ -91,8 +91,8 @@ async function readTokens(environment: Environment, options: GatewayFlags): Prom
 }
 
 /** Takes only the five lists from a module, so that exporting a definition does not expose it by accident. */
-async function importExposed({ cwd }: Environment, module: string): Promise<Exposed> {
-  const path = resolve(cwd, module);
+async function importExposed(environment: Environment, module: string): Promise<Exposed> {
+  const path = resolve(environment.cwd, module);
   if (!existsSync(path)) throw new CliError("FILE_ERROR", `${module} cannot be read: ENOENT`);
   const { functions, queues, maps, eventLogs, streams }: Exposed = await import(
     pathToFileURL(path).href
@@ -103,6 +103,7 @@ async function importExposed({ cwd }: Environment, module: string): Promise<Expo
         hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then run npx mosaik gateway MODULE",
       });
     }
+    checkModuleEncoding(environment, module, cause);
     throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause}`, { cause });
   });
   if (functions ?? queues ?? maps ?? eventLogs ?? streams)

@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { decodeInput, readVariable } from "@mosaik/primitives/internal";
 import { looksLikeSecret, parseSecretKey } from "@mosaik/transport/internal";
 import type { Environment } from "../environment.ts";
-import { CliError, systemCodeOf } from "../errors.ts";
+import { CliError, messageOf, systemCodeOf } from "../errors.ts";
 import { readInput } from "./input.ts";
 
 /** Where to read a secret from. */
@@ -29,21 +30,39 @@ export async function readSecret(
   if (file !== undefined) return notEmpty(readText(environment, file), file);
   if (env === undefined) return undefined;
   if (looksLikeSecret(env)) throw misplacedSecret("the name of a variable");
-  return notEmpty(environment.env[env] ?? "", `the variable ${env}`);
+  return notEmpty(readVariable(environment.env, env) ?? "", `the variable ${env}`);
 }
 
 /**
  * Reads a text file, relative to the working directory.
  *
- * @throws `FILE_ERROR`.
+ * @throws `FILE_ERROR`, also if the file is not UTF-8.
  */
 export function readText(environment: Environment, file: string): string {
+  let bytes: Uint8Array;
   try {
-    return readFileSync(resolve(environment.cwd, file), "utf8");
+    bytes = readFileSync(resolve(environment.cwd, file));
   } catch (cause) {
     if (looksLikeSecret(file)) throw misplacedSecret("the path of a file");
     throw new CliError("FILE_ERROR", `${file} cannot be read: ${systemCodeOf(cause)}`, { cause });
   }
+  try {
+    return decodeInput(bytes, `the file ${file}`);
+  } catch (cause) {
+    throw new CliError("FILE_ERROR", messageOf(cause), {
+      cause,
+      hint: "in Windows PowerShell, write files with Set-Content -Encoding utf8",
+    });
+  }
+}
+
+/**
+ * Explains why a module could not be imported, if its encoding is the reason. Node.js reports that as a syntax error.
+ *
+ * @throws `FILE_ERROR` if the module is not UTF-8.
+ */
+export function checkModuleEncoding(environment: Environment, file: string, error: unknown): void {
+  if (error instanceof SyntaxError) readText(environment, file);
 }
 
 function misplacedSecret(expected: string): CliError {

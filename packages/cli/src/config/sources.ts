@@ -6,7 +6,14 @@ import {
   InvalidArgumentError,
   type Option,
 } from "@commander-js/extra-typings";
-import { checkOptions, checkVariables } from "@mosaik/primitives/internal";
+import {
+  checkJsonNumbers,
+  checkOptions,
+  checkStorageName,
+  checkVariables,
+  decodeInput,
+  readVariable,
+} from "@mosaik/primitives/internal";
 import type { Environment } from "../environment.ts";
 import { CliError, messageOf, systemCodeOf } from "../errors.ts";
 import { allSources, type SourceKind, sourcesFor } from "./inheritance.ts";
@@ -46,7 +53,8 @@ export type ConfigFields = Readonly<Record<string, unknown>>;
  */
 export function openSources(environment: Environment, context: string | undefined): Sources {
   const config = readConfigFile(environment);
-  const name = context ?? textIn(environment.env, "MOSAIK_CONTEXT") ?? textIn(config, "context");
+  const name =
+    context ?? readVariable(environment.env, "MOSAIK_CONTEXT") ?? textIn(config, "context");
   const used = name ?? selectedContext(environment);
   const fields = used === undefined ? {} : readContext(environment, used);
   return {
@@ -54,11 +62,11 @@ export function openSources(environment: Environment, context: string | undefine
     find(option, from = allSources) {
       const key = option.attributeName();
       const variable = variableOf(option);
+      const text = from.includes("environment")
+        ? readVariable(environment.env, variable)
+        : undefined;
       const candidates: Record<SourceKind, readonly [source: string, raw: unknown]> = {
-        environment: [
-          variable,
-          isForOthers(variable, environment) ? undefined : environment.env[variable] || undefined,
-        ],
+        environment: [variable, isForOthers(variable, text) ? undefined : text],
         "config-file": [configFileName, config[key]],
         context: [`context ${used}`, fields[key]],
       };
@@ -82,8 +90,7 @@ export function openSources(environment: Environment, context: string | undefine
 }
 
 /** True if the variable of an option has a value that is not meant for the option. */
-function isForOthers(variable: string, { env }: Environment): boolean {
-  const value = env[variable] ?? "";
+function isForOthers(variable: string, value = ""): boolean {
   // The transport itself reads "off", and the number of a port.
   return variable === "MOSAIK_MDNS" && /^(off|\d{2,})$/.test(value);
 }
@@ -152,7 +159,9 @@ function readConfigFile(environment: Environment): ConfigFields {
  */
 function readFields(file: string): ConfigFields | undefined {
   try {
-    const value: unknown = JSON.parse(readFileSync(file, "utf8"));
+    const text = decodeInput(readFileSync(file), "it");
+    const value: unknown = JSON.parse(text);
+    checkJsonNumbers(text);
     if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
     throw new SyntaxError("expected a JSON object");
   } catch (cause) {
@@ -232,11 +241,13 @@ export function removeContext(environment: Environment, name: string): void {
 
 /** The selected context, if any. */
 export function selectedContext(environment: Environment): string | undefined {
+  let bytes: Uint8Array;
   try {
-    return readFileSync(selectionFile(environment), "utf8").trim() || undefined;
+    bytes = readFileSync(selectionFile(environment));
   } catch {
     return undefined; // no context is selected
   }
+  return decodeInput(bytes, `the file ${selectionFile(environment)}`).trim() || undefined;
 }
 
 /** Selects the default context. */
@@ -261,6 +272,10 @@ export async function fillFromSources(
   const isGiven = (option: Option): boolean =>
     command.getOptionValueSource(option.attributeName()) === "cli";
   const given = command.options.filter(isGiven);
+  for (const name of ["network", "dir"] as const) {
+    const value: unknown = command.getOptionValue(name);
+    if (typeof value === "string") checkStorageName(`--${name}`, name, value);
+  }
   const givenSecrets = new Set(given.map(secretOf));
   const { context }: { context?: unknown } = command.opts();
   const sources = openSources(environment, typeof context === "string" ? context : undefined);

@@ -1,5 +1,5 @@
 import { MosaikError, type Schema, superjsonCodec } from "@mosaik/primitives";
-import { encodeUtf8, validate } from "@mosaik/primitives/internal";
+import { decodeInput, encodeUtf8, validate } from "@mosaik/primitives/internal";
 import { inspectorLimits } from "./config.ts";
 
 /**
@@ -44,19 +44,28 @@ export async function readCallInput<Input>(
       ? (request.body?.values({ preventCancel: true }) ?? [])
       : [bytesOf(parsed)];
   const { bodyBytesMax } = inspectorLimits;
-  const decoder = new TextDecoder();
-  let text = "";
+  const parts: Uint8Array[] = [];
   let bytes = 0;
   for await (const chunk of chunks) {
     bytes += chunk.byteLength;
     if (bytes > bodyBytesMax)
       throw new MosaikError("TOO_LARGE", `a request may have at most ${bodyBytesMax} bytes`);
-    text += decoder.decode(chunk, { stream: true });
+    parts.push(chunk);
   }
-  const decoded = superjsonCodec.decode(encodeUtf8(text));
+  const decoded = superjsonCodec.decode(encodeUtf8(textOf(Buffer.concat(parts))));
   const input = decoded.ok ? validate(schema, decoded.value) : decoded;
   if (input.ok) return input.value;
   throw input.error;
+}
+
+function textOf(body: Uint8Array): string {
+  try {
+    return decodeInput(body, "the body");
+  } catch (cause) {
+    throw new MosaikError("INVALID_VALUE", "the body is not UTF-8: send it in that encoding", {
+      cause,
+    });
+  }
 }
 
 function bytesOf(parsed: unknown): Uint8Array {

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { parseTicketFile } from "@mosaik/discovery/internal";
 import { digest } from "@mosaik/primitives";
+import { decodeInput } from "@mosaik/primitives/internal";
 import { ed25519, systemRandom } from "@mosaik/primitives/system";
 import type { ComposeNodeOptions, NodeHandle } from "@mosaik/transport";
 import type { JoinFlags } from "../config/options.ts";
@@ -122,7 +123,8 @@ function ticketReader(environment: Environment, file: string, issued: readonly s
     return [...parseTicketFile(text, file), ...issued];
   let hadTickets = text.trim() !== "";
   return async (): Promise<readonly string[]> => {
-    const tickets = parseTicketFile(await readFile(resolve(environment.cwd, file), "utf8"), file);
+    const bytes = await readFile(resolve(environment.cwd, file));
+    const tickets = parseTicketFile(decodeInput(bytes, `the file ${file}`), file);
     hadTickets ||= tickets.length > 0;
     // The issued tickets must not hide from the node that its file has been emptied.
     return hadTickets && tickets.length === 0 ? [] : [...tickets, ...issued];

@@ -1,6 +1,6 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
 import type { Logger } from "@mosaik/primitives";
-import { Deadline, toolTag } from "@mosaik/primitives/internal";
+import { Deadline, readVariable, toolTag } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { type KeyspaceServices, keyspaceClient } from "@mosaik/store";
 import type { DiagnosticsService } from "@mosaik/transport";
@@ -262,7 +262,7 @@ export async function withCustomNode<Node extends CliNode>(
       hint: "check the name of the network, or add --seed ADDRESS or the invite that a node prints",
     },
   );
-  if (isSearching && environment.env["MOSAIK_MDNS"] === "off") throw notFound;
+  if (isSearching && readVariable(environment.env, "MOSAIK_MDNS") === "off") throw notFound;
   const deadline = deadlineOf(environment, options);
   // The seed may be the only node that this machine can dial, as through a port-forward.
   const transport: TransportFactory = (context) =>

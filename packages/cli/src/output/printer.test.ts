@@ -9,7 +9,7 @@ import { jsonOf, notice, Printer } from "./printer.ts";
  * Characters that can control a terminal: control characters except newlines, formatting,
  * surrogates.
  */
-const steering = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
+const steering = /(?!\p{Join_C})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
 const hostile = fc.oneof(
   fc.string({ unit: "binary" }),
   fc.constantFrom(

@@ -1,6 +1,13 @@
 import { expect, test } from "vitest";
 import { cell, paint, widthOf } from "./text.ts";
 
+test("joiners take no room, and an emoji is measured and cut as a whole", () => {
+  const emoji = ["👩🏽\u200d🚀", "❤\ufe0f", "🇩🇪", "1\ufe0f\u20e3"];
+  expect(emoji.map(widthOf)).toEqual([2, 2, 2, 2]);
+  expect(cell("می\u200cخواهم", 8)).toBe("می\u200cخواهم ");
+  expect(cell(emoji.join(""), 4)).toBe(`${emoji[0]}… `);
+});
+
 test("a cell has exactly the columns it was given", () => {
   expect(cell("sensor", 8)).toBe("sensor  ");
   expect(cell("sensor", 8, "right")).toBe("  sensor");

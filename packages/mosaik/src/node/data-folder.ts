@@ -94,7 +94,7 @@ async function claimForNetwork(path: string, network: string): Promise<void> {
   });
   if (recorded === network) return;
   const message =
-    `the folder ${path} belongs to the network "${recorded}", but this node was started for "${network}". ` +
+    `the folder ${path} belongs to the network ${JSON.stringify(recorded)}, but this node was started for ${JSON.stringify(network)}. ` +
     "Its data is untouched: correct the name of the network, or use another folder";
   throw new MosaikError("WRONG_NETWORK", message);
 }

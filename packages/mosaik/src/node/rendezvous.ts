@@ -1,7 +1,7 @@
 /// <reference path="./bittorrent-dht.d.ts" />
 import { createCipheriv, createDecipheriv, createHash } from "node:crypto";
 import { encodeId, type Logger, peerId, type Timer } from "@mosaik/primitives";
-import { decodeUtf8, deriveKey, encodeUtf8 } from "@mosaik/primitives/internal";
+import { decodeUtf8, deriveKey, encodeUtf8, readVariable } from "@mosaik/primitives/internal";
 import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
 import type DHT from "bittorrent-dht";
@@ -70,7 +70,7 @@ export class Rendezvous {
    */
   static async open(init: { node: NodeHandle; secret: string; log: Logger }): Promise<Rendezvous> {
     const Dht = await loadDht();
-    const bootstrap = process.env["MOSAIK_DHT"]?.split(",");
+    const bootstrap = readVariable(process.env, "MOSAIK_DHT")?.split(/\s*,\s*/);
     const verify = (signature: Uint8Array, bytes: Uint8Array, publicKey: Uint8Array): boolean =>
       ed25519.verify(peerId(publicKey), bytes, signature);
     return new Rendezvous(new Dht({ verify, ...(bootstrap && { bootstrap }) }), init);

@@ -22,7 +22,7 @@ it("a created log passes on the level, the name of the part, the message and its
   ]);
 });
 
-const steering = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
+const steering = /(?!\p{Join_C})[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/u;
 const anything = fc.string({ unit: "binary" });
 
 test("a printable text has nothing that steers a terminal, and is one line", () => {
@@ -36,6 +36,9 @@ test("line breaks and tabs are escaped visibly", () => {
 
 test("what is printable stays as it is", () => {
   expect(sanitizeText("sensor-1 日本語 é €")).toBe("sensor-1 日本語 é €");
+  const joined = "می\u200cخواهم PDF\u200cها 👩\u200d🎨 ❤\ufe0f\u200d🔥";
+  expect([sanitizeText(joined), sanitizeJson(joined)]).toEqual([joined, joined]);
+  expect(sanitizeText("ad\u200dmin\u200c م\u202eم")).toBe("ad\ufffdmin\ufffd م\ufffdم");
 });
 
 test("escaped JSON steers nothing and means the same", () => {

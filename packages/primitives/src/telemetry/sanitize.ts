@@ -1,4 +1,7 @@
-const unprintable = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}\p{Co}\p{Cn}]/gu;
+// The joiners U+200C and U+200D are part of Persian words and of emoji, so they stay beside a visible character that is
+// not ASCII. Anywhere else they would only make two names look the same.
+const unprintable =
+  /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}\p{Co}\p{Cn}](?<![^\p{ASCII}\p{C}\p{Z}]\p{Join_C}|\p{Join_C}(?=[^\p{ASCII}\p{C}\p{Z}]))/gu;
 const whitespaceEscapes: Readonly<Record<string, string>> = {
   "\n": "\\n",
   "\r": "\\r",

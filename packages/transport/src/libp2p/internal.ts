@@ -4,6 +4,7 @@
  * @module
  */
 
+import { readVariable } from "@mosaik/primitives/internal";
 import type { Libp2pTransportOptions } from "./options.ts";
 
 export { isServiceName, parseAddress } from "./addressing/addresses.ts";
@@ -15,7 +16,7 @@ export function usesMdns(options: Libp2pTransportOptions, hasSeeds: boolean): bo
 
 /** True if the options say neither how this node finds others nor how they find it. */
 function isLeftToUs({ listen, announce, relay }: Libp2pTransportOptions): boolean {
-  const isSwitchedOff = process.env["MOSAIK_MDNS"] === "off";
+  const isSwitchedOff = readVariable(process.env, "MOSAIK_MDNS") === "off";
   const isDefault = listen === undefined || listen.length === 0;
   return !isSwitchedOff && isDefault && announce === undefined && relay === undefined;
 }

@@ -6,6 +6,7 @@ import { systemClock } from "@mosaik/primitives/system";
 import type { Consumer, Delivery } from "@mosaik/streams";
 import { roleFrom } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
+import { checkModuleEncoding } from "../../config/secrets.ts";
 import { checkZonePeer } from "../../config/zones.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError, messageOf, whileWaiting } from "../../errors.ts";
@@ -212,19 +213,21 @@ function gapText(count: number | undefined) {
  * schema.
  */
 function schemaOf(environment: Environment, file: string): Schema {
-  const exported: unknown = load(resolve(environment.cwd, file), file);
+  const exported: unknown = load(environment, file);
   if (isSchema(exported)) return exported;
   const hint = "export default z.object({ celsius: z.number() })";
   throw new CliError("USAGE", `${file} does not have a schema as its default export`, { hint });
 }
 
-function load(path: string, file: string): unknown {
+function load(environment: Environment, file: string): unknown {
+  const path = resolve(environment.cwd, file);
   try {
     const module: unknown = createRequire(path)(path);
     return typeof module === "object" && module !== null && "default" in module
       ? module.default
       : undefined;
   } catch (cause) {
+    checkModuleEncoding(environment, file, cause);
     throw new CliError("FILE_ERROR", `${file} cannot be loaded: ${messageOf(cause)}`, { cause });
   }
 }

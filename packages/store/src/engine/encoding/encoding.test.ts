@@ -2,6 +2,7 @@ import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
+import { prefixesOfSearch } from "../../server/tools/key-search.ts";
 import { compareKeys, isInRange } from "../table.ts";
 import { type CollectionKey, decodeKey, encodeKey } from "./key-format.ts";
 import { Keys } from "./keys.ts";
@@ -154,3 +155,15 @@ test.each(["{}", '{"id":7}', '{"number":"7"}', '[{"id":7}]'])(
     expect(parseKey(formatKey([text, 7n]))).toEqual([text, 7n]);
   },
 );
+
+test("a number that parsing would change is refused, and every printed number is read", () => {
+  for (const text of ["1234567890123456789", "[1,1e400]"]) {
+    expect(() => parseKey(text)).toThrow("too large for JavaScript");
+    expect(() => parseValue(`{"id":${text}}`)).toThrow("too large for JavaScript");
+  }
+  for (const value of [2 ** 63, 1e20, 1e308, 0.1 + 0.2, 2n ** 63n, "1234567890123456789"]) {
+    expect(parseKey(formatKey(value))).toBe(value);
+    expect(parseValue(formatValue(value) ?? "")).toBe(value);
+  }
+  expect(prefixesOfSearch("1234567890123456789")).toHaveLength(2);
+});

@@ -1,4 +1,8 @@
-import { encodeKey, encodeKeyPrefix } from "../../engine/encoding/key-format.ts";
+import {
+  type CollectionKey,
+  encodeKey,
+  encodeKeyPrefix,
+} from "../../engine/encoding/key-format.ts";
 import { parseKey } from "../../engine/encoding/text.ts";
 import type { Key } from "../../engine/table.ts";
 
@@ -26,7 +30,12 @@ function printedPrefix(text: string): Key | undefined {
     for (const quote of ["", '"']) {
       const start = quote === "" && tuples > 0 ? text.replace(/,$/, "") : text;
       const closed = start + quote + "]".repeat(tuples);
-      const key = parseKey(closed);
+      let key: CollectionKey;
+      try {
+        key = parseKey(closed);
+      } catch {
+        return undefined; // No key has such a number, but a string may begin with its digits.
+      }
       if (key === closed) continue; // It was not understood, and was taken as a string.
       const encoded = encodeKey(key);
       return encoded.slice(0, encoded.length - quote.length - tuples);
