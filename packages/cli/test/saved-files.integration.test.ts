@@ -91,7 +91,8 @@ const operator = asAuthority.join(" ");
 const invite = "tickets invite -n shop --seed 127.0.0.1:1";
 const gateway = `gateway shop.mjs ${joining} --key-file key --ticket-file ticket --listen 127.0.0.1:0 --http 127.0.0.1:0`;
 const serving = { ...member, until: /openapi\.json/ };
-const gatewayModule = "export const maps = [];\n";
+const shop = new URL("../../adapters/test/gateway/shop.ts", import.meta.url);
+const gatewayModule = `export * from "${shop}";\n`;
 const settings = '{\n"network": "field"\n}\n';
 const variables = "MOSAIK_DIR=data\nMOSAIK_NETWORK=shop\nMOSAIK_FOUNDERS=3\n";
 
