@@ -177,7 +177,7 @@ describe("collections", () => {
     await golden(
       "collections-import",
       { args, input: out },
-      { args, input: "rubbish" },
+      { args, input: '"rubbish"' },
       { args: ["collections", "import", "prices"], input: out },
     );
   });

@@ -261,6 +261,25 @@ test("a program without a name keeps crashing if three runs in a row disappear, 
   expect(titlesAfter([180, 162], [160, 142], [140, 122])).toEqual(["worker disappeared"]);
 });
 
+test.each(["a new key", "the same key"])(
+  "a named node that crashes every 40 seconds is reported without a break, with %s",
+  (key) => {
+    const titlesAfter = (...secondsAgo: number[]): string[] => {
+      const times = secondsAgo.map((seconds) => now - seconds * 1_000);
+      const { tags } = node("worker-1");
+      const runs = times.map((at, run) => [`run${run}`, { tags, offers: {}, at }]);
+      const facts = { peer: "worker-1", reason: "expired" };
+      const events = times.map((at) => ({ at, name: "peer.departed", peer: "seed", facts }));
+      const isNew = key === "a new key";
+      const seed = node("seed", { disappeared: isNew ? Object.fromEntries(runs) : {} });
+      return titles(assess([seed, node("worker-1")], isNew ? [] : (events as ObservedEvent[])));
+    };
+    expect(titlesAfter(119, 79, 39)).toEqual(["worker-1 keeps leaving and rejoining"]);
+    expect(titlesAfter(150, 110, 70)).toEqual([]);
+    expect(titlesAfter(200, 79, 39)).toEqual([]);
+  },
+);
+
 /** The fields of a node that was read just now. */
 const runningSince = (startedAt: number) => ({
   readAt: new Date(now),

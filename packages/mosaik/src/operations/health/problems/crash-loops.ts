@@ -13,9 +13,9 @@ const pauseMs = 60_000;
 /** Finds the programs that keep crashing. `runs` have disappeared, in this order. */
 export function crashLoops({ at }: NetworkSnapshot, runs: readonly GoneNode[]): FoundProblem[] {
   return [...Map.groupBy(runs, programNameFrom)].flatMap(([name, own]) => {
-    const loop = latestLoop(own, at);
+    const loop = latestLoop(own, at, endedBefore);
     const [last] = loop;
-    if (last === undefined || loop.length < crashesMin) return [];
+    if (last === undefined) return [];
     return [
       found({
         id: `crash loop ${name}`,
@@ -30,13 +30,27 @@ export function crashLoops({ at }: NetworkSnapshot, runs: readonly GoneNode[]): 
   });
 }
 
-/** The latest runs of which each began after the one before had ended, newest first. Siblings run side by side. */
-function latestLoop(runs: readonly GoneNode[], now: number): GoneNode[] {
-  const loop: GoneNode[] = [];
-  for (const run of runs.toReversed()) {
+/**
+ * The loop that is going on, newest crash first, or an empty list if there is none. It lasts for a minute after each
+ * crash, so that it has no breaks in which an alert would end. `crashes` are in the order in which they happened.
+ *
+ * @param isBefore - leaves out a crash that does not belong before the next one of the loop.
+ */
+export function latestLoop<Crash extends { readonly at: number }>(
+  crashes: readonly Crash[],
+  now: number,
+  isBefore: (crash: Crash, next: Crash) => boolean = () => true,
+): Crash[] {
+  const loop: Crash[] = [];
+  for (const crash of crashes.toReversed()) {
     const next = loop.at(-1);
-    if ((next?.at ?? now) - run.at > pauseMs) break;
-    if (next === undefined || (next.foundAt ?? 0) > (run.aliveAt ?? run.at)) loop.push(run);
+    if ((next?.at ?? now) - crash.at > pauseMs) break;
+    if (next === undefined || isBefore(crash, next)) loop.push(crash);
   }
-  return loop;
+  return loop.length < crashesMin ? [] : loop;
+}
+
+/** True if a run had ended when the next one began. Siblings run side by side. */
+function endedBefore(run: GoneNode, next: GoneNode): boolean {
+  return (next.foundAt ?? 0) > (run.aliveAt ?? run.at);
 }

@@ -16,7 +16,7 @@ import { spacesOffered } from "../../snapshot/spaces.ts";
 import { programNameFrom } from "../../snapshot/tags.ts";
 import { countOf, durationOf, formatMargin, listOf } from "../format.ts";
 import { type FoundProblem, found, symptom } from "../problem.ts";
-import { crashLoops } from "./crash-loops.ts";
+import { crashLoops, latestLoop } from "./crash-loops.ts";
 
 /** How long it may take to replace a connection, and for a node to answer, in milliseconds. */
 const reconnectMs = 1_000;
@@ -25,8 +25,6 @@ const answerMs = 5_000;
 /** Nodes that disappear within this many milliseconds are assumed to share a cause. */
 const togetherMs = 10_000;
 
-/** A node is reported as flapping if it disappears this many times within a minute. */
-const departuresMin = 3;
 const minuteMs = 60_000;
 
 type Peers = ReadonlySet<string>;
@@ -476,34 +474,33 @@ function differenceOf(aheadMs: number): string {
   return `${durationOf(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`;
 }
 
-/**
- * Finds nodes that disappeared several times in the last minute, whether they kept their key or
- * not.
- */
+/** Finds nodes that disappeared several times in a row, whether they kept their key or not. */
 function flapping(snapshot: NetworkSnapshot): FoundProblem[] {
   const { at, nodes, gone, events, nameOf } = snapshot;
-  const departures = new Map<string, Map<string, number>>();
-  for (const { at: happenedAt, name, peer: reporter, facts } of events) {
-    const { peer, reason } = facts;
-    const isDeparture = name === "peer.departed" && reason !== "left" && happenedAt > at - minuteMs;
-    if (!isDeparture || typeof peer !== "string") continue;
-    const counts = departures.get(peer) ?? new Map<string, number>();
-    departures.set(peer, counts.set(reporter, (counts.get(reporter) ?? 0) + 1));
-  }
+  const departures = Map.groupBy(
+    events
+      .filter(({ name, facts }) => name === "peer.departed" && facts["reason"] !== "left")
+      .sort((a, b) => a.at - b.at),
+    ({ facts }) => facts["peer"],
+  );
   return [...nodes, ...gone].flatMap(({ peer, tags }) => {
     const name = givenName(tags) ?? peer;
-    const renewed = snapshot.departures.get(name)?.filter((time) => time > at - minuteMs) ?? [];
-    // Use the median, because a single node may hear of an old entry again and again.
-    const seen = [...(departures.get(peer)?.values() ?? [])].sort((a, b) => a - b);
-    const most = Math.max(renewed.length, seen[Math.floor((seen.length - 1) / 2)] ?? 0);
-    if (most < departuresMin) return [];
+    const renewed = (snapshot.departures.get(name) ?? []).map((time) => ({ at: time }));
+    // Use the median of those who saw it lately, because a single node may hear of an old entry again and again.
+    const seen = [...Map.groupBy(departures.get(peer) ?? [], (event) => event.peer).values()]
+      .filter((own) => own.some((event) => event.at > at - minuteMs))
+      .map((own) => latestLoop(own, at).length)
+      .sort((a, b) => a - b);
+    const median = seen[Math.floor((seen.length - 1) / 2)] ?? 0;
+    const most = Math.max(latestLoop(renewed, at).length, median);
+    if (most === 0) return [];
     return [
       found({
         id: `flapping ${name}`,
         severity: "warning",
         subject: { kind: "node", id: peer },
         title: `${nameOf(peer)} keeps leaving and rejoining`,
-        evidence: `disappeared ${most} times in the last minute`,
+        evidence: `disappeared ${most} times, each within a minute of the last`,
         remedy: "check its log: the process keeps restarting, or its connection is unstable",
         causedBy: [peer],
       }),
