@@ -153,7 +153,7 @@ export function optionsFromEnv(
   };
 }
 
-/** Node.js silently loads no variable from a file in UTF-16, so the node would start with its defaults. */
+/** Node.js silently loads no variable from a file in UTF-16, and garbles the values of one in Windows-1252. */
 function checkEnvFiles(): void {
   const { execArgv = [] } = globalThis.process;
   for (const [at, argument] of execArgv.entries()) {
@@ -168,11 +168,11 @@ function checkEnvFiles(): void {
     } catch {
       // The file is optional, or the program has left the folder in which it was started.
     }
-    // A zero byte is what ends a name early. A comment in Windows-1252 does no harm.
-    if (bytes?.includes(0))
-      throw invalid(
-        `Node.js cannot load the file ${path}, which is not UTF-8: save it in that encoding, and not as UTF-16`,
-      );
+    try {
+      if (bytes !== undefined) decodeInput(bytes, `the file ${path}`);
+    } catch (cause) {
+      throw invalid(cause instanceof Error ? cause.message : String(cause), cause);
+    }
   }
 }
 
