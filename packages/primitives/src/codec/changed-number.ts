@@ -1,5 +1,5 @@
 /** A number in a JSON text that JavaScript cannot hold. */
-export interface ChangedNumber {
+interface ChangedNumber {
   /** The keys and indexes that lead to it. */
   readonly path: readonly string[];
   /** The number as the text has it. */

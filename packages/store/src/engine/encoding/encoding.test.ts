@@ -2,7 +2,6 @@ import { jsonCodec, rawCodec } from "@mosaik/primitives";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { prefixesOfSearch } from "../../server/tools/key-search.ts";
 import { compareKeys, isInRange } from "../table.ts";
 import { type CollectionKey, decodeKey, encodeKey } from "./key-format.ts";
 import { Keys } from "./keys.ts";
@@ -165,5 +164,4 @@ test("a number that parsing would change is refused, and every printed number is
     expect(parseKey(formatKey(value))).toBe(value);
     expect(parseValue(formatValue(value) ?? "")).toBe(value);
   }
-  expect(prefixesOfSearch("1234567890123456789")).toHaveLength(2);
 });

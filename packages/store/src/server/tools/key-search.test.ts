@@ -30,3 +30,7 @@ test.each<[string, CollectionKey[]]>([
   );
   expect(found).toEqual(expected);
 });
+
+test("digits that no number can hold still find the strings that begin with them", () => {
+  expect(prefixesOfSearch("1234567890123456789")).toHaveLength(2);
+});
