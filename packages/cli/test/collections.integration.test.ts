@@ -52,13 +52,14 @@ test.concurrent("collections watch outlasts an outage that makes its reads fail"
   expect(lines.map((line) => JSON.parse(line).key)).toEqual(["nail", "nut"]);
 });
 
-test.concurrent("collections import stops if its collection is dropped, and does not create it again", async (context) => {
+test.concurrent("collections import writes slow input as it comes, and stops if its collection is dropped", async (context) => {
   const { node, prices, run } = await start(context);
   async function* input(): AsyncGenerator<string> {
-    // The last line ends the first batch, and begins the second.
-    for (let at = 0; at <= 256; at++) yield `{"key":"${at}","value":1}\n`;
-    await vi.waitUntil(async () => (await prices.size()) === 256, 60_000);
+    yield '{"key":"nail","value":1}\n';
+    await vi.waitUntil(() => prices.has("nail"), 60_000);
     await node.data.drop("prices");
+    yield '{"key":"nut","value":1}\n';
+    await new Promise(() => {}); // The input stays open, and the command must end all the same.
   }
   const { err } = await run(["collections", "import", "prices"], { input: input() });
   expect(err).toContain("error[NOT_FOUND]");

@@ -1,4 +1,5 @@
-import { isMosaikError, MosaikError } from "@mosaik/primitives";
+import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
+import { systemClock } from "@mosaik/primitives/system";
 import { type EntryEdit, writeEntries } from "@mosaik/store/internal";
 import { inLine, type ParsedLine, RefusedLine, readLines } from "../../config/input.ts";
 import type { ActFlags } from "../../config/options.ts";
@@ -15,6 +16,8 @@ import { openCollection } from "./list.ts";
  */
 const batchEntries = 256;
 const batchLength = 64 * 1_024;
+/** How long a line waits for more, in milliseconds. The input may be slow and endless, as that of `collections watch` is. */
+const batchWaitMs = 1_000;
 
 /**
  * Writes the entries from stdin, one per line in the format of `export`. For a list, they are
@@ -88,26 +91,47 @@ function entriesText(count: number): string {
   return `${count} ${count === 1 ? "entry" : "entries"}`;
 }
 
+/** Yields each batch when it is full, or when its first line has waited for {@link batchWaitMs}. */
 async function* batchesOf(
   environment: Environment,
   expired: () => void,
 ): AsyncGenerator<ParsedLine<EntryEdit>[]> {
+  const ended = new AbortController();
+  const signal = AbortSignal.any([environment.signal, ended.signal]);
+  const parse = (text: string) => ({ entry: parseLine(text, Date.now()), length: text.length });
+  const lines = readLines({ ...environment, signal }, parse);
   let batch: ParsedLine<EntryEdit>[] = [];
   let total = 0;
-  const parse = (text: string) => ({ entry: parseLine(text, Date.now()), length: text.length });
-  for await (const { number, value } of readLines(environment, parse)) {
-    const { entry, length } = value;
-    if (entry === undefined) {
-      expired();
-      continue;
+  let timer: Timer | undefined;
+  let due = Promise.withResolvers<undefined>();
+  const take = (): ParsedLine<EntryEdit>[] => {
+    const full = batch;
+    [batch, total, due] = [[], 0, Promise.withResolvers()];
+    timer?.cancel();
+    return full;
+  };
+  try {
+    for (;;) {
+      const reading = lines.next();
+      if (batch.length > 0 && (await Promise.race([reading, due.promise])) === undefined)
+        yield take();
+      const { done, value: line } = await reading;
+      if (done) break;
+      const { entry, length } = line.value;
+      if (entry === undefined) {
+        expired();
+        continue;
+      }
+      if (batch.length === batchEntries || (batch.length > 0 && total + length > batchLength))
+        yield take();
+      if (batch.length === 0) timer = systemClock.after(batchWaitMs, () => due.resolve(undefined));
+      batch.push({ number: line.number, value: entry });
+      total += length;
     }
-    if (batch.length === batchEntries || (batch.length > 0 && total + length > batchLength)) {
-      yield batch;
-      batch = [];
-      total = 0;
-    }
-    batch.push({ number, value: entry });
-    total += length;
+    if (batch.length > 0) yield take();
+  } finally {
+    timer?.cancel();
+    ended.abort(); // A read may still be waiting for input, and would hold up the return.
+    await lines.return(undefined);
   }
-  if (batch.length > 0) yield batch;
 }
