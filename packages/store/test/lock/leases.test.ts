@@ -261,12 +261,12 @@ describe("a lease that an operator ends", () => {
     }));
 });
 
-test("the search for names in several spaces says if it could not list all locks", () =>
+test("the search for names in several spaces lists more locks than one read returns", () =>
   inCluster(async (cluster) => {
     const { node } = await start(cluster);
     await takeMany(node, 257, () => 10_000);
     const { failures } = await findDuplicates(node.data.client);
-    expect(String(failures.get("default"))).toContain("only 256 of its 257 locks");
+    expect([...failures]).toEqual([]);
   }));
 
 describe("after a restore", () => {
