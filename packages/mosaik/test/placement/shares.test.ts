@@ -26,7 +26,7 @@ async function fill(cluster: TestCluster, map: SharedMap<string, string>): Promi
   };
   await expect(write()).rejects.toMatchObject({
     code: "QUOTA_EXCEEDED",
-    message: expect.stringMatching(/its share of .* other spaces .*--quota\)$/),
+    message: expect.stringMatching(/its share of .* other spaces .*--quota SIZE\)$/),
   });
   return map.size();
 }
