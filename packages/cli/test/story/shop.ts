@@ -73,8 +73,8 @@ export async function startProgram({ name, seeds, port = 0, storage }: ShopInit)
     authorities,
     mdns: false,
     log: silentLogger,
-    // The test's process runs three nodes and all commands. On a busy machine it would freeze, which is not in the story.
-    tuning: { connections: { maxSilenceMs: 60_000 } },
+    // The test's process runs three nodes and all commands. On a busy machine it misses pings, which is not in the story.
+    tuning: { connections: { pingIntervalMs: 30_000, maxSilenceMs: 120_000 } },
     listen: [`127.0.0.1:${port}`],
     tags: [storage ? "db" : "web", ...(name === undefined ? [] : [`name=${name}`])],
     ...(storage && { dir: storage.dir, founders: 3 }),

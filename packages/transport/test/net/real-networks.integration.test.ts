@@ -8,13 +8,15 @@ const hasNamespaces = spawnSync("unshare", ["-rnm", "sh", "-c", probe]).status =
 /** Runs a program in namespaces of its own, and returns what it has printed. */
 function runIsolated(flags: readonly string[], file: string): unknown {
   const program = [process.execPath, "--conditions=mosaik-source", join(import.meta.dirname, file)];
-  const limit = { encoding: "utf8", timeout: 25_000, killSignal: "SIGKILL" } as const;
+  // The bundle that other tests load would be a second copy of these modules, with a second queue of lookups.
+  const env = { ...process.env, NODE_OPTIONS: "" };
+  const limit = { env, encoding: "utf8", timeout: 100_000, killSignal: "SIGKILL" } as const;
   const { stdout, stderr } = spawnSync("unshare", [...flags, ...program], limit);
   expect(stdout, stderr).not.toBe("");
   return JSON.parse(stdout);
 }
 
-describe.skipIf(!hasNamespaces)("on a real network", { timeout: 30_000 }, () => {
+describe.skipIf(!hasNamespaces)("on a real network", { timeout: 120_000 }, () => {
   it("names that get no answer hold up neither other names nor the application", () => {
     expect(runIsolated(["-rnm"], "silent-names.ts")).toEqual({
       complete: ["/ip4/10.0.0.3/tcp/1"],

@@ -27,7 +27,7 @@ export interface GroupHealth {
   readonly dependsOnOneHost: boolean;
   /** False if writes have stopped. */
   readonly canCommit: boolean;
-  /** Log entries committed per second. It is `undefined` until there are two reports to compare. */
+  /** Log entries committed per second. It is `undefined` until the group has been watched for long enough to tell. */
   readonly commitsPerSecond: number | undefined;
   /**
    * True if all its members have disappeared. If the reader has never seen the group, `name` describes it by its members,
