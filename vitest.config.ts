@@ -60,7 +60,7 @@ export default defineConfig({
         include: [integration],
         exclude: isolated,
         setupFiles: ["packages/transport/test/reset-log.ts"],
-        // They wait for leases and elections for a third of their time. Vitest would cut "150%" down to "100%".
+        // They wait for leases and elections for a third of their time. Vitest 5.1 would cut "150%" down to "100%".
         maxWorkers: Math.ceil(1.5 * availableParallelism()),
         sequence: { groupOrder: 1 },
       }),
@@ -78,8 +78,8 @@ export default defineConfig({
         globalSetup: ["tooling/release/src/global-setup.ts"],
         isolate: true,
         sequence: { groupOrder: 3 },
-        // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" leads to
-        // sources that Node does not load.
+        // Under the condition "development", which Vitest sets, "@arethetypeswrong/core" 0.18.5 leads to
+        // TypeScript sources, which Node does not load from node_modules.
         experimental: { viteModuleRunner: true },
         env: { NODE_OPTIONS: "" }, // the processes load the installed packages, not our bundle
       }),

@@ -1,4 +1,4 @@
-// esbuild compiles `using` to code that keeps the block's error in a `var`, and never resets it. If a loop catches
+// esbuild 0.28.2 compiles `using` to code that keeps the block's error in a `var`, and never resets it. If a loop catches
 // that error, every later round throws it again, but only in the built package. A function around the block avoids that.
 
 import { globSync, readFileSync } from "node:fs";

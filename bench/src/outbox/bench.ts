@@ -63,7 +63,10 @@ async function startSides(options: BenchOptions, seats: Seats, stack: AsyncDispo
   return { sides, runs };
 }
 
-/** Creates a database and returns its URL. Two installations of graphile-worker in one database hear each other's notifications. */
+/**
+ * Creates a database and returns its URL. A schema is not enough: installations of graphile-worker 0.18.0 in one database
+ * hear each other's notifications, and the migration of one stops the workers of the others.
+ */
 async function createDatabase(serverUrl: string, name: SideName): Promise<string> {
   const client = new pg.Client(serverUrl);
   await client.connect();

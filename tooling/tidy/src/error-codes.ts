@@ -45,7 +45,7 @@ export function errorCodes({ files, modules }: Repository): Violation[] {
   const problems = files.get("packages/adapters/src/gateway/problem.ts") ?? "";
   const httpCodes = /type HttpCode =[^;]*/.exec(problems)?.[0] ?? "";
   for (const [file, text] of files) {
-    if (file.startsWith("tooling/tidy/") || file.startsWith("findings/")) continue;
+    if (file.startsWith("tooling/tidy/")) continue;
     for (const { 1: code = "", index } of text.matchAll(mention)) {
       if (known.has(code) || systemCode.test(code)) continue;
       if (

@@ -125,6 +125,8 @@ export class MosaikAdapter extends Adapter implements LocalNamespace {
     acknowledge: (value: unknown) => void,
   ): void {
     if (options.flags?.local) {
+      // Socket.IO 4.8.4 waits for every server even after a local broadcast, and would time out. So the others are
+      // counted as having no clients.
       void this.serverCount().then((servers) => {
         for (let other = 1; other < servers; other++) countClients(0);
       });

@@ -182,7 +182,7 @@ export const libraries: Record<string, (url: string) => Library | Promise<Librar
       const nested = nesting<"transaction", Runs<"raw">>("transaction", trx, query);
       try {
         await work({ handle: trx, query: (sql) => query(trx, sql), nested });
-        // `commit()` resolves even if PostgreSQL has refused.
+        // In knex 3.3.0, `commit()` resolves even if PostgreSQL has refused. Only `executionPromise` rejects.
         await Promise.all([trx.commit(), trx.executionPromise]);
       } catch (error) {
         await trx.rollback();

@@ -30,6 +30,7 @@ export class CacheServer {
     const store = new KeyvStore(process.node, { name: "cache", limit, timeoutMs });
     this.#sim = sim;
     this.#process = process;
+    // By default, Keyv 5.6 resolves a failed `set` or `delete` with `false`.
     this.#keyv = new Keyv({ store, throwOnErrors: true });
     this.keys = [1, 2, 3].map((number) => ({
       name: `${process.machine.name}.${process.life}.${number}`,

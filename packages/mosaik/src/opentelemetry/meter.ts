@@ -111,7 +111,7 @@ class Instruments {
       reported = [...(snapshot?.numbers.keys() ?? [])];
       // The SDK repeats the last value of a gauge for ever, so a removed series or a closed node first reports zero, or
       // its alerts would stay.
-      // A callback that removes itself at once makes the SDK skip the next callback.
+      // In `@opentelemetry/sdk-metrics` 3.1.2, a callback that removes itself at once makes the SDK skip the next callback.
       if (this.isClosed) queueMicrotask(() => gauge.removeCallback(read));
     };
     gauge.addCallback(read);

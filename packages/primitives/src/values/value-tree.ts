@@ -90,8 +90,8 @@ function copyObject(
 }
 
 /**
- * The `slice` of a subclass may be frozen, as it is for the lists that ethers decodes. Unlike a spread, `concat` keeps
- * holes, which the codecs refuse.
+ * The `slice` of a subclass may be frozen, as it is for the lists that ethers 6.17 decodes, and their `flat` and `flatMap`
+ * return `[0]` for an empty result. Unlike a spread, `concat` keeps holes, which the codecs refuse.
  */
 function plainCopyOf(items: unknown[]): unknown[] {
   return items.constructor === Array ? items.slice() : Array.of<unknown>().concat(items);

@@ -10,7 +10,8 @@ const version = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(0xffff
 const name = v.pipe(v.string(), v.minLength(1), v.maxLength(160));
 const text = v.pipe(v.string(), v.maxLength(512));
 // Whatever CBOR decodes is plain, and the section's schema checks the rest. The input is typed as
-// `unknown` because TypeScript rejects `v.optional` of a recursive input type in our declarations.
+// `unknown` because of Valibot 1.6.0: `v.optional` of a recursive input type compiles, but TypeScript
+// 6.0 and 7.1 reject its declaration as infinitely deep, for users who do not set `skipLibCheck`.
 const plain: v.GenericSchema<unknown, Plain> = v.custom<Plain>(() => true);
 const listed = v.pipe(
   v.array(v.object({ name, version })),

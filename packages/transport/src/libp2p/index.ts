@@ -40,8 +40,8 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
   return async (context) => {
     const settings = settingsFor(options, context);
     const mdns = usesMdns(options, context.hasSeeds ?? true);
-    // Import these in sequence, because Deno fails to load a Node.js module that two concurrent
-    // imports need.
+    // Import these in sequence, because Deno 2.8.0 fails to load a Node.js module that two concurrent
+    // imports need. It rejects the second import with `Unsupported scheme "node"`.
     const { createLibp2pTransport } = await import("./transport.ts");
     const { nodePlatform } = await import("./node-platform.ts");
     return createLibp2pTransport({ ...settings, mdns }, context, nodePlatform);

@@ -49,7 +49,8 @@ export function libp2pLog(): SwitchableLogger {
 
 /**
  * The loggers of libp2p's components, created on first write. Each connection and each channel has
- * several loggers, and creating one takes 20 µs.
+ * several loggers, and creating one takes 20 µs. weald 1.1.3, which libp2p 3.3 logs with, asks the
+ * system whether stderr is a terminal for each new logger, even if logging is off.
  */
 export const libp2pLoggers: ComponentLogger = { forComponent: lazyLogger };
 
@@ -72,7 +73,7 @@ function lazyLogger(name: string): LibLogger {
   });
 }
 
-/** Enables names in this process only: the library also sets `DEBUG`, which child processes inherit. */
+/** Enables names in this process only. `enable` of `@libp2p/logger` 6.2 also sets `DEBUG`, which child processes inherit. */
 function enableHere(namespaces: string): void {
   const env = globalThis.process?.versions?.node ? process.env : {};
   const given = env["DEBUG"];

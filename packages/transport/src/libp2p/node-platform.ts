@@ -17,7 +17,10 @@ import { socketYamux } from "./yamux/muxer.ts";
 /** False in Bun and Deno: they refuse the certificates of libp2p, so their connections use noise. */
 const isNode = !("bun" in process.versions || "deno" in process.versions);
 
-/** Noise. Its cryptography for large records comes from `node:crypto`, which has no ChaCha20 in Bun. */
+/**
+ * Loads Noise. `@libp2p/noise` 17.0.3 takes the cipher for large records from `node:crypto`, which has no ChaCha20 in
+ * Bun 1.5.0. The handshake would succeed there, and the first message of a few kilobytes would end the connection.
+ */
 async function loadNoise() {
   const { noise, pureJsCrypto } = await import("@libp2p/noise");
   return noise("bun" in process.versions ? { crypto: pureJsCrypto } : {});

@@ -22,4 +22,5 @@ const databases = globSync("data/**/*").filter(
 );
 for (const file of databases) writeFileSync(file, readFileSync(file).fill(7, 0, 100));
 console.log(`damaged: ${databases.length > 0 ? await outcomeOf("data") : "there is no database"}`);
-process.exit(); // Deno would wait for the time limits of libp2p
+// In Deno 2.9.6, a listener on `AbortSignal.timeout` keeps the process running, so it would wait for the time limits of libp2p.
+process.exit();

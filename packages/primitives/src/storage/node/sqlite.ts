@@ -13,7 +13,7 @@ export function loadSqlite(): typeof import("node:sqlite") {
 
 /**
  * Runs statements that are separated by semicolons. Use it instead of `database.exec()`, whose errors have no
- * `errcode` in Deno, so that a locked or damaged database cannot be told from a failed disk.
+ * `errcode` in Deno 2.9.6, so that a locked or damaged database cannot be told from a failed disk.
  */
 export function executeSql(database: DatabaseSync, statements: string): void {
   for (const statement of statements.split(";")) database.prepare(statement).all();

@@ -117,7 +117,10 @@ export function listenFailure(cause: unknown, addresses: readonly string[]): Mos
   );
 }
 
-/** See findings/node-datachannel-keeps-its-udp-port.sh. Its error is the same whoever holds the port. */
+/**
+ * node-datachannel 0.33.4 keeps the UDP port of a listener that has stopped, so a node with a fixed WebRTC Direct port
+ * cannot start twice in one process. Its error is the same whoever holds the port.
+ */
 const webRtcPortTaken =
   "the WebRTC Direct port is not available. It can stay taken after close(), so restart this process if it has used the port before; otherwise check the address, or use another port";
 

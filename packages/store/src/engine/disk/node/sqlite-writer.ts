@@ -28,7 +28,7 @@ let isInTransaction = false;
 let isLoading = false;
 let file, syncing;
 
-// The same as executeSql(): in Deno, the errors of database.exec() have no errcode.
+// The same as executeSql(): in Deno 2.9.6, the errors of database.exec() have no errcode.
 function execute(statements) {
   for (const statement of statements.split(";")) database.prepare(statement).all();
 }

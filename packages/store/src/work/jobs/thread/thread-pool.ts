@@ -25,8 +25,7 @@ export interface ThreadPoolInit extends ThreadInit {
  * 3. A thread is replaced only after it has ended, so there are never more threads than `concurrency`.
  *
  * piscina 5.4 and tinypool 2.2 cannot keep the first rule. Both also start their threads from a file of their package, which
- * a bundler does not carry, drop the name and the fields of an error, and take a thrown `null` for a success
- * (`findings/thread-pools-take-a-thrown-null-for-success.sh`).
+ * a bundler does not carry, drop the name and the fields of an error, and take a thrown `null` for a success.
  */
 export class ThreadPool {
   readonly #init: ThreadPoolInit;

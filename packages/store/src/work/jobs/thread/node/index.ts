@@ -57,7 +57,8 @@ class NodeThread implements HandlerThread {
     };
     this.#listener = listener;
     this.#port = port1;
-    // With `eval: true`, Node.js would skip what the application preloads with `--import`, such as tsx.
+    // With `eval: true`, Node.js 24.21 skips what the application preloads with `--import`, such as tsx, unless the
+    // program has the syntax of an ES module.
     const address = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
     this.#thread = new threads.Worker(address, {
       name: "mosaik job",
