@@ -170,7 +170,7 @@ test(
     }),
 );
 
-test("a member that is online notes nothing", () =>
+test("a member that has finished replaying its log writes no crash note", () =>
   inCluster(async (cluster) => {
     const member = at(await startNotes(cluster, 1), 0);
     member.disk.truncate(member.group.id, "applying", 0);

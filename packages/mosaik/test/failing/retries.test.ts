@@ -269,8 +269,8 @@ test.each(seeds)(
   },
 );
 
-describe("a trial", () => {
-  test("takes the newest and the oldest job that has never run in turns", async () => {
+describe("a trial, which is a job for a worker whose circuit is open,", () => {
+  test("alternates between the newest and the oldest untried job", async () => {
     await using scene = await start(1);
     await scene.addBusyWorker(hourMs);
     const { runs } = await scene.addWorker(refuse);

@@ -401,7 +401,8 @@ export class GroupHandle implements UntypedGroup {
 
   #unfollow(): void {
     for (const following of this.#following.splice(0)) following[Symbol.dispose]();
-    // A status that nobody has read yet must not be taken from that member later.
+    // After `setLater`, the status is computed when it is read. Read it now, while it still describes the member that
+    // this handle is leaving.
     this.#status.set(this.#status.value);
   }
 

@@ -3,9 +3,15 @@ import { lineLimits } from "../../config.ts";
 /** What has become of an attempt's write to the key of its line. It is `none` if the transaction has ended without one. */
 export type WriteOutcome = "committed" | "refused" | "lost" | "none";
 
-/** How a line runs its next round, judging by the earlier ones. */
+/**
+ * Transactions that conflict on one key queue up in a line, and run in batches called rounds. This class uses the
+ * outcomes of earlier rounds to plan the next one.
+ */
 export class RoundPlan {
-  /** About as many as get through, because the rest is fetched, or even run, for nothing. */
+  /**
+   * How many transactions the next round takes at most. If a round is cut short, this becomes twice the number that got
+   * through, because reading for the others, or even running them, is wasted. After a complete round it doubles.
+   */
   size: number = lineLimits.transactions;
   /**
    * Whether the attempts run at once, without showing their writes. Taking turns pays only while they commit writes to

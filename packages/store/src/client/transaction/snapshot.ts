@@ -20,7 +20,10 @@ import { allKeys, type KeySpan, RangeSet, spanOf } from "../../engine/transactio
 import type { KeyspaceClient } from "../client.ts";
 import { waitOutOutage } from "../patience.ts";
 
-/** The keys of one read. Each key has its length before it, and half of a read is more than enough for the rest. */
+/**
+ * Limits the keys of one read request. A key takes up to three more bytes for its length. The keys may fill half of a
+ * request, which leaves ample room for its other fields.
+ */
 export const requestLimits = {
   itemsMax: pageEntriesMax as number,
   bytesMax: (readBytesMax / 2) as number,

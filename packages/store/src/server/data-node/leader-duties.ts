@@ -93,7 +93,8 @@ export class LeaderDuties {
     const { machine, leases, schedules, hasBegun, predecessor, group } = this.#member;
     if (!hasBegun) {
       const { instance } = group.overview.value;
-      // Spaces in memory found themselves, and a new network must not wait for one whose founders have not all started.
+      // A space in memory bootstraps by itself. A new network must not wait for such a space, because some of its
+      // founders may not have started.
       const isNewInMemory =
         !this.#member.isDurable && machine.head.epoch === 0 && predecessor.version === 0;
       await group.propose({

@@ -33,7 +33,8 @@ export function bestCopy(
       const holders = [...space.holders, peer];
       const source = leastSuited(cluster, { ...space, holders });
       if (source === undefined || source === peer) return [];
-      // A leader hands over before its replica moves. The target has no vote by then, so it succeeds only a lone voter.
+      // A leader hands over before its replica moves. The target is not a voter yet, so it can become the next leader
+      // only if the space has a single voter.
       const successors = space.holders.length > 1 ? successorsOf(cluster, space) : [peer];
       if (source === space.leader && !successors.some(mayLead)) return [];
       const spread =
