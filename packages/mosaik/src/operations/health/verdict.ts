@@ -126,7 +126,7 @@ export function assessNetwork(
   const [worst] = problems;
   return {
     state: worst === undefined ? "healthy" : states[worst.severity],
-    summary: summaryOf(snapshot, problems, isChecking({ problems, history })),
+    summary: summaryOf(snapshot, problems, hasOutageInGrace(problems, history)),
     problems,
     past: past.map(problemOf),
     groups: [
@@ -148,10 +148,11 @@ export function assessNetwork(
  * True while a node is missing or data is unavailable, and that problem is still in its grace period. Screens then show
  * no green. Other doubts do not count, because a busy network nearly always has some.
  */
-export function isChecking({
-  problems,
-  history,
-}: Pick<NetworkHealth, "problems" | "history">): boolean {
+export function isChecking(health: NetworkHealth): boolean {
+  return hasOutageInGrace(health.problems, health.history);
+}
+
+function hasOutageInGrace(problems: readonly Problem[], history: ProblemHistory): boolean {
   return history.seen.some(
     (one) => one.isOutage && isCurrent(one) && !problems.some(({ id }) => id === one.id),
   );
