@@ -41,10 +41,10 @@ it("rates, failures and metrics agree with what the programs have counted", asyn
   onTestFinished(() => page.context().close());
   const go = (name: string) => page.getByRole("navigation").getByRole("link", { name }).click();
 
-  await page.getByText("Filtered by the role “server”").waitFor();
+  await page.getByText("Filter: the role “server”").waitFor();
   await pictures(page, "topology");
-  await page.getByRole("button", { name: "Clear the filter" }).first().click();
-  await page.getByText("Filtered by").waitFor({ state: "detached" });
+  await page.getByRole("button", { name: "Clear the filter" }).click();
+  await page.getByText("Filter: the role").waitFor({ state: "detached" });
   expect(page.url()).not.toContain("role");
 
   // The slow stream must read the same at every look for longer than the time between its items.

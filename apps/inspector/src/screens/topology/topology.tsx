@@ -4,9 +4,8 @@ import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx"
 import { formatCount, formatRate } from "../../parts/format.ts";
 import { Link, PeerLink } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
-import { SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";
-import { route, setScreenState, updateRoute } from "../../shell/route.ts";
+import { route, setScreenState } from "../../shell/route.ts";
 import { matches } from "../nodes/filter.ts";
 import { diagramOf, flowsAround } from "./diagram.ts";
 import { Drawing, EndLink } from "./drawing.tsx";
@@ -60,7 +59,6 @@ export function Topology() {
   );
   return (
     <ScreenFrame title="Topology" tools={toggle}>
-      <FilterNotice />
       {shown.length === 0 && (
         <Empty title="No flow of data">
           {!isFiltered()
@@ -103,22 +101,6 @@ export function Graph() {
 function isFiltered(): boolean {
   const { query, screenState } = route.value;
   return query !== "" || Boolean(screenState["role"]);
-}
-
-/** Names the filters that hide a part of the network, and offers to clear them. */
-function FilterNotice() {
-  if (!isFiltered()) return null;
-  const { query, screenState } = route.value;
-  const { role, ...rest } = screenState;
-  const filters = [role && `the role “${role}”`, query && `the text “${query}”`].filter(Boolean);
-  return (
-    <p class="hint">
-      Filtered by <SafeText text={filters.join(" and ")} max={160} />.{" "}
-      <button type="button" onClick={() => updateRoute({ query: "", screenState: rest })}>
-        Clear the filter
-      </button>
-    </p>
-  );
 }
 
 /** True if an end matches the filters of the route. */
