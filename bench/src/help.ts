@@ -25,10 +25,10 @@ Options:
   --megabytes N     The amount of data in the cases copy and catch-up of size.
   --json            Print one JSON object per case instead of tables.
   --profile FOLDER  Write a CPU profile of each process to this folder.
-  --page            Run three times, store the figures in bench/results, and update the report
-                    in docs/benchmarks and the tables in docs/compare.md and the README.
-                    With --case, the other published cases are kept. failover and cliffs run
-                    only once. A case of the README's table must run more than once.
+  --page            Run the cases of the report, those of the README three times.
+                    Replace the figures in bench/results, and update the report, the
+                    comparison and the README. With --case, measure only these cases
+                    again, on the same day, commit and machine.
   --runs N          Run each case this many times.
   --rounds N        Let the sides take this many turns in a run (speed, event-logs,
                     recording, cliffs and machines).

@@ -3,14 +3,14 @@ import { parseArgs } from "node:util";
 import { help } from "./help.ts";
 import { readmeCases } from "./report/comparison.ts";
 import { writePages } from "./report/pages.ts";
-import { readResults, withVersion, writeResults } from "./report/results.ts";
+import { newResults, resumeResults, withVersion, writeResults } from "./report/results.ts";
 import { caseSection } from "./report/tables.ts";
 import type { Figures } from "./run-cases.ts";
 import { selectNamed } from "./select.ts";
-import { subjects } from "./subjects.ts";
+import { type Subject, subjects } from "./subjects.ts";
 
-/** How often `--page` runs each case by default. One run can be off by tens of percent. */
-const publishedRuns = 3;
+/** How often `--page` runs the cases of the README's table at least. One run can be off by tens of percent. */
+const headlineRuns = 3;
 
 type Flags = ReturnType<typeof parseArguments>["values"];
 
@@ -60,11 +60,16 @@ function countOf(flags: Flags, option: "runs" | "rounds"): number | undefined {
   throw new RangeError(`--${option} must be a whole number of at least 1, not '${flags[option]}'`);
 }
 
-/** Keeps a single run from replacing the results on which the README's table rests. */
-function refuseReadmeCases(subject: string, chosen: readonly { readonly name: string }[]): void {
-  const shown = chosen.find(({ name }) => readmeCases(subject).includes(name));
-  if (shown === undefined) return;
-  throw new RangeError(`the README shows '${shown.name}', so --page needs more than one run`);
+/** The names of the cases that the flags choose. */
+function chooseCases(subject: Subject, { case: prefixes, quick, page }: Flags): readonly string[] {
+  const usual = page ? subject.published : quick ? subject.quick : [];
+  const chosen = selectNamed(subject.cases, prefixes.length > 0 ? prefixes : usual);
+  const names = chosen.map(({ name }) => name);
+  const unpublished = names.find((name) => !subject.published.includes(name));
+  if (page && unpublished !== undefined) {
+    throw new RangeError(`no report has the case '${unpublished}', so run it without --page`);
+  }
+  return names;
 }
 
 /** Runs a benchmark and prints each case as soon as it has been measured. Returns `false` if a case failed. */
@@ -78,7 +83,7 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
   if (flags.baseline !== undefined && !("baseline" in subject.sides)) {
     throw new RangeError(`the benchmark '${name}' has no option --baseline`);
   }
-  const runs = countOf(flags, "runs") ?? (page ? (subject.publishedRuns ?? publishedRuns) : 1);
+  const runs = countOf(flags, "runs") ?? 1;
   const rounds = countOf(flags, "rounds");
   if (rounds !== undefined && !subject.hasRoundsOption) {
     throw new RangeError(`the benchmark '${name}' has no option --rounds`);
@@ -88,30 +93,31 @@ async function runBenchmark(name: string, flags: Flags): Promise<boolean> {
     throw new RangeError("--megabytes must be at least 1, and applies only to size without --page");
   }
   const baseline = flags.baseline && resolve(flags.baseline);
-  const kept = page && flags.case.length > 0 ? readResults(name) : [];
-  const cases = quick && flags.case.length === 0 ? subject.quick : flags.case;
-  const chosen = selectNamed(subject.cases, cases);
-  if (page && runs === 1) refuseReadmeCases(name, chosen);
+  const chosen = chooseCases(subject, flags);
+  const fresh = page ? newResults({ quick, rounds }) : undefined;
+  const results = fresh && flags.case.length > 0 ? resumeResults(name, fresh) : fresh;
   const servers = new Set<string>();
   const met = (program: string): void => void servers.add(program);
 
-  const options = { quick, rounds, cases, sides, profile, baseline, megabytes, met };
+  const options = { quick, rounds, sides, profile, baseline, megabytes, met };
+  const headlines = page ? readmeCases(name) : [];
   const found: Record<string, (Figures | null)[]> = {};
   let hasPassed = true;
-  for (let run = 0; run < runs; run++) {
+  for (let run = 0; run < Math.max(runs, headlineRuns); run++) {
+    const cases = chosen.filter((one) => run < runs || headlines.includes(one));
+    if (cases.length === 0) break;
     const measured = new Map<string, Figures>();
-    const hasRunPassed = await subject.run(options, ({ case: one, figures }) => {
+    const hasRunPassed = await subject.run({ ...options, cases }, ({ case: one, figures }) => {
       measured.set(one, figures);
       const line = JSON.stringify({ bench: name, case: one, ...figures });
       console.log(json ? line : `${caseSection(subject, one, [figures])}\n`);
     });
     hasPassed &&= hasRunPassed;
-    for (const { name: one } of chosen) {
-      found[one] = [...(found[one] ?? []), measured.get(one) ?? null];
-    }
+    for (const one of cases) found[one] = [...(found[one] ?? []), measured.get(one) ?? null];
+    if (results === undefined) continue;
     // Each run is stored at once, so that an interruption does not lose the finished ones.
-    const peers = [...servers, ...subject.packages.map(withVersion)];
-    if (page) writeResults(name, { quick, rounds, peers, cases: found }, kept);
+    const peers = new Set([...results.peers, ...servers, ...subject.packages.map(withVersion)]);
+    writeResults(name, { ...results, peers: [...peers], cases: { ...results.cases, ...found } });
   }
   if (servers.size > 0) console.error(`Compared with ${[...servers].join(", ")}.`);
   if (page) {

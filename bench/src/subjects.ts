@@ -19,23 +19,23 @@ import { benchCases as topicCases } from "./topics/bench.ts";
 import { benchCases as weightCases } from "./weight/bench.ts";
 import { benchCases as workflowCases } from "./workflows/bench.ts";
 
-/** One benchmark. Its page in docs/benchmarks says what it compares. */
+/** One benchmark. Its page in docs/benchmarks, or else bench/README.md, says what it measures. */
 export interface Subject {
   /** One line for the help text. */
   readonly summary: string;
   readonly cases: readonly { readonly name: string }[];
   /** Measures the chosen cases, and returns `false` if one of them failed. */
   readonly run: (options: BenchOptions, onOutcome: OnOutcome) => Promise<boolean>;
-  /** The cases that `--quick` runs unless `--case` is given. They include every case that docs/compare.md shows. */
+  /** The cases that `--quick` runs unless `--case` is given. */
   readonly quick: readonly string[];
+  /** The cases of its report, each of which has a peer or a physical limit. Without any, it has no report. */
+  readonly published: readonly string[];
   /** The headings of the cases. In a name, `N` stands for a number, which replaces the `N` in the heading. */
   readonly titles: Readonly<Record<string, string>>;
   /** The column headings of the sides other than ours. */
   readonly sides: Readonly<Record<string, string>>;
   /** The npm packages of the other sides, whose versions the report states. */
   readonly packages: readonly string[];
-  /** How often `--page` runs each case unless `--runs` is given. Default: three times. */
-  readonly publishedRuns?: number;
   /** True if it accepts `--rounds`. */
   readonly hasRoundsOption?: boolean;
 }
@@ -44,7 +44,26 @@ function eachOf(cases: readonly BenchCase[]): Pick<Subject, "cases" | "run"> {
   return { cases, run: (options, onOutcome) => runCases(cases, options, onOutcome) };
 }
 
+function namesOf(cases: Subject["cases"]): string[] {
+  return cases.map(({ name }) => name);
+}
+
 const nats = "@nats-io/transport-node";
+
+const mainStreamCases = [
+  "typed-text-64-1to1",
+  "typed-text-1024-1to1",
+  "typed-rows-1024-1to1",
+  "typed-rows-1024-1to4",
+  "dated-rows-20-1to1",
+  "blocks-default-150-1to1",
+  "blocks-msgpackr-150-1to1",
+  "raw-1024-1to1",
+  "ordered-100",
+  "ordered-1000",
+  "shared-sink",
+  "shared-pool",
+];
 
 /** All benchmarks by name. */
 export const subjects: Readonly<Record<string, Subject>> = {
@@ -52,9 +71,32 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary:
       "Writes, reads and jobs, compared with Redis, BullMQ, etcd and PostgreSQL (Linux only)",
     ...eachOf(speedCases),
-    quick: speedCases
-      .map(({ name }) => name)
-      .filter((name) => /^(set-(\d|large)|get|counter|job|busy)/.test(name)),
+    quick: namesOf(speedCases).filter((name) =>
+      /^(set-(\d|large)|get|counter|job|busy)/.test(name),
+    ),
+    published: [
+      "set-1",
+      "set-128",
+      "set-1-replicated",
+      "set-1-embedded",
+      "set-large",
+      "get-1",
+      "get-16",
+      "get-1-replicated",
+      "get-1-embedded",
+      "counter",
+      "job-add-1",
+      "jobs-64",
+      "jobs-64-ids",
+      "jobs-large",
+      "jobs-1-replicated",
+      "jobs-64-replicated",
+      "job-drain",
+      "job-latency",
+      "job-latency-replicated",
+      "busy-transactions",
+      "idle",
+    ],
     titles: {
       "set-N": "Writes, N at a time",
       "set-N-replicated": "Writes to three data nodes, N at a time",
@@ -99,7 +141,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   cliffs: {
     summary: "Backups, restores and large machines, compared with an earlier commit",
     ...eachOf(cliffCases),
-    quick: cliffCases.map(({ name }) => name),
+    quick: namesOf(cliffCases),
+    published: [],
     titles: {
       backup: "A backup of a data node",
       restore: "A restore over the same data",
@@ -109,13 +152,13 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { baseline: speedSides.baseline },
     packages: [],
-    publishedRuns: 1, // a cliff is far larger than the differences between runs
     hasRoundsOption: true,
   },
   "event-logs": {
     summary: "Appends and consumer groups, compared with NATS JetStream (Linux only)",
     ...eachOf(logCases),
     quick: ["append-1", "append-256", "events-256", "events-one-key"],
+    published: ["append-1", "append-256", "events-256", "events-with-keys", "events-one-key"],
     titles: {
       "append-N": "Appending events of 1 kB to three data nodes, N at a time",
       "events-N": "Appending N events at a time while a consumer group handles them",
@@ -130,7 +173,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   recording: {
     summary: "Recording a stream and replaying it, compared with NATS JetStream (Linux only)",
     ...eachOf(recordingCases),
-    quick: recordingCases.map(({ name }) => name),
+    quick: namesOf(recordingCases),
+    published: namesOf(recordingCases),
     titles: {
       "record-small": "Recording small items",
       "record-large": "Recording items of 1 KiB",
@@ -152,6 +196,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Maps, locks and transactions, compared with etcd",
     ...eachOf(dataCases),
     quick: ["writes-128", "reads-16", "usual-lock", "transfers"],
+    published: ["writes-128", "reads-16", "usual-lock"],
     titles: {
       "writes-N": "Writes, N at a time",
       "reads-N": "Linearizable reads, N at a time",
@@ -169,6 +214,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "A stream with small calls beside it, on fast, long and slow links",
     ...eachOf(linkCases),
     quick: ["tcp-1-mbit"],
+    published: ["tcp-80-ms", "websocket-80-ms", "tcp-1-mbit", "websocket-1-mbit"],
     titles: {
       "tcp-loopback": "TCP on loopback",
       "websocket-loopback": "WebSocket on loopback",
@@ -183,7 +229,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   distance: {
     summary: "Workers and readers at round trips of 2, 20 and 150 ms",
     ...eachOf(distanceCases),
-    quick: distanceCases.map(({ name }) => name),
+    quick: namesOf(distanceCases),
+    published: ["stream-worker", "log-worker", "log-worker-one-key"],
     titles: {
       "stream-worker": "A worker of a stream",
       "log-worker": "A worker of an event log",
@@ -197,6 +244,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "State machines, compared with hand-written snapshots and hashicorp/raft",
     ...eachOf(machineCases),
     quick: ["commands", "large-state"],
+    published: ["commands"],
     titles: {
       commands: "Small commands, 128 at a time",
       "large-state": "Commands during the snapshots and checks of a large state",
@@ -219,7 +267,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   failover: {
     summary: "The gap between writes when the leader fails, compared with etcd (Linux only)",
     ...eachOf(failoverCases),
-    quick: failoverCases.map(({ name }) => name),
+    quick: namesOf(failoverCases),
+    published: namesOf(failoverCases),
     titles: {
       killed: "The leader is killed",
       starved: "The leader is starved",
@@ -228,12 +277,12 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: { etcd: "etcd" },
     packages: [],
-    publishedRuns: 1, // its trials are independent of each other already
   },
   size: {
     summary: "One data node with a lot of data, compared with Redis (Linux only)",
     ...eachOf(sizeCases),
     quick: ["overwrite", "entries", "expiry"],
+    published: ["overwrite", "entries", "expiry"],
     titles: {
       overwrite: "Overwriting one value of 200 KiB",
       entries: "A growing map",
@@ -248,7 +297,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
   spaces: {
     summary: "Two key spaces compared with one, moves, and adding machines (Linux only)",
     ...eachOf(spaceCases),
-    quick: spaceCases.map(({ name }) => name),
+    quick: namesOf(spaceCases),
+    published: [],
     titles: {
       "queues-paced": "Two queues in two spaces, at a fixed rate",
       "queues-unpaced": "Two queues in two spaces, as fast as they can",
@@ -265,6 +315,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     cases: overloadCases,
     run: benchOverload,
     quick: ["group-1", "blocking-1", "pool-1"],
+    published: namesOf(overloadCases),
     titles: {
       "group-N": "A group, with callers on N of the nodes",
       "blocking-N": "A handler that blocks its process, with callers on N of the nodes",
@@ -273,12 +324,12 @@ export const subjects: Readonly<Record<string, Subject>> = {
     },
     sides: {},
     packages: [],
-    publishedRuns: 1, // a collapse is far larger than the differences between runs
   },
   workflows: {
     summary: "Durable workflows, compared with DBOS on PostgreSQL",
     ...eachOf(workflowCases),
     quick: ["five-steps", "killed-worker"],
+    published: ["five-steps"],
     titles: {
       "five-steps": "Five steps",
       "killed-worker": "A worker is killed",
@@ -291,6 +342,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Jobs that are added in a PostgreSQL transaction, compared with graphile-worker",
     ...eachOf(outboxCases),
     quick: ["latency", "throughput"],
+    published: ["latency", "throughput"],
     titles: {
       latency: "From the commit to the start of the handler",
       throughput: "Transactions with one job each",
@@ -302,6 +354,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Remote calls, compared with NATS, Moleculer, gRPC and node:http",
     ...eachOf(functionCases),
     quick: ["pending-1", "pending-64", "bytes-16"],
+    published: ["pending-1", "pending-64", "bytes-16"],
     titles: {
       "pending-N": "Small calls, N at a time",
       "bytes-N": "Calls with 64 KiB of bytes, N at a time",
@@ -321,6 +374,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Pub/sub and the Socket.IO adapter, compared with Redis and NATS",
     ...eachOf(topicCases),
     quick: ["rate-bytes", "rate-objects", "socketio-rooms", "socketio-users"],
+    published: ["rate-bytes", "rate-objects", "socketio-rooms", "socketio-users"],
     titles: {
       "rate-bytes": "Raw messages of 100 bytes",
       "rate-objects": "Typed messages of 100 bytes",
@@ -336,20 +390,8 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Streams, compared with NATS, bare libp2p and bare TLS",
     cases: streamCases,
     run: benchStreams,
-    quick: [
-      "typed-text-64-1to1",
-      "typed-text-1024-1to1",
-      "typed-rows-1024-1to1",
-      "typed-rows-1024-1to4",
-      "dated-rows-20-1to1",
-      "blocks-default-150-1to1",
-      "blocks-msgpackr-150-1to1",
-      "raw-1024-1to1",
-      "ordered-100",
-      "ordered-1000",
-      "shared-sink",
-      "shared-pool",
-    ],
+    quick: mainStreamCases,
+    published: mainStreamCases,
     titles: {
       "typed-text-N-1to1": "Typed items of N bytes with four fields",
       "typed-rows-N-1to1": "Typed items of N bytes with about 60 fields",
@@ -370,6 +412,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "How nodes find each other in large networks, compared with Serf",
     ...eachOf(discoveryCases),
     quick: ["nodes-10", "nodes-100", "start-100", "partial-100", "processes-20"],
+    published: ["processes-20"],
     titles: {
       "nodes-N": "A running network of N simulated nodes",
       growth: "How the idle costs grow with the network",
@@ -385,6 +428,7 @@ export const subjects: Readonly<Record<string, Subject>> = {
     summary: "Install size, startup time, idle memory and browser bundles",
     ...eachOf(weightCases),
     quick: ["installed", "client", "pages", "superjson"],
+    published: ["installed", "client", "pages", "superjson"],
     titles: {
       installed: "Installing and starting",
       client: "A client that uses a map and a queue",

@@ -1,5 +1,5 @@
 import { median } from "../statistics.ts";
-import { type Measurement, type Runs, readResults, valuesOf } from "./results.ts";
+import { type Runs, readResults, valuesOf } from "./results.ts";
 import { formatNumber } from "./tables.ts";
 
 /** A row of the table in docs/compare.md. */
@@ -203,26 +203,18 @@ const latencyRows: readonly Row[] = [
 
 /** The tables of docs/compare.md, from the published results. */
 export function comparisonTables(): string {
-  const used = [...rows, ...latencyRows].flatMap((row) => measurementOf(row)?.machine ?? []);
-  const machines = [...new Set(used)];
-  const letterOf = (machine: string) => String.fromCharCode(65 + machines.indexOf(machine));
-  const sourceCells = (row: Row): string => {
-    const machine = measurementOf(row)?.machine;
-    return `${machine ? letterOf(machine) : ""} | [${row.subject}](benchmarks/${row.subject}.md)`;
-  };
+  const linkOf = ({ subject }: Row): string => `[${subject}](benchmarks/${subject}.md)`;
   return [
-    "| Task | mosaik, per second | Compared with | Ratio | Range | Machine | Report |",
-    "|---|--:|---|--:|--:|---|---|",
+    "| Task | mosaik, per second | Compared with | Ratio | Range | Report |",
+    "|---|--:|---|--:|--:|---|",
     ...rows.map(
       (row) =>
-        `| ${row.task} | ${figureCell(row, `ours${row.rate}`)} | ${row.peer[1]} | ${ratioCells(row)} | ${sourceCells(row)} |`,
+        `| ${row.task} | ${figureCell(row, `ours${row.rate}`)} | ${row.peer[1]} | ${ratioCells(row)} | ${linkOf(row)} |`,
     ),
     "",
-    "| From adding a job to its start, at 200 jobs a second | mosaik, median (ms) | p99 | BullMQ, median (ms) | p99 | Machine | Report |",
-    "|---|--:|--:|--:|--:|---|---|",
-    ...latencyRows.map((row) => `| ${row.task} | ${latencyCells(row)} | ${sourceCells(row)} |`),
-    "",
-    ...machines.map((machine) => `- Machine ${letterOf(machine)}: ${machine}`),
+    "| From adding a job to its start, at 200 jobs a second | mosaik, median (ms) | p99 | BullMQ, median (ms) | p99 | Report |",
+    "|---|--:|--:|--:|--:|---|",
+    ...latencyRows.map((row) => `| ${row.task} | ${latencyCells(row)} | ${linkOf(row)} |`),
   ].join("\n");
 }
 
@@ -239,10 +231,10 @@ export function readmeCases(subject: string): string[] {
 export function readmeTable(): string {
   const commands = readmeRows
     .filter((row) => ratiosOf(row).length < 2)
-    .map((row) => `  pnpm bench ${row.subject} --case ${row.case} --page`);
+    .map((row) => `  pnpm bench ${row.subject} --page`);
   if (commands.length > 0) {
     throw new RangeError(
-      `README.md was not updated, because each row of its table needs more than one run. Run:\n${commands.join("\n")}`,
+      `README.md was not updated, because each row of its table needs more than one run. Run:\n${[...new Set(commands)].join("\n")}`,
     );
   }
   const lines = readmeRows.map((row) => `| ${row.task} | ${row.peer[1]} | ${ratioCells(row)} |`);
@@ -289,10 +281,6 @@ function ratioCells(row: Row): string {
   return `${digits}×${Number(digits) < 1 ? " (slower)" : ""} | ${ratios.length === 1 ? "one run" : range}`;
 }
 
-function measurementOf(row: Source): Measurement | undefined {
-  return readResults(row.subject).find(({ cases }) => row.case in cases);
-}
-
 function runsOf(row: Source): Runs {
-  return measurementOf(row)?.cases[row.case] ?? [];
+  return readResults(row.subject)?.cases[row.case] ?? [];
 }

@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Subject, subjects } from "../subjects.ts";
 import { comparisonTables, failoverSentence, readmeTable } from "./comparison.ts";
-import { type Measurement, readResults } from "./results.ts";
+import { type Results, readResults } from "./results.ts";
 import { caseSection } from "./tables.ts";
 
 const docs = join(import.meta.dirname, "../../../docs");
@@ -13,6 +13,7 @@ const end = '[//]: # "End of the generated part."';
 /** Writes the published results into the report of each benchmark, and into the tables of docs/compare.md and the README. */
 export function writePages(): void {
   for (const [name, subject] of Object.entries(subjects)) {
+    if (subject.published.length === 0) continue;
     replaceGenerated(join(docs, "benchmarks", `${name}.md`), reportOf(name, subject));
   }
   replaceGenerated(join(docs, "compare.md"), comparisonTables());
@@ -20,26 +21,24 @@ export function writePages(): void {
 }
 
 function reportOf(name: string, subject: Subject): string {
-  const parts = readResults(name).map((measurement) => partOf(name, subject, measurement));
-  if (parts.length === 0) return `No run is published yet. Run \`pnpm bench ${name} --quick\`.`;
-  const report = parts.join(
-    "\n\n---\n\n**The following cases are from an earlier run. Do not compare their figures with those above.**\n\n",
-  );
+  const results = readResults(name);
+  if (results === undefined) return `No run is published yet. Run \`pnpm bench ${name} --page\`.`;
+  const report = tablesOf(name, subject, results);
   const legend = "A ratio such as **×2** means that mosaik's figure is twice that side's.";
   return report.includes("**×") ? `${legend}\n\n${report}` : report;
 }
 
-function partOf(name: string, subject: Subject, measurement: Measurement): string {
-  const { date, commit, machine, quick, rounds, peers, cases } = measurement;
+function tablesOf(name: string, subject: Subject, results: Results): string {
+  const { date, commit, machine, quick, rounds, peers, cases } = results;
   const counts = new Set(Object.values(cases).map((runs) => runs.length));
+  const flags = (quick ? " --quick" : "") + (rounds === undefined ? "" : ` --rounds ${rounds}`);
   const facts = [
     `- Date: ${date}`,
-    ...(commit === undefined ? [] : [`- Commit: ${commit}`]),
-    `- Command: \`pnpm bench ${name}${quick ? " --quick" : ""}\`${quick ? ", which has fewer and shorter rounds than a full run" : ""}`,
+    `- Commit of the packages: ${commit}`,
+    `- Command: \`pnpm bench ${name} --page${flags}\`${quick ? ", which has fewer and shorter rounds than a full run" : ""}`,
     `- Runs of each case: ${[...counts].sort().join(" or ")}`,
-    ...(rounds === undefined ? [] : [`- Rounds in each run: ${rounds}, set with \`--rounds\``]),
     `- Machine: ${machine}`,
-    ...(peers === "" ? [] : [`- Compared with: ${peers}`]),
+    ...(peers.length === 0 ? [] : [`- Compared with: ${peers.join(", ")}`]),
   ];
   const sections = subject.cases.flatMap(({ name: one }) => {
     const runs = cases[one];

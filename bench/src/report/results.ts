@@ -1,42 +1,68 @@
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { arch, cpus, platform, totalmem } from "node:os";
 import { join } from "node:path";
-import { commitOf, root } from "../build.ts";
+import { root } from "../build.ts";
 import type { Figures } from "../run-cases.ts";
 
 /** The figures of a case in each run, or `null` for a run in which the case failed. */
 export type Runs = readonly (Figures | null)[];
 
-/** The cases that one command has measured, with its conditions. */
-export interface Measurement {
-  /** The day of the run, such as `2026-12-27`. */
+/** The published cases of a benchmark, with the conditions that they all share. */
+export interface Results {
+  /** The day of the measurement, such as `2026-12-27`. */
   readonly date: string;
-  /** The commit of mosaik. The oldest results have none. */
-  readonly commit?: string;
+  /** The last commit that changed mosaik's packages. */
+  readonly commit: string;
   readonly machine: string;
   readonly quick: boolean;
   /** The value of `--rounds`, if it was given. */
   readonly rounds?: number | undefined;
   /** The programs that mosaik was compared with, and their versions. */
-  readonly peers: string;
+  readonly peers: readonly string[];
   readonly cases: Readonly<Record<string, Runs>>;
 }
 
-/** A file of results: the latest measurement, and what is left of the earlier ones. */
-interface Results extends Measurement {
-  readonly earlier?: readonly Measurement[];
+const bench = join(import.meta.dirname, "../..");
+const pathOf = (name: string): string => join(bench, "results", `${name}.json`);
+
+/** Reads the published results of a benchmark. */
+export function readResults(name: string): Results | undefined {
+  return existsSync(pathOf(name)) ? JSON.parse(readFileSync(pathOf(name), "utf8")) : undefined;
 }
 
-const bench = join(import.meta.dirname, "../..");
-const folder = join(bench, "results");
+/** Replaces the published results of a benchmark. */
+export function writeResults(name: string, results: Results): void {
+  writeFileSync(pathOf(name), `${JSON.stringify(results, null, 2)}\n`);
+}
 
-/** Reads the published measurements of a benchmark, newest first. Each case is in only one of them. */
-export function readResults(name: string): Measurement[] {
-  const path = join(folder, `${name}.json`);
-  if (!existsSync(path)) return [];
-  const { earlier = [], ...latest }: Results = JSON.parse(readFileSync(path, "utf8"));
-  return [latest, ...earlier];
+/** Results without any case, for a measurement that begins now on this machine. */
+export function newResults({ quick, rounds }: Pick<Results, "quick" | "rounds">): Results {
+  const date = new Date().toISOString().slice(0, 10);
+  return {
+    date,
+    commit: thisCommit(),
+    machine: thisMachine(),
+    quick,
+    rounds,
+    peers: [],
+    cases: {},
+  };
+}
+
+/**
+ * The published results, of which some cases are about to be measured again.
+ *
+ * @throws `RangeError` if they were measured under other conditions, because a report would then mix the two.
+ */
+export function resumeResults(name: string, now: Results): Results {
+  const stored = readResults(name) ?? now;
+  const conditions = ["date", "commit", "machine", "quick", "rounds"] as const;
+  const changed = conditions.filter((condition) => stored[condition] !== now[condition]);
+  if (changed.length === 0) return stored;
+  throw new RangeError(
+    `the published results differ in their ${changed.join(", ")}, so run --page without --case`,
+  );
 }
 
 function thisMachine(): string {
@@ -45,36 +71,10 @@ function thisMachine(): string {
 }
 
 function thisCommit(): string {
-  const status = ["status", "--porcelain", "packages", "bench/src"];
-  const isClean = execFileSync("git", status, { cwd: root }).length === 0;
-  return commitOf(root) + (isClean ? "" : " with uncommitted changes");
-}
-
-/**
- * Publishes a measurement on this machine, and keeps the other cases of the measurements in `kept`.
- * A case is replaced with all its sides, so no ratio ever mixes two measurements.
- */
-export function writeResults(
-  name: string,
-  run: Pick<Measurement, "quick" | "rounds" | "cases"> & { readonly peers: readonly string[] },
-  kept: readonly Measurement[],
-): void {
-  const earlier = kept.flatMap((measurement) => {
-    const left = Object.entries(measurement.cases).filter(([one]) => !(one in run.cases));
-    return left.length === 0 ? [] : { ...measurement, cases: Object.fromEntries(left) };
-  });
-  const results: Results = {
-    date: new Date().toISOString().slice(0, 10),
-    commit: thisCommit(),
-    machine: thisMachine(),
-    quick: run.quick,
-    rounds: run.rounds,
-    peers: run.peers.join(", "),
-    cases: run.cases,
-    ...(earlier.length > 0 && { earlier }),
-  };
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, `${name}.json`), `${JSON.stringify(results, null, 2)}\n`);
+  const git = (...args: string[]): string =>
+    execFileSync("git", args, { cwd: root, encoding: "utf8" }).trim();
+  const isClean = git("status", "--porcelain", "packages", "bench/src") === "";
+  return git("log", "-1", "--format=%h", "packages") + (isClean ? "" : " with uncommitted changes");
 }
 
 /** The name of a dependency of the benchmarks, followed by its version. */
