@@ -1,16 +1,12 @@
-import { execFile } from "node:child_process";
-import { join } from "node:path";
-import { promisify } from "node:util";
 import { compareSides } from "../compare-sides.ts";
 import { hasEtcd } from "../etcd/members.ts";
 import type { BenchOptions } from "../options.ts";
-import { type Child, compileCache } from "../processes/child.ts";
+import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { median, medianRatio } from "../statistics.ts";
 import { inTurns } from "../turns.ts";
 import {
-  type Access,
   type ClientCalls,
   type FollowerCalls,
   type Run,
@@ -26,12 +22,9 @@ const write: Workload = { kind: "write", collections: 1 };
 export const benchCases: readonly BenchCase[] = [
   besideEtcd("writes-128", write, 128),
   besideEtcd("reads-16", { kind: "read" }, 16),
-  besideEtcd("lock", { kind: "lock", leaseBeforehand: true }, 1),
-  besideEtcd("usual-lock", { kind: "lock", leaseBeforehand: false }, 1),
+  besideEtcd("usual-lock", { kind: "lock" }, 1),
   { name: "collections", run: manyCollections },
-  { name: "transfers", run: transfers },
   { name: "followers", run: followers },
-  { name: "one-write", run: oneWrite },
 ];
 
 /**
@@ -116,23 +109,6 @@ async function manyCollections(options: BenchOptions, seats: Seats): Promise<Fig
   };
 }
 
-/** Transactions that read and write two accounts, with 16 pending: without conflicts, and with nothing but conflicts. */
-async function transfers(options: BenchOptions, seats: Seats): Promise<Figures> {
-  const { warmUpMs, rounds, ms } = planOf(options);
-  await using deployment = await Deployment.create(seats);
-  const client = await deployment.client("ours");
-  const run = (accounts: number, ms: number): Promise<Run> =>
-    client.call("run", { workload: { kind: "transfer", accounts }, pending: 16, ms });
-  await run(1_000, warmUpMs);
-  const [many = [], few = []] = await inTurns([1_000, 3], rounds, (accounts) => run(accounts, ms));
-  return {
-    perSecond: medianOf(many, "perSecond"),
-    p99us: medianOf(many, "p99us"),
-    contendedPerSecond: medianOf(few, "perSecond"),
-    contendedP99us: medianOf(few, "p99us"),
-  };
-}
-
 /** 200 writes a second, alone and with 200 replicas and 200 watchers of the map, which are spread over ten nodes. */
 async function followers(options: BenchOptions, seats: Seats): Promise<Figures> {
   const { warmUpMs, rounds, ms } = planOf(options);
@@ -162,36 +138,6 @@ async function followers(options: BenchOptions, seats: Seats): Promise<Figures> 
     aloneDataNodesCpuUs: medianOf(alone, "dataNodesCpuUs"),
     followedDataNodesCpuUs: medianOf(followed, "dataNodesCpuUs"),
   };
-}
-
-/** A process that writes one value and exits, before and after its map was filled. */
-async function oneWrite(options: BenchOptions, seats: Seats): Promise<Figures> {
-  const { rounds } = planOf(options);
-  const entries = options.quick ? 100_000 : 1_000_000;
-  await using deployment = await Deployment.create(seats);
-  const access = await deployment.access();
-  const runAll = async () => (await inTurns([access], rounds, writeOnce)).flat();
-  await writeOnce(access); // It waits for the first leader, and fills the compile cache.
-  const empty = await runAll();
-  await deployment.fill(entries);
-  const full = await runAll();
-  return {
-    entries,
-    emptyCpuMs: medianOf(empty, "cpuMs"),
-    fullCpuMs: medianOf(full, "cpuMs"),
-    emptyMegabytes: medianOf(empty, "megabytes"),
-    fullMegabytes: medianOf(full, "megabytes"),
-  };
-}
-
-async function writeOnce(access: Access): Promise<{ cpuMs: number; megabytes: number }> {
-  const program = join(import.meta.dirname, "write-once.ts");
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    [...process.execArgv, program, JSON.stringify(access)],
-    { env: { ...process.env, NODE_COMPILE_CACHE: compileCache }, timeout: 60_000 },
-  );
-  return JSON.parse(stdout);
 }
 
 function medianOf<Name extends string>(

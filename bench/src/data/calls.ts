@@ -15,16 +15,12 @@ export const readKeysCount = 1_000;
 export type Workload =
   | { readonly kind: "write"; readonly collections: number }
   | { readonly kind: "read" }
-  /** With `leaseBeforehand`, etcd grants one lease for all its locks. Ours grants a lease with each lock anyway. */
-  | { readonly kind: "lock"; readonly leaseBeforehand: boolean }
-  | { readonly kind: "transfer"; readonly accounts: number };
+  | { readonly kind: "lock" };
 
 /** A workload that is ready to be timed. */
 export interface Prepared {
   /** Carries out one operation. Operations are numbered from 0 in each run. */
   operate(number: number): Promise<unknown>;
-  /** Throws if the state is not what the operations should have left. */
-  verify?(): Promise<void>;
 }
 
 /** Opens and fills what a workload needs. */
@@ -76,8 +72,6 @@ export interface ClientCalls {
 export interface DataNodeCalls {
   /** Starts the node, and returns its invite. */
   readonly open: { readonly ask: Access & { readonly dir: string }; readonly answer: string };
-  /** Stores entries in the first map. */
-  readonly fill: { readonly ask: { readonly entries: number }; readonly answer: null };
   /** The processor time that the process has used so far. */
   readonly cpuUs: { readonly ask: null; readonly answer: number };
 }

@@ -30,7 +30,7 @@ const answers: Answers<ClientCalls> = {
     return null;
   },
   async run({ workload, pending, ms, perSecond }) {
-    const { operate, verify } = await prepareOnce(workload);
+    const { operate } = await prepareOnce(workload);
     const [startUs, startCpuUs] = [nowUs(), cpuUs()];
     const pacedTimesUs: number[] = [];
     const paced = async (number: number): Promise<void> => {
@@ -42,7 +42,6 @@ const answers: Answers<ClientCalls> = {
     };
     const kept = await keepPending(pending, ms, perSecond === undefined ? operate : paced);
     const usedCpuUs = cpuUs() - startCpuUs;
-    await verify?.();
     const timesUs = perSecond === undefined ? kept.timesUs : pacedTimesUs;
     const operations = timesUs.length;
     return {

@@ -50,11 +50,6 @@ export class Deployment implements AsyncDisposable {
     return client;
   }
 
-  /** Stores entries in the first map. */
-  async fill(entries: number): Promise<void> {
-    await this.#dataNodes[0]?.call("fill", { entries });
-  }
-
   /** The processor time that the data nodes together have used so far. */
   async dataNodesCpuUs(): Promise<number> {
     const used = await Promise.all(this.#dataNodes.map((node) => node.call("cpuUs", null)));

@@ -28,7 +28,7 @@ export const benchCases: readonly BenchCase[] = [
   ...sizes
     .slice(1)
     .map((count) => ({ name: `partial-${count}`, run: () => measurePartial(count) })),
-  ...[20, 50, 100].map((count) => ({
+  ...[20, 100].map((count) => ({
     name: `processes-${count}`,
     run: (options: BenchOptions, seats: Seats) => measureProcesses(count, options, seats),
   })),

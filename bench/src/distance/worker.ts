@@ -1,5 +1,5 @@
-// A simulated cluster with a distant worker, or one end of a replay over real sockets.
-import { createNode, defineEventLog, defineStream, type Node, silentLogger } from "mosaik";
+// A simulated cluster with a distant worker.
+import { defineEventLog, defineStream, type Node, silentLogger } from "mosaik";
 import { createTestCluster } from "mosaik/testing";
 import { z } from "zod";
 import type { Answers } from "../processes/calls.ts";
@@ -10,7 +10,6 @@ const schema = z.object({ key: z.string(), text: z.string() });
 type Item = z.infer<typeof schema>;
 const Items = defineStream("stream", { schema, partitionBy: ({ key }) => key });
 const Events = defineEventLog("log", { schema });
-const options = { network: "distance", mdns: false, log: silentLogger };
 
 const concurrency = 8;
 const handlerMs = 5;
@@ -57,24 +56,6 @@ const answers: Answers<Calls> = {
     const beginMs = cluster.now();
     await cluster.advanceUntil(() => finished >= items || cluster.now() - beginMs >= maxWorkMs);
     return (1_000 * finished) / (cluster.now() - beginMs);
-  },
-  async serve({ listen, announce, items }) {
-    const node = await createNode({
-      ...options,
-      data: "memory",
-      listen: [listen],
-      announce: [announce],
-    });
-    await fillLog(node, createItems(items, 1, 1_000));
-  },
-  async replay({ seed, items }) {
-    const node = await createNode({ ...options, listen: [], seeds: [seed], joinTimeoutMs: 20_000 });
-    const log = await node.open(Events);
-    const beginMs = performance.now();
-    let read = 0;
-    for await (const _ of log.read({ follow: false })) read++;
-    if (read !== items) throw new Error(`the replay had ${read} events instead of ${items}`);
-    return (1_000 * items) / (performance.now() - beginMs);
   },
 };
 

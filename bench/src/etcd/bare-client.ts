@@ -34,10 +34,6 @@ export class BareEtcdClient {
     return this.#call("etcdserverpb.KV/Range", request);
   }
 
-  async delete(key: string): Promise<void> {
-    await this.#call("etcdserverpb.KV/DeleteRange", new BinaryWriter().tag(1, 2).string(key));
-  }
-
   /** The revision of the store, which rises with every write. */
   async revision(): Promise<number> {
     return Number(fieldsOf(fieldsOf(await this.range("k", "strong")).bytes(1)).number(3));

@@ -12,7 +12,7 @@ import { type UploadCalls, type UploadSideName, uploadBytes } from "./uploads.ts
 /** The cases, in the order in which they run. The number is that of the calls that are pending at any time. */
 export const benchCases: readonly BenchCase[] = [
   ...[1, 64, 1_024].map((pending) => caseOf("pending", pending, run)),
-  ...[1, 16, 64].map((pending) => caseOf("bytes", pending, runUploads)),
+  caseOf("bytes", 16, runUploads),
   { name: "traced", run: runTraced },
 ];
 

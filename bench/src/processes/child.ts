@@ -12,7 +12,7 @@ import {
 } from "./calls.ts";
 
 /** Makes the many processes load faster. */
-export const compileCache: string = fileURLToPath(
+const compileCache: string = fileURLToPath(
   new URL("../../node_modules/.cache/compile", import.meta.url),
 );
 /** A process that was told to stop has this long, e.g. to write its profile. */

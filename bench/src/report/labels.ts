@@ -5,7 +5,6 @@ export const labels: Readonly<Record<string, string>> = {
   itemsPerSecond: "Items per second",
   p50us: "Median latency (µs)",
   p99us: "p99 latency (µs)",
-  againMs: "Time until another process takes over (ms)",
   cpuMs: "CPU time (ms)",
   megabytes: "Memory (MB)",
   entries: "Entries",
@@ -18,7 +17,6 @@ export const labels: Readonly<Record<string, string>> = {
   restartMs: "Time from SIGKILL until it answers again (ms)",
   restartedMegabytes: "Resident memory after that restart (MB)",
   replayedPerSecond: "Events per second in a replay",
-  firstWritesMs: "Time for 1,000 writes (ms)",
   corePercent: "CPU use of all processes (% of a core)",
   serversCorePercent: "CPU use of the servers (% of a core)",
   writeAloneP50us: "Median write alone (µs)",
@@ -41,17 +39,11 @@ export const labels: Readonly<Record<string, string>> = {
   perSecond1000: "Writes per second to 1,000 maps",
   ratio100: "Rate with 100 maps ÷ rate with 1 map",
   ratio1000: "Rate with 1,000 maps ÷ rate with 1 map",
-  contendedPerSecond: "Operations per second if all conflict",
-  contendedP99us: "p99 latency if all conflict (µs)",
   followers: "Replicas and watchers",
   aloneP50us: "Median latency without them (µs)",
   followedP50us: "Median latency with them (µs)",
   aloneDataNodesCpuUs: "Data node CPU time per write without them (µs)",
   followedDataNodesCpuUs: "Data node CPU time per write with them (µs)",
-  emptyCpuMs: "CPU time with an empty map (ms)",
-  fullCpuMs: "CPU time with the full map (ms)",
-  emptyMegabytes: "Peak memory with an empty map (MB)",
-  fullMegabytes: "Peak memory with the full map (MB)",
 
   // machines
   memberMegabytes: "Peak memory of the member (MB)",
@@ -93,9 +85,6 @@ export const labels: Readonly<Record<string, string>> = {
   afterDiskMegabytes: "Disk space afterwards (MB)",
 
   // spaces
-  busiestCpuMs: "CPU time of the busiest data node (ms)",
-  busiestWrittenMegabytes: "Most that a data node wrote to files and sockets (MB)",
-  largestFolderMegabytes: "Largest folder of a data node (MB)",
   allCpuMs: "CPU time of all data nodes (ms)",
   copyMs: "Time for the copy (ms)",
   estimateMs: "Pause that the plan estimated (ms)",
@@ -121,10 +110,8 @@ export const labels: Readonly<Record<string, string>> = {
 
   // workflows
   jobsPerSecond: "Jobs per second",
-  backlog: "Jobs already in the queue",
   workflowsPerSecond: "Workflows per second",
   workflows: "Workflows",
-  slowestContinueMs: "Time until all continue in another worker (ms)",
   workerBytesPerWorkflow: "Worker memory per workflow (bytes)",
   workerCpuMsPerSecond: "Worker CPU time (ms per second)",
   emptyWorkerCpuMsPerSecond: "Worker CPU time without workflows (ms per second)",

@@ -42,12 +42,6 @@ export async function threadsCpuMs(pid: number): Promise<number> {
   return nanoseconds / 1e6;
 }
 
-/** How much a process has written to its files and sockets since it started, in megabytes. Linux only. */
-export async function writtenMegabytes(pid: number): Promise<number> {
-  const [, bytes] = /wchar: (\d+)/.exec(await readFile(`/proc/${pid}/io`, "utf8")) ?? [];
-  return Number(bytes) / 1e6;
-}
-
 /** The space that the files below a folder take on the disk, in megabytes. Paths that match `except` do not count. */
 export async function folderMegabytes(folder: string, except?: RegExp): Promise<number> {
   let bytes = 0;

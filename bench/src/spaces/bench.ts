@@ -4,19 +4,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { compareSamples } from "../compare-sides.ts";
 import type { Child } from "../processes/child.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
-import { folderMegabytes, waitUntil } from "../size/measure.ts";
+import { waitUntil } from "../size/measure.ts";
 import { inTurns } from "../turns.ts";
 import type { Calls, DataSet } from "./calls.ts";
 import { growthCase } from "./growth.ts";
 import { measure, prepare } from "./processes.ts";
 
-/** The rate of each queue in the paced case. Both sides have to sustain it on two cores. */
-const pacedPerSecond = 1_000;
-
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
-  queuesCase("queues-paced", 2_000, pacedPerSecond),
-  queuesCase("queues-unpaced", 6_000),
   moveCase("move-entries", { kind: "map", count: 100_000, valueBytes: 100 }),
   moveCase("move-values", { kind: "map", count: 60, valueBytes: 300_000 }),
   moveCase("move-jobs", { kind: "queue", count: 40_000 }),
@@ -54,7 +49,7 @@ async function prepareNetworks(seats: Seats, stack: AsyncDisposableStack) {
       seeds.push(await child.call("open", { secret, seeds: seeds.slice(0, 1), ...place }));
     await Promise.all(clients.map((client) => client.call("open", { secret, seeds })));
     await Promise.all(dataNodes.map((members) => leaderOf(members)));
-    return { dataNodes, clients, dirs: places.map(({ dir }) => dir) };
+    return { dataNodes, clients };
   };
   return { folder, startNetwork };
 }
@@ -92,42 +87,6 @@ function figuresOf(sides: readonly string[], found: readonly (readonly Figures[]
       ]),
     );
   return compareSamples(sides, found.map(samplesOf));
-}
-
-/** Each of two clients adds jobs to a queue of its own, and runs them. The queues are in two spaces, or in one. */
-function queuesCase(name: string, quickJobs: number, perSecond?: number): BenchCase {
-  const run: BenchCase["run"] = async ({ quick }, seats) => {
-    await using stack = new AsyncDisposableStack();
-    const { startNetwork } = await prepareNetworks(seats, stack);
-    const jobs = quick ? quickJobs : quickJobs * fullFactor;
-    const startSide = async (side: string, spaces: readonly string[]) => {
-      const { dataNodes, clients, dirs } = await startNetwork(side, spaces);
-      const runJobs = (jobs: number, perSecond?: number) =>
-        Promise.all(
-          clients.map((client, at) => {
-            const space = spaces[at] ?? "default";
-            return client.call("runJobs", { queue: `mails-${at}`, space, jobs, perSecond });
-          }),
-        );
-      // Until its code is compiled, a data node costs several times as much.
-      await runJobs(quick ? 5_000 : 30_000);
-      return async (): Promise<Figures> => {
-        const {
-          result: _,
-          tookMs,
-          ...costs
-        } = await measure(dataNodes.flat(), () => runJobs(jobs, perSecond));
-        const largestFolderMegabytes = Math.max(
-          ...(await Promise.all(dirs.map((folder) => folderMegabytes(folder)))),
-        );
-        const jobsPerSecond = (clients.length * jobs * 1e3) / tookMs;
-        return { ...costs, largestFolderMegabytes, jobsPerSecond };
-      };
-    };
-    const turns = [await startSide("two", twoSpaces), await startSide("one", ["default"])];
-    return figuresOf(["ours", "oneSpace"], await inTurns(turns, quick ? 3 : 7, (turn) => turn()));
-  };
-  return { name, run };
 }
 
 /** A data set is moved back and forth between two spaces. In turns with that, its space is backed up and restored. */

@@ -26,11 +26,6 @@ export interface Calls {
   readonly open: Call<Access & { readonly dir?: string; readonly space?: string }, string>;
   /** The answer is `null` until the data node has been given its space. */
   readonly membership: Call<null, Membership | null>;
-  /** Adds jobs, at a rate if one is given, and runs them. */
-  readonly runJobs: Call<
-    { queue: string; space: string; jobs: number; perSecond: number | undefined },
-    null
-  >;
   /** Stores the data set in the default space. */
   readonly fill: Call<DataSet, null>;
   /** Moves the data set, and checks that all of it has arrived. */

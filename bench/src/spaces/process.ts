@@ -9,14 +9,11 @@ import { createNode, defineMap, defineQueue, type Node } from "mosaik";
 import { z } from "zod";
 import type { Answers } from "../processes/calls.ts";
 import { serveCalls } from "../processes/serve.ts";
-import { waitUntil } from "../size/measure.ts";
 import type { Calls } from "./calls.ts";
 
 const Mail = z.object({ to: z.string(), number: z.number() });
 const mailOf = (number: number) => ({ to: "customer 0000001", number });
 const movedName = "moved";
-/** The most jobs that are being added to one queue, and the most that its worker runs. */
-const pending = 64;
 /** The pause between the writes to a map that is not moved, in milliseconds. More writes would slow the move down. */
 const writeEveryMs = 50;
 
@@ -45,27 +42,6 @@ const answers: Answers<Calls> = {
       isOnline: online,
       voters,
     };
-  },
-
-  async runJobs({ queue: name, space, jobs, perSecond }) {
-    const queue = await node.open(defineQueue(name, { schema: Mail, space }));
-    let runs = 0;
-    const worker = queue.work(async () => void runs++, { concurrency: pending });
-    const startMs = performance.now();
-    let next = 0;
-    const add = async (): Promise<void> => {
-      while (next < jobs) {
-        const number = next++;
-        const earlyMs = perSecond ? startMs + (number * 1e3) / perSecond - performance.now() : 0;
-        if (earlyMs > 0) await sleep(earlyMs);
-        await queue.add(mailOf(number));
-      }
-    };
-    await Promise.all(Array.from({ length: pending }, add));
-    await waitUntil("all jobs have run", async () => runs >= jobs);
-    await worker.close();
-    if (runs > jobs) throw new Error("a job ran twice");
-    return null;
   },
 
   async fill(set) {
@@ -132,4 +108,4 @@ const answers: Answers<Calls> = {
   },
 };
 
-serveCalls<Calls>(async () => answers, ["membership", "runJobs", "move"]);
+serveCalls<Calls>(async () => answers, ["membership", "move"]);

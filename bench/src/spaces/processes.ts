@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { createProcessReaper } from "@mosaik/testing/internal/processes";
 import { bundleProgram } from "../build.ts";
 import type { Seats } from "../run-cases.ts";
-import { processCpuMs, writtenMegabytes } from "../size/measure.ts";
+import { processCpuMs } from "../size/measure.ts";
 import { sum } from "../statistics.ts";
 
 const diskFolder = join(import.meta.dirname, "../../node_modules/.cache/spaces");
@@ -18,24 +18,17 @@ export async function prepare(seats: Seats, stack: AsyncDisposableStack, file: s
   return { folder, program };
 }
 
-/** Measures what some work costs the data nodes. The busiest may be a different data node for each figure. */
+/** Measures what some work costs the data nodes. */
 export async function measure<Result>(
   dataNodes: readonly { readonly pid: number }[],
   work: () => Promise<Result>,
 ) {
-  const read = (counter: (pid: number) => Promise<number>, since: readonly number[] = []) =>
-    Promise.all(dataNodes.map(async ({ pid }, at) => (await counter(pid)) - (since[at] ?? 0)));
-  const [cpuBefore, writtenBefore] = [await read(processCpuMs), await read(writtenMegabytes)];
+  const read = (since: readonly number[] = []) =>
+    Promise.all(dataNodes.map(async ({ pid }, at) => (await processCpuMs(pid)) - (since[at] ?? 0)));
+  const cpuBefore = await read();
   const startMs = performance.now();
   const result = await work();
   const tookMs = performance.now() - startMs;
-  const cpuMs = await read(processCpuMs, cpuBefore);
-  const busiestWrittenMegabytes = Math.max(...(await read(writtenMegabytes, writtenBefore)));
-  return {
-    result,
-    tookMs,
-    busiestCpuMs: Math.max(...cpuMs),
-    busiestWrittenMegabytes,
-    allCpuMs: sum(cpuMs),
-  };
+  const cpuMs = await read(cpuBefore);
+  return { result, tookMs, busiestCpuMs: Math.max(...cpuMs), allCpuMs: sum(cpuMs) };
 }

@@ -7,15 +7,7 @@ import { hasRedis } from "../redis/server.ts";
 import type { BenchCase, Figures, Seats } from "../run-cases.ts";
 import { selectSides } from "../select.ts";
 import { hasNats, jetStream } from "./jetstream-servers.ts";
-import {
-  firstWrites,
-  idle,
-  inRounds,
-  largeLog,
-  type Measure,
-  type Side,
-  startUp,
-} from "./measure.ts";
+import { idle, inRounds, largeLog, type Measure, type Side } from "./measure.ts";
 import { etcd, mosaik, postgres, redis, Site, type StartSystem } from "./systems.ts";
 import { besideReader, calls, counter, drain, jobs } from "./workloads.ts";
 
@@ -136,8 +128,6 @@ export const benchCases: readonly BenchCase[] = [
   ),
   // Fifty processes would take 5 GB for each side, and measure mostly how they share the processors.
   compare("counted-orders", inRounds(counter("order", 5, 10), 10_000), single),
-  compare("start-up", startUp, single),
-  compare("first-writes", firstWrites, replicated),
   compare("idle", idle, replicated, withEtcd),
   // Each of twenty workers sees a twentieth of the jobs, so V8 needs far longer to optimise them all.
   compare("workers-20", inRounds(jobs(64, { workers: 20 }), 200_000), single, {

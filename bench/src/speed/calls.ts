@@ -118,8 +118,6 @@ export interface Calls {
   readonly load: Call<Load & { readonly ms: number }, Round>;
   /** Reads a key once a second from now on. A read that fails ends the process. */
   readonly readEverySecond: Call<null>;
-  /** Writes keys one at a time, and returns how long that took in milliseconds. */
-  readonly timeWrites: Call<{ readonly keys: number }, number>;
   readonly increment: Call<null, number>;
   /** Starts a worker that stays. */
   readonly work: Call<Pick<Load, "feature">>;

@@ -80,33 +80,6 @@ export function inRounds(workload: Workload, warmUpCount: number): Measure {
   };
 }
 
-/** From starting the servers, and then a client, until its first write is confirmed. */
-export const startUp: Measure = async (sides, quick, rounds = quick ? 1 : 7) => {
-  const found = await inTurns(sides, rounds, async ({ createSite, start }) => {
-    await using site = await createSite();
-    const beganMs = performance.now();
-    const system = await start(site);
-    await (await system.connect()).call("timeWrites", { keys: 1 });
-    const ms = performance.now() - beganMs;
-    return { ms, cpuMs: await total([...system.serverPids, ...site.clientPids], processCpuMs) };
-  });
-  return found.map((runs) => ({
-    firstAnswerMs: runs.map(({ ms }) => ms),
-    firstAnswerCpuMs: runs.map(({ cpuMs }) => cpuMs),
-  }));
-};
-
-/** The first 1,000 writes, one at a time. Every round starts new servers and a new client. */
-export const firstWrites: Measure = async (sides, quick, rounds = quick ? 1 : 3) => {
-  const found = await inTurns(sides, rounds, async ({ createSite, start }) => {
-    await using site = await createSite();
-    const client = await (await start(site)).connect();
-    await client.call("timeWrites", { keys: 1 }); // This write may wait for the first election.
-    return await client.call("timeWrites", { keys: 1_000 });
-  });
-  return found.map((firstWritesMs) => ({ firstWritesMs }));
-};
-
 /** The servers and ten connected clients do nothing. All sides are measured at the same time. */
 export const idle: Measure = async (sides, quick) => {
   const [settleMs, ms] = quick ? [3_000, 3_000] : [15_000, 12_000];

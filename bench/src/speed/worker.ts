@@ -105,11 +105,6 @@ const answers: Answers<Calls> = {
   async readEverySecond() {
     setInterval(() => void store.get(keyOf(0)), 1_000);
   },
-  async timeWrites({ keys }) {
-    const beganMs = performance.now();
-    for (let number = 0; number < keys; number++) await store.set(keyOf(number), newMail());
-    return performance.now() - beganMs;
-  },
   increment: () => store.increment(),
   async work({ feature }) {
     await store.work(({ sentAtMs }) => void startedAfterUs.push(nowUs() - sentAtMs * 1e3), feature);

@@ -43,7 +43,7 @@ export const benchCases: readonly BenchCase[] = [
   sampleCaseOf("dated-rows", 20),
   sampleCaseOf("blocks-default", 150),
   sampleCaseOf("blocks-msgpackr", 150),
-  ...[1, 16].flatMap((consumers) =>
-    [64, 1_024, 65_536].map((bytes) => caseOf("raw", bytes, consumers)),
-  ),
+  caseOf("raw", 1_024, 1),
+  caseOf("raw", 65_536, 1),
+  caseOf("raw", 1_024, 16),
 ];

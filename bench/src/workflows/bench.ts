@@ -17,7 +17,6 @@ import { type Calls, type SideName, stepNames } from "./calls.ts";
 /** The cases, in the order in which they run. */
 export const benchCases: readonly BenchCase[] = [
   { name: "five-steps", run: measureRate },
-  { name: "killed-worker", run: measureKilledWorker },
   { name: "sleeping", run: measureSleeping },
 ];
 
@@ -27,7 +26,7 @@ const diskFolder = fileURLToPath(new URL("../../node_modules/.cache/workflows", 
 /** DBOS uses a deprecated call of its PostgreSQL driver, of which each process would warn. */
 const flags = ["--expose-gc", "--no-deprecation"];
 const concurrency = 64;
-/** The steps that a workflow has recorded when it begins to sleep, or starts its endless step. */
+/** The steps that a workflow has recorded when it begins to sleep. */
 const earlySteps = 2;
 
 /** The processes of one side. */
@@ -49,8 +48,8 @@ class Team {
     );
   }
 
-  /** Starts the servers, and connects the starter and the workers that are given. */
-  async open(workers: readonly Child<Calls>[] = this.workers) {
+  /** Starts the servers, and connects the starter and the workers. */
+  async open(): Promise<void> {
     await mkdir(diskFolder, { recursive: true });
     const folder = await mkdtemp(join(diskFolder, "run-"));
     const reaper = createProcessReaper("bench workflows", folder);
@@ -65,9 +64,8 @@ class Team {
       );
     }
     const place = { side: this.#side, secret, addresses, concurrency };
-    for (const worker of workers) await worker.call("open", place);
+    for (const worker of this.workers) await worker.call("open", place);
     await this.starter.call("open", { ...place, concurrency: 0 });
-    return place;
   }
 
   /** Runs an even number of workflows to their ends, and returns how many that were in a second. */
@@ -126,27 +124,6 @@ async function measureRate(options: BenchOptions, seats: Seats): Promise<Figures
     turns.push(turn);
   }
   return compareSides(sides, await inTurns(turns, rounds, (turn) => turn()));
-}
-
-/** The time from the death of a worker until all its workflows continue in the other one, at their third steps. */
-async function measureKilledWorker(options: BenchOptions, seats: Seats): Promise<Figures> {
-  const times: number[] = [];
-  for (let round = options.quick ? 1 : 3; round > 0; round--) {
-    await using team = new Team("ours", seats);
-    const [victim, survivor] = team.workers;
-    const all = { workflows: concurrency };
-    const place = await team.open([victim]);
-    await team.starter.call("startEndless", all);
-    await victim.call("runsEndless", all);
-    await survivor.call("open", place);
-    const killedMs = performance.now();
-    await victim.kill();
-    await survivor.call("runsEndless", all);
-    times.push(performance.now() - killedMs);
-    const repeated = (await survivor.call("stepsRun", null)) - all.workflows;
-    if (repeated > 0) throw new Error(`${repeated} recorded steps ran again`);
-  }
-  return { workflows: concurrency, slowestContinueMs: Math.round(Math.max(...times)) };
 }
 
 /** What the processes use while they are idle, without and with sleeping workflows. */

@@ -13,10 +13,6 @@ export interface Calls {
   };
   /** Returns the number of steps that this process has run, and starts again at 0. */
   readonly stepsRun: { readonly ask: null; readonly answer: number };
-  /** Starts a number of workflows whose third step never ends. */
-  readonly startEndless: { readonly ask: { readonly workflows: number }; readonly answer: null };
-  /** Waits until this process has started so many of those third steps. */
-  readonly runsEndless: { readonly ask: { readonly workflows: number }; readonly answer: null };
   /** Returns the processor time that this process has used so far. */
   readonly cpuMs: { readonly ask: null; readonly answer: number };
   /** Collects the garbage, and returns the bytes of the heap and of buffers that remain. */
@@ -37,8 +33,8 @@ export interface Place {
   readonly concurrency: number;
 }
 
-/** What a workflow does after its second step: it goes on, sleeps for 30 days, or runs a step that never ends. */
-export type WorkflowKind = "plain" | "sleeping" | "endless";
+/** What a workflow does after its second step: it goes on, or sleeps for 30 days. */
+export type WorkflowKind = "plain" | "sleeping";
 
 /** The steps of each workflow. */
 export const stepNames = ["reserve", "charge", "pack", "ship", "notify"] as const;

@@ -15,7 +15,6 @@ const thirtyDaysMs = 30 * 86_400_000;
 
 let side: WorkflowSide | undefined;
 let stepsRun = 0;
-let endlessSteps = 0;
 
 function opened(): WorkflowSide {
   if (side === undefined) throw new Error("the side is not open");
@@ -27,9 +26,7 @@ const workflow: Workflow = async (kind, engine) => {
     if (name === "pack" && kind === "sleeping") await engine.sleep("cooling-off", thirtyDaysMs);
     await engine.step(name, async () => {
       stepsRun++;
-      if (name !== "pack" || kind !== "endless") return `${name} 0000001`;
-      endlessSteps++;
-      return new Promise(() => {});
+      return `${name} 0000001`;
     });
   }
 };
@@ -60,14 +57,6 @@ const answers: Answers<Calls> = {
     const count = stepsRun;
     stepsRun = 0;
     return count;
-  },
-  startEndless: async ({ workflows }) => {
-    await start(workflows, "endless");
-    return null;
-  },
-  runsEndless: async ({ workflows }) => {
-    while (endlessSteps < workflows) await sleep(lookEveryMs);
-    return null;
   },
   cpuMs: async () => {
     const { user, system } = process.cpuUsage();

@@ -7,10 +7,6 @@ interface EtcdClient {
   put(key: string): PromiseLike<unknown>;
   /** A linearizable read. */
   get(key: string): PromiseLike<unknown>;
-  grantLease(seconds: number): Promise<string>;
-  /** Creates a key under a lease unless the key exists, and returns whether it did. */
-  create(key: string, lease: string): Promise<boolean>;
-  delete(key: string): PromiseLike<unknown>;
   /** Takes a lock with a lease of its own, and releases it. */
   lockOnce(key: string): Promise<void>;
 }
@@ -21,12 +17,6 @@ export function openEtcd(url: string): Prepare {
   return workloadsOf({
     put: (key) => client.put(key).value(value).exec(),
     get: (key) => client.get(key).string(),
-    grantLease: (seconds) => client.lease(seconds).grant(),
-    async create(key, lease) {
-      const put = client.put(key).value("").lease(lease);
-      return (await client.if(key, "Create", "==", 0).then(put).commit()).succeeded;
-    },
-    delete: (key) => client.delete().key(key).exec(),
     lockOnce: (key) => client.lock(key).do(() => {}),
   });
 }
@@ -38,9 +28,6 @@ export function openBareEtcd(url: string): Prepare {
   return workloadsOf({
     put: (key) => client.put(key, bytes),
     get: (key) => client.range(key, "strong"),
-    grantLease: (seconds) => client.grantLease(seconds),
-    create: (key, lease) => client.create(key, lease),
-    delete: (key) => client.delete(key),
     async lockOnce(key) {
       const lease = await client.grantLease(30);
       if (!(await client.create(key, lease))) throw new Error("the lock is taken");
@@ -57,18 +44,8 @@ function workloadsOf(client: EtcdClient): Prepare {
       case "read":
         await Promise.all(Array.from({ length: readKeysCount }, (_, at) => client.put(`k${at}`)));
         return { operate: async (number) => client.get(`k${number % readKeysCount}`) };
-      case "lock": {
-        if (!workload.leaseBeforehand) return { operate: () => client.lockOnce("lock") };
-        const lease = await client.grantLease(600);
-        return {
-          async operate() {
-            if (!(await client.create("lock", lease))) throw new Error("the lock is taken");
-            await client.delete("lock");
-          },
-        };
-      }
-      case "transfer":
-        throw new Error("transfers are not compared with etcd");
+      case "lock":
+        return { operate: () => client.lockOnce("lock") };
     }
   };
 }

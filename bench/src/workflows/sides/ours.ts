@@ -3,7 +3,7 @@ import { z } from "zod";
 import { joinNetwork } from "../../data/network.ts";
 import type { Place, Workflow, WorkflowSide } from "../calls.ts";
 
-const Orders = defineQueue("orders", { schema: z.enum(["plain", "sleeping", "endless"]) });
+const Orders = defineQueue("orders", { schema: z.enum(["plain", "sleeping"]) });
 
 /** Opens a queue on a client of the data nodes. */
 export async function openOurs(
