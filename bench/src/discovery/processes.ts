@@ -21,7 +21,7 @@ const tickUs = 10_000;
 /** So many real processes with a node each, with full catalogs and with partial ones, and as many of `serf`. */
 export async function measureProcesses(
   count: number,
-  { quick, sides }: BenchOptions,
+  { quick, sides, met }: BenchOptions,
   seats: Seats,
 ): Promise<Figures> {
   const wanted = selectSides(["ours", "partial", "serf"], sides);
@@ -29,7 +29,7 @@ export async function measureProcesses(
   for (const side of wanted) {
     const members =
       side === "serf"
-        ? await serfMembers(count)
+        ? await serfMembers(count, met)
         : new OurMembers(count, seats, side === "ours" ? "full" : "partial");
     if (members === undefined) continue;
     try {
@@ -55,8 +55,8 @@ export async function measureProcesses(
   return figures;
 }
 
-async function serfMembers(count: number): Promise<Members | undefined> {
-  const serf = buildSerf();
+async function serfMembers(count: number, met: BenchOptions["met"]): Promise<Members | undefined> {
+  const serf = buildSerf(met);
   if (serf === undefined) console.error("serf left out: no Go on the PATH that could build it");
   return serf === undefined ? undefined : SerfMembers.create(serf, count);
 }

@@ -8,19 +8,24 @@ import {
   freePort,
   type ProcessReaper,
 } from "@mosaik/testing/internal/processes";
+import type { BenchOptions } from "../options.ts";
 import { nowUs } from "../processes/clock.ts";
 import type { Members } from "./members.ts";
 
 const folder = fileURLToPath(new URL("../../node_modules/.cache/serf", import.meta.url));
 const run = promisify(execFile);
 
-/** The path of `serf`, which is built from its Go module; `undefined` where there is no Go. */
-export function buildSerf(): string | undefined {
+/** Builds `serf` from its Go module, and reports its version to `met`. Returns its path, or `undefined` without Go. */
+export function buildSerf(met: BenchOptions["met"]): string | undefined {
   const { status } = spawnSync("go", ["install", "github.com/hashicorp/serf/cmd/serf@latest"], {
     env: { ...process.env, GOBIN: folder },
     stdio: ["ignore", "ignore", "inherit"],
   });
-  return status === 0 ? join(folder, "serf") : undefined;
+  if (status !== 0) return undefined;
+  const program = join(folder, "serf");
+  const { stdout } = spawnSync("go", ["version", "-m", program], { encoding: "utf8" });
+  met(`Serf ${/\tmod\t\S+\t(\S+)/.exec(stdout)?.[1]}`);
+  return program;
 }
 
 /** An event of another agent in the log of one. */
