@@ -16,6 +16,8 @@ const release = "tooling/release/{,!(frozen)/**/}*.integration.test.ts";
 const isolated = [
   "{apps,examples,tooling}/**/*.integration.test.ts",
   "packages/cli/src/inspector/serve.integration.test.ts",
+  // It expects that no node is ever slow, and three of them run in its own process.
+  "packages/cli/test/story/story.integration.test.ts",
   "packages/mosaik/test/host.integration.test.ts",
   "packages/mosaik/test/lifecycle/{logs,shared-node}.integration.test.ts",
   "packages/transport/test/**/{flood,hostile,libp2p,log,network}.integration.test.ts",

@@ -2,7 +2,7 @@
 
 import { isChecking } from "mosaik/internal";
 import { type NetworkWatch, watchNetwork } from "mosaik/operations";
-import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { openTerminal } from "../open-terminal.ts";
 import {
   type Attempt,
@@ -81,6 +81,7 @@ async function diagnoses(): Promise<string[]> {
     .filter(({ severity, subject }) => severity !== "notice" || subject.id !== names.queue)
     .map(({ title }) => title);
   expect.soft(exitCode).toBe(titles.length === 0 ? 0 : 7);
+  if (titles.length > 0) onTestFailed(() => console.error(out)); // which has the evidence
   return titles;
 }
 
