@@ -210,7 +210,7 @@ function absence({ node, disappeared }: NodeReport, to: NodeReport): Connectivit
       certainty: "certain",
       text: `${name} disappeared ${ago} ago without leaving gracefully: it crashed, froze or was cut off`,
       remedy:
-        "start it again, or check its connection; if it was stopped on purpose, pass `closeOnSignals: true` to createNode",
+        "start it again, or check its connection; if it was stopped with Ctrl-C, pass `closeOnSignals: true` to createNode",
     },
   ];
 }

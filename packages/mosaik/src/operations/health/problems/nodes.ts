@@ -111,7 +111,7 @@ export function nodesAway(snapshot: NetworkSnapshot, blamed: Peers): FoundProble
 
 /** The end of the remedy for nodes that have disappeared, which may have been stopped on purpose. */
 export const stopAdvice =
-  "a program that is stopped by a signal needs `closeOnSignals: true` to leave gracefully";
+  "a program that is stopped with Ctrl-C needs `closeOnSignals: true` to leave gracefully";
 
 /** True for a node that had no given name and was in no group. It may be a worker, or a script that was meant to end. */
 function isAnonymous({ tags, offers }: GoneNode | ObservedNode): boolean {
