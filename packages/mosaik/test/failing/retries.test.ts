@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 // Retries leave a broken worker, and neither they nor trials hold up a healthy worker.
-import { describe, expect, test } from "vitest";
+import { describe, expect, inject, test } from "vitest";
 import { z } from "zod";
 import { defineQueue, RetryLaterError } from "../../src/index.ts";
 import {
@@ -15,7 +15,7 @@ import {
   twice,
 } from "./retry-scene.ts";
 
-const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
+const seeds = [1, 2, 3, 4, 5, 6, 7, 8].slice(0, inject("casesMax"));
 
 describe.each(kinds)("the retry of a $kind", ({ kind, wrap }) => {
   test.each(seeds)("goes to an idle worker (seed %i)", async (seed) => {

@@ -1,7 +1,7 @@
 /** @module-tag slow */
 
 import { simulate } from "@mosaik/simulator";
-import { expect, it } from "vitest";
+import { expect, inject, it } from "vitest";
 import { groupOutput } from "./group-output.ts";
 import { splitViews } from "./split-views.ts";
 import { events } from "./workload.ts";
@@ -23,9 +23,12 @@ it.each([1, 6])("the results of a group reach a log once and in order (seed %i)"
   expect(counts["blocks"]).toBeGreaterThan(0);
 });
 
-it.each([1, 2])("views that split their events equal their model (seed %i)", async (seed) => {
-  const { violations, errors, counts } = await simulate([splitViews], seed);
-  expect([...errors, ...violations]).toEqual([]);
-  for (const count of ["viewsFromCheckpoints", "stoppedViews", "missedItems"])
-    expect(counts[count], count).toBeGreaterThan(0);
-});
+it.each([1, 2].slice(0, inject("seedsMax")))(
+  "views that split their events equal their model (seed %i)",
+  async (seed) => {
+    const { violations, errors, counts } = await simulate([splitViews], seed);
+    expect([...errors, ...violations]).toEqual([]);
+    for (const count of ["viewsFromCheckpoints", "stoppedViews", "missedItems"])
+      expect(counts[count], count).toBeGreaterThan(0);
+  },
+);
