@@ -14,13 +14,13 @@ import {
   rawCodec,
 } from "mosaik";
 import { memoryStorage } from "mosaik/advanced";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, inject, test, vi } from "vitest";
 import { z } from "zod";
 import { Interrupted } from "../src/errors.ts";
 import { authorities, authorityKey } from "./authority.ts";
 import { Counter } from "./counter.ts";
 import { asAuthority, emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.ts";
-import { variantsOf } from "./text-variants.ts";
+import { type TextVariant, variantsOf } from "./text-variants.ts";
 
 const secret = "7be0c5d1a94f4e2b8c36d07f5a1e9b43c2f8a6d4e0b7193c5d8f2a6e4b0c9d71";
 const readKey = "5d0c1b7e9a3f48628c4e7b1a0f9d3e52";
@@ -226,10 +226,25 @@ const samples: Readonly<Record<string, () => Sample | Promise<Sample>>> = {
   },
 };
 
-describe.each(Object.entries(samples))("%s", (_, prepare) => {
-  test.each(variantsOf("").map(({ name }, at) => [name, at] as const))("with %s", async (_, at) => {
+/** The variants of a text. The first combines three of the others, and the second is refused. */
+function formsOf(text: string): readonly TextVariant[] {
+  const spaced = `\r\n${text.replaceAll("\n", "\r\n\r\n")}`;
+  const bytes = Buffer.from(`\uFEFF${spaced}`);
+  return [
+    { name: "a byte order mark, CRLF and empty lines", bytes, isUtf8: true },
+    ...variantsOf(text).toSorted((a, b) => Number(a.isUtf8) - Number(b.isUtf8)),
+  ];
+}
+
+/** Commands read either lines or a whole text. One of each kind gets all forms on every change. */
+const withAllForms = ["collections import", "collections set"];
+
+describe.each(Object.entries(samples))("%s", (command, prepare) => {
+  const all = formsOf("").map(({ name }, at) => [name, at] as const);
+  const forms = withAllForms.includes(command) ? all : all.slice(0, inject("casesMax"));
+  test.each(forms)("with %s", async (_, at) => {
     const { line, text, options, check } = await prepare();
-    const variant = variantsOf(text)[at];
+    const variant = formsOf(text)[at];
     const result = await mosaik(line, variant?.bytes, options);
     expect(result.exitCode, result.err).toBe(variant?.isUtf8 ? 0 : 2);
     if (variant?.isUtf8) await check(result);
