@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Clock } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
 import { freePort, type LineConditions, startSlowProxy } from "@mosaik/testing/internal/processes";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, inject, test, vi } from "vitest";
 import { createNode, defineFunction, defineTopic, silentLogger } from "../src/index.ts";
 
 const Double = defineFunction<number, number>("double");
@@ -94,25 +94,30 @@ test("dialTimeoutMs also counts the admission", async () => {
   });
 });
 
-test.for([
-  { name: "is 300 ms away", line: { latencyMs: 150 } },
+const subscribers = [
   // The proxy hides the slow start of TCP, so only at this distance does the first MiB take over two seconds.
   { name: "is 600 ms away", line: { latencyMs: 300 } },
   { name: "reads only every 250 ms", line: { readEveryMs: 250 } },
-])("a loop that awaits publish() loses nothing if its subscriber $name", async ({ line }) => {
-  const { server, client } = await startPair("", line);
-  await server.topics.publish(Rows, "other", "");
-  const counts = { received: 0, missed: 0 };
-  await client.topics.subscribe(Rows, "all", {
-    onMessage: () => counts.received++,
-    onGap: ({ count = Number.POSITIVE_INFINITY }) => (counts.missed += count),
-  });
-  // This is more than the publisher's queue holds.
-  for (let row = 0; row < 4_000; row++)
-    await server.topics.publish(Rows, "all", "x".repeat(10_000));
-  await vi.waitUntil(() => counts.received + counts.missed >= 4_000, { timeout: 120_000 });
-  expect(counts).toEqual({ received: 4_000, missed: 0 });
-});
+  { name: "is 300 ms away", line: { latencyMs: 150 } },
+];
+
+test.for(subscribers.slice(0, inject("casesMax")))(
+  "a loop that awaits publish() loses nothing if its subscriber $name",
+  async ({ line }) => {
+    const { server, client } = await startPair("", line);
+    await server.topics.publish(Rows, "other", "");
+    const counts = { received: 0, missed: 0 };
+    await client.topics.subscribe(Rows, "all", {
+      onMessage: () => counts.received++,
+      onGap: ({ count = Number.POSITIVE_INFINITY }) => (counts.missed += count),
+    });
+    // This is more than the publisher's queue holds.
+    for (let row = 0; row < 4_000; row++)
+      await server.topics.publish(Rows, "all", "x".repeat(10_000));
+    await vi.waitUntil(() => counts.received + counts.missed >= 4_000, { timeout: 120_000 });
+    expect(counts).toEqual({ received: 4_000, missed: 0 });
+  },
+);
 
 test("a distant node that publishes and closes at once delivers its message", async () => {
   const { server, client } = await startPair("", { latencyMs: 500 });
