@@ -72,13 +72,21 @@ describe.each([
     home = await project(`quickstart-${manager}`, ...lines);
   }, installMs);
 
-  it("run the quickstart", { timeout: checkMs }, async (context) => {
+  // On each change, the quickstart runs after npm, and the mail queue after pnpm.
+  it("run the quickstart", {
+    timeout: checkMs,
+    tags: manager === "pnpm" ? ["nightly"] : [],
+  }, async (context) => {
     const file = join(home, programFile);
     await writeFile(file, program);
     await checkQuickstart(context, [process.execPath, file], mdnsPort);
   });
 
-  it("run the mail queue", { timeout: checkMs }, async (context) => {
+  // On each change, `loading.integration.test.ts` also runs it in the layout of npm.
+  it("run the mail queue", {
+    timeout: checkMs,
+    tags: manager === "npm" ? ["nightly"] : [],
+  }, async (context) => {
     const file = join(home, "mails.mts");
     await copyFile(join(root, "examples/mails.ts"), file);
     await checkMails(context, [process.execPath, file], mdnsPort);
