@@ -52,6 +52,7 @@ it("a network with one space never shows the word", async () => {
     const page = await open(`?s=${screen}`);
     await page.getByRole("link", { name: text }).waitFor();
     expect(await page.locator("main").textContent()).not.toMatch(/space/i);
+    await page.close();
   }
 });
 
@@ -67,10 +68,12 @@ it("lists show what all spaces hold, and a lease is ended in the right space", a
     const page = await open(`?s=${screen}`);
     await row(page, name, "events").waitFor();
     expect(await flawsOf(page, `spaces-${screen}`)).toEqual([]);
+    await page.close(); // or it would keep asking and drawing beside the next pages
   }
   const queue = await open("?s=queues&sel=reports");
   await queue.getByText("space events").waitFor();
   expect(await flawsOf(queue, "spaces-queue")).toEqual([]);
+  await queue.close();
 
   const page = await open("?s=locks&sel=deploy");
   await act(page, "End the lease on this lock in events");
