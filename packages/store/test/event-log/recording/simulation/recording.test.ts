@@ -1,10 +1,10 @@
 /** @module-tag slow */
 
 import { simulate } from "@mosaik/simulator";
-import { expect, inject, it } from "vitest";
+import { expect, it } from "vitest";
 import { recording } from "./workload.ts";
 
-it.each([1, 6, 17].slice(0, inject("seedsMax")))(
+it.each([1, 6, 17])(
   "a log has what its recorders had, and counts the rest (seed %i)",
   async (seed) => {
     const { violations, errors, counts } = await simulate([recording], seed);
