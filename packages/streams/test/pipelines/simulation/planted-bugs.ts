@@ -37,7 +37,11 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   {
     name: "close-ignores-progress",
     bug: "a closing producer gives up after 25 seconds although its workers finish items",
-    patches: [{ from: "if (isRenewed || this.isDrained)", to: "if (this.isDrained)" }],
+    // The wait for required groups and the later wait for subscriptions both go on while items are finished.
+    patches: [
+      { from: "if (isRenewed || this.isDrained)", to: "if (this.isDrained)" },
+      { from: "if (isOverdue && wait.stalledMs >= closeTimeoutMs)", to: "if (isOverdue)" },
+    ],
     violation: /reports a loss/,
     seed: 5,
   },
