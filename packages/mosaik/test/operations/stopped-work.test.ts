@@ -117,6 +117,29 @@ test("attempts that each take ten minutes to time out are reported", { tags: "sl
   ]);
 });
 
+test("a queue that keeps failing stays reported while its only worker is replaced", {
+  tags: "slow",
+}, async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const queue = await openQueue(node, "mails");
+  const titles = async () => (await healthOf(node)).problems.map(({ title }) => title);
+  const worker = queue.work(() => {
+    throw new Error("wrong API key");
+  });
+  const job = await queue.add(0);
+  await node.advance(8 * minute);
+  expect(await titles()).toEqual(["The queue mails keeps failing"]);
+
+  await worker.close();
+  await untilChecked(node);
+  expect(await titles()).toEqual(["The queue mails keeps failing"]);
+
+  queue.work(() => {});
+  await node.advanceUntil(queue.waitFor(job));
+  await untilChecked(node);
+  expect(await titles()).toEqual([]);
+});
+
 test("a queue whose idle worker gets no jobs is reported, and once in that worker's log", {
   tags: "slow",
 }, async () => {

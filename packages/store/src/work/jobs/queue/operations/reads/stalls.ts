@@ -66,8 +66,8 @@ export function defineBlockingRead(
 }
 
 /**
- * Why a queue with workers gets nowhere, as far as the data nodes can tell. `failing`: its attempts only fail. `idle`:
- * nothing runs, although something could. Only a worker knows whether a running handler is taking too long.
+ * Why a queue gets nowhere, as far as the data nodes can tell. `failing`: its attempts only fail. `idle`: its workers
+ * run nothing, although they could. Only a worker knows whether a running handler is taking too long.
  *
  * @param backlog - for how long its oldest work has waited, and whether it has work that is not a job yet.
  */
@@ -77,12 +77,14 @@ export function readStall(
   backlog: { readonly waitedMs: number; readonly hasSupply: boolean },
 ): "failing" | "idle" | undefined {
   const head = readQueueHead(table);
-  if (head.workers === 0 || isPaused(table, head, now)) return undefined;
+  if (isPaused(table, head, now)) return undefined;
   const { failing, stuck } = head;
   const { running } = head.counts;
   const isFailing =
     failing !== null && failing.lastAt - failing.firstAt >= stallMs && now < failing.endsAt;
+  // A deploy leaves the queue without workers for a moment, which must not end the report of its failures.
   if (isFailing) return "failing";
+  if (head.workers === 0) return undefined;
   const isOverdue = backlog.waitedMs >= stallMs && (hasReadyJobs(head) || backlog.hasSupply);
   return isOverdue && running + stuck === 0 && startsNothing(table, head, now) ? "idle" : undefined;
 }
