@@ -39,7 +39,7 @@ export function layOut({ direction, boxes, arrows }: Outline): Layout {
     rankdir: direction,
     nodesep: 20,
     edgesep: 14,
-    // Six layers must stay readable on a laptop, also in a wide font such as DejaVu Sans.
+    // The demo's six layers must stay readable on a laptop, also in a wide font such as DejaVu Sans.
     ranksep: direction === "LR" ? 32 : 44,
     marginx: 16,
     marginy: 16,
