@@ -140,6 +140,25 @@ test("a queue that keeps failing stays reported while its only worker is replace
   expect(await titles()).toEqual([]);
 });
 
+test("the failures of a queue without workers are reported for five minutes, however long its attempts took", {
+  tags: "slow",
+}, async () => {
+  await using node = await createTestNode({ log: silentLogger });
+  const queue = await openQueue(node, "mails");
+  const titles = async () => (await healthOf(node)).problems.map(({ title }) => title);
+  const worker = queue.work((_, run) => node.sleep(60 * minute, run.signal));
+  await queue.add(0, { timeoutMs: 10 * minute });
+  await node.advance(28 * minute);
+  await worker.close({ timeoutMs: 0 });
+  await node.advance(4 * minute);
+  await untilChecked(node);
+  expect(await titles()).toContain("The queue mails keeps failing");
+
+  await node.advance(2 * minute);
+  await untilChecked(node);
+  expect(await titles()).toEqual(["The queue mails has jobs but no worker"]);
+});
+
 test("a queue whose idle worker gets no jobs is reported, and once in that worker's log", {
   tags: "slow",
 }, async () => {

@@ -66,8 +66,8 @@ export function defineBlockingRead(
 }
 
 /**
- * Why a queue gets nowhere, as far as the data nodes can tell. `failing`: its attempts only fail. `idle`: its workers
- * run nothing, although they could. Only a worker knows whether a running handler is taking too long.
+ * Why a queue gets nowhere, as far as the data nodes can tell. `failing`: its attempts only fail. `idle`: it has
+ * workers and a backlog, but starts nothing. Only a worker knows whether a running handler is taking too long.
  *
  * @param backlog - for how long its oldest work has waited, and whether it has work that is not a job yet.
  */
@@ -82,9 +82,10 @@ export function readStall(
   const { running } = head.counts;
   const isFailing =
     failing !== null && failing.lastAt - failing.firstAt >= stallMs && now < failing.endsAt;
-  // A deploy leaves the queue without workers for a moment, which must not end the report of its failures.
+  // A deploy must not end the report. But `endsAt` allows for the next attempt, which cannot run without a worker.
+  if (head.workers === 0)
+    return isFailing && now < failing.lastAt + stallMs ? "failing" : undefined;
   if (isFailing) return "failing";
-  if (head.workers === 0) return undefined;
   const isOverdue = backlog.waitedMs >= stallMs && (hasReadyJobs(head) || backlog.hasSupply);
   return isOverdue && running + stuck === 0 && startsNothing(table, head, now) ? "idle" : undefined;
 }
