@@ -30,7 +30,7 @@ test("mosaik/advanced repeats no name of the root", () => {
   expect(advanced.filter((name) => root.includes(name))).toEqual([]);
 });
 
-test.each(["work/jobs", "replay/event-log"])(
+test.each(["jobs", "replay/event-log"])(
   "the root has every public name of the store's %s",
   (folder) => {
     const root = namesOf("src/index.ts");

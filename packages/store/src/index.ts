@@ -93,17 +93,17 @@ export type { CollectionKey } from "./engine/encoding/key-format.ts";
 export type { KeyPrefix, KeySelection, WatchedKeys } from "./engine/encoding/keys.ts";
 export type { CollectionInfo, DroppedContents } from "./engine/operation.ts";
 export type { SpaceOptions } from "./engine/spaces/names.ts";
-export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
-export { dataNode } from "./server/data-node/service.ts";
-export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";
 export {
   type ScheduledRunOptions,
   type Schedules,
   schedules,
-} from "./work/jobs/schedule/schedule.ts";
+} from "./jobs/schedule/schedule.ts";
 export type {
   CronOptions,
   ScheduleInfo,
   ScheduleTimes,
-} from "./work/jobs/schedule/schedule-records.ts";
-export type { ScheduledRun } from "./work/jobs/schedule/schedule-runner.ts";
+} from "./jobs/schedule/schedule-records.ts";
+export type { ScheduledRun } from "./jobs/schedule/schedule-runner.ts";
+export type { DataNode, DataNodeOptions, ServedSpace } from "./server/data-node/data-node-api.ts";
+export { dataNode } from "./server/data-node/service.ts";
+export { type KeyspaceFactories, type KeyspaceServices, keyspaceClient } from "./services.ts";

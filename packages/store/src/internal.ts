@@ -53,6 +53,28 @@ export type { Entry, Key, Range } from "./engine/table.ts";
 export { checkReads } from "./engine/transaction/operations.ts";
 export type { Change } from "./engine/wire.ts";
 export { itemLimits } from "./items/limits.ts";
+export { type ErrorChain, errorTitles, parseErrorChain } from "./jobs/error-chain.ts";
+export { queueMetrics } from "./jobs/metrics.ts";
+export { causeOfFailure } from "./jobs/queue/failure-cause.ts";
+export { queueLimits } from "./jobs/queue/operations/limits.ts";
+export { jobStates } from "./jobs/queue/operations/records/job-record.ts";
+export { scheduledJobId } from "./jobs/schedule/record-operations.ts";
+export { listSchedulesIn } from "./jobs/schedule/schedule-records.ts";
+export { undoPrefix } from "./jobs/workflow/define-signal.ts";
+export { type JobSignal, signalsOf } from "./jobs/workflow/job-signals.ts";
+export { sampleTimeline } from "./jobs/workflow/timeline.ts";
+export { clusterIdOf } from "./outbox/cluster-id.ts";
+export {
+  callsOfEntries,
+  decodeOutboxEntry,
+  type OutboxEntry,
+  type PreparedEntry,
+  prepareEvent,
+  prepareJob,
+  prepareSignal,
+  targetOfEntry,
+} from "./outbox/entries.ts";
+export { receiptsName, storeReceipt } from "./outbox/receipt-operations.ts";
 export type { ConsumerGroupReport } from "./replay/consumer-groups/operations/group-report.ts";
 export { previewSeek } from "./replay/consumer-groups/seek-preview.ts";
 export { parseGroupName } from "./replay/event-log/group-names.ts";
@@ -132,25 +154,3 @@ export {
 export type { CollectionReport } from "./server/tools/operations.ts";
 export { readSettings, type Setting } from "./server/tools/settings.ts";
 export { type ValueText, valueText } from "./server/tools/text.ts";
-export { type ErrorChain, errorTitles, parseErrorChain } from "./work/jobs/error-chain.ts";
-export { queueMetrics } from "./work/jobs/metrics.ts";
-export { causeOfFailure } from "./work/jobs/queue/failure-cause.ts";
-export { queueLimits } from "./work/jobs/queue/operations/limits.ts";
-export { jobStates } from "./work/jobs/queue/operations/records/job-record.ts";
-export { scheduledJobId } from "./work/jobs/schedule/record-operations.ts";
-export { listSchedulesIn } from "./work/jobs/schedule/schedule-records.ts";
-export { undoPrefix } from "./work/jobs/workflow/define-signal.ts";
-export { type JobSignal, signalsOf } from "./work/jobs/workflow/job-signals.ts";
-export { sampleTimeline } from "./work/jobs/workflow/timeline.ts";
-export { clusterIdOf } from "./work/outbox/cluster-id.ts";
-export {
-  callsOfEntries,
-  decodeOutboxEntry,
-  type OutboxEntry,
-  type PreparedEntry,
-  prepareEvent,
-  prepareJob,
-  prepareSignal,
-  targetOfEntry,
-} from "./work/outbox/entries.ts";
-export { receiptsName, storeReceipt } from "./work/outbox/receipt-operations.ts";

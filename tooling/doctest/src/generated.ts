@@ -6,7 +6,7 @@ import { programOf } from "./program.ts";
 /** The root of the repository. */
 export const root = resolve(import.meta.dirname, "../../..");
 
-/** `DOCTEST=store/src/work/jobs vitest run tooling/doctest` checks only the files whose paths match that pattern. */
+/** `DOCTEST=store/src/jobs vitest run tooling/doctest` checks only the files whose paths match that pattern. */
 const only = new RegExp(process.env["DOCTEST"] ?? "");
 
 /** True if all files are checked. */

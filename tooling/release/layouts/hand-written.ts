@@ -14,7 +14,7 @@ export const encodedTypes: Readonly<Record<string, readonly string[]>> = {
   "store/src/server/mover/operations.ts": ["MoveState"],
   "store/src/server/tools/lock-operations.ts": ["LockListing"],
   "store/src/server/tools/operations.ts": ["CollectionReport"],
-  "store/src/work/jobs/workflow/stored-error.ts": ["StoredError"],
+  "store/src/jobs/workflow/stored-error.ts": ["StoredError"],
 };
 
 /** Constants whose values are stored or sent. Offers, and the keys and prefixes of the store, are found by their names. */
@@ -70,8 +70,8 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "store/src/engine/operation.ts",
     "store/src/engine/requests.ts",
     "store/src/server/placement/node-file.ts",
-    "store/src/work/jobs/idempotency-key.ts",
-    "store/src/work/jobs/queue/operations/records/feed-record.ts",
+    "store/src/jobs/idempotency-key.ts",
+    "store/src/jobs/queue/operations/records/feed-record.ts",
     "streams/src/item-trace.ts",
     "streams/src/presence/entry-table.ts",
     "streams/src/topics/frames.ts",

@@ -22,7 +22,7 @@ const entrySchema = "const entrySchema = v.object({";
 it("changes that released code or data would not survive fail the check", () => {
   const { status, problems } = check([
     [
-      "store/src/work/jobs/queue/operations/records/feed-record.ts",
+      "store/src/jobs/queue/operations/records/feed-record.ts",
       "heldBytes: counterLayout,\n  savedBytes: counterLayout,",
       "savedBytes: counterLayout,\n  heldBytes: counterLayout,",
     ],

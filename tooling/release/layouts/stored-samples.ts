@@ -24,8 +24,8 @@ import { joinParts } from "../../../packages/store/src/engine/frames.ts";
 import { definedCollectionLayout } from "../../../packages/store/src/engine/operation.ts";
 import { writeChunks } from "../../../packages/store/src/engine/snapshot.ts";
 import { counterKey } from "../../../packages/store/src/engine/table.ts";
-import { idempotencyKeyOf } from "../../../packages/store/src/work/jobs/idempotency-key.ts";
-import { feedLayout } from "../../../packages/store/src/work/jobs/queue/operations/records/feed-record.ts";
+import { idempotencyKeyOf } from "../../../packages/store/src/jobs/idempotency-key.ts";
+import { feedLayout } from "../../../packages/store/src/jobs/queue/operations/records/feed-record.ts";
 import { formatInvite } from "../../../packages/transport/src/invite.ts";
 import type { Shape } from "./lines.ts";
 import { bytes, collection, entries, hex, meta, session } from "./sample-values.ts";
@@ -50,7 +50,7 @@ export async function storedSamples(sources: Sources): Promise<[string, Shape][]
   const state = versionIn("groups/src/replica/replica.ts", "format");
   const engine = versionIn("store/src/engine/disk/disk-engine.ts", "format");
   const backup = versionIn("cli/src/commands/data/backup-file.ts", "mark");
-  const outbox = versionIn("store/src/work/outbox/entries.ts", "formatVersion");
+  const outbox = versionIn("store/src/outbox/entries.ts", "formatVersion");
 
   const chain = firstChain("group", sha256);
   const change = { commit: 1, truncateFrom: 2, entries };

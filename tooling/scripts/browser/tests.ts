@@ -17,7 +17,7 @@ const ofBrowsers = [
   "packages/functions/test/calls.test.ts",
   "packages/mosaik/test/zones/zones.test.ts",
   "packages/groups/test/basics.test.ts",
-  "packages/store/src/work/jobs/schedule/cron.test.ts",
+  "packages/store/src/jobs/schedule/cron.test.ts",
   "packages/store/test/client/client.test.ts",
   "packages/store/test/map/map.test.ts",
 ];

@@ -6,9 +6,9 @@ import { watchBufferBytesMax } from "../../../packages/store/src/collections/col
 import * as store from "../../../packages/store/src/config.ts";
 import { type BoundName, boundOf } from "../../../packages/store/src/engine/bounds.ts";
 import { itemLimits } from "../../../packages/store/src/items/limits.ts";
+import * as jobs from "../../../packages/store/src/jobs/config.ts";
+import { queueLimits } from "../../../packages/store/src/jobs/queue/operations/limits.ts";
 import { logLimits } from "../../../packages/store/src/replay/event-log/operations/limits.ts";
-import * as jobs from "../../../packages/store/src/work/jobs/config.ts";
-import { queueLimits } from "../../../packages/store/src/work/jobs/queue/operations/limits.ts";
 import * as streams from "../../../packages/streams/src/config.ts";
 import * as topics from "../../../packages/streams/src/topics/config.ts";
 import * as transport from "../../../packages/transport/src/config.ts";

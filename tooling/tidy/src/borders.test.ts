@@ -3,12 +3,12 @@ import { borders, bordersHold } from "./borders.ts";
 import { brokenAt } from "./fixture.ts";
 
 it.each([
-  ["view/a.ts", "../../work/jobs/config.ts", true],
-  ["recorder/a.ts", "../../work/jobs/config.ts", true],
-  ["event-log/a.ts", "../../work/jobs/worker/worker-api.ts", true],
-  ["event-log/event-log.ts", "../../work/jobs/worker/worker.ts", true],
-  ["event-log/event-log.ts", "../../work/jobs/worker/worker-api.ts", false],
-  ["consumer-groups/a.ts", "../../work/jobs/config.ts", false],
+  ["view/a.ts", "../../jobs/config.ts", true],
+  ["recorder/a.ts", "../../jobs/config.ts", true],
+  ["event-log/a.ts", "../../jobs/worker/worker-api.ts", true],
+  ["event-log/event-log.ts", "../../jobs/worker/worker.ts", true],
+  ["event-log/event-log.ts", "../../jobs/worker/worker-api.ts", false],
+  ["consumer-groups/a.ts", "../../jobs/config.ts", false],
   ["view/a.ts", "../../items/limits.ts", false],
   ["view/a.ts", "../consumer-groups/a.ts", true],
   ["event-log/operations/a.ts", "../../consumer-groups/operations/feed.ts", true],

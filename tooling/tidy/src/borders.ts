@@ -18,11 +18,11 @@ export const borders: readonly Border[] = [
   {
     root: "packages/store/src/",
     from: "replay/",
-    to: "work/jobs/",
+    to: "jobs/",
     crossings: [
-      ["replay/consumer-groups/", "work/jobs/"],
+      ["replay/consumer-groups/", "jobs/"],
       // The public signature of `log.work()` names the type of a worker.
-      ["replay/event-log/event-log.ts", "work/jobs/worker/worker-api.ts"],
+      ["replay/event-log/event-log.ts", "jobs/worker/worker-api.ts"],
     ],
     fix: "only consumer groups know the queue; move what logs share with jobs down to items/",
   },

@@ -51,7 +51,7 @@ it.each([
   ["../../../server/a.ts", true],
   ["../../../engine/a.ts", false],
 ])("for the queue, %s is forbidden: %s", (specifier, isForbidden) => {
-  const file = "packages/store/src/work/jobs/queue/a.ts";
+  const file = "packages/store/src/jobs/queue/a.ts";
   const broken = brokenAt(importsPointDown(layers), { [file]: `import "${specifier}";` });
   expect(broken.includes(`${file}:1`)).toBe(isForbidden);
 });

@@ -33,13 +33,13 @@ export const layers: Layers = {
     ["engine/", "config.ts", "version.ts"],
     ["client/"],
     ["collections/", "items/"],
-    ["work/jobs/"],
+    ["jobs/"],
     ["replay/"],
-    ["work/outbox/", "work/queue-kind.ts"],
+    ["outbox/"],
     ["server/"],
   ],
   "packages/store/src/replay/": [["event-log/", "consumer-groups/", "recorder/"], ["view/"]],
-  "packages/store/src/work/jobs/": [
+  "packages/store/src/jobs/": [
     [
       "queue/",
       "schedule/",
@@ -52,7 +52,7 @@ export const layers: Layers = {
     ],
     ["worker/", "workflow/", "thread/", "metrics.ts"],
   ],
-  "packages/store/src/work/jobs/queue/operations/": [
+  "packages/store/src/jobs/queue/operations/": [
     ["limits.ts"],
     ["records/", "extension.ts"],
     ["reads/"],

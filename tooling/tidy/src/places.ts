@@ -35,7 +35,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/store/src/engine/machine.ts": ["@mosaik/groups", "@mosaik/primitives"],
   "packages/store/src/server/kinds.ts": [],
   "packages/store/src/server/placement/planner/": ["@mosaik/primitives", "valibot"],
-  "packages/store/src/work/queue-kind.ts": [],
+  "packages/store/src/server/queue-kind.ts": [],
   "packages/mosaik/src/operations/connectivity.ts": ["@mosaik/primitives"],
   // These two use the names by which spaces appear in the catalog and among the groups.
   // The verdict also uses the definitions of the problems that it explains.
@@ -107,7 +107,7 @@ export const adapters: readonly string[] = [
   "packages/groups/src/storage/node/",
   "packages/store/src/engine/disk/memory/",
   "packages/store/src/engine/disk/node/",
-  "packages/store/src/work/jobs/thread/node/",
+  "packages/store/src/jobs/thread/node/",
   "packages/mosaik/src/node/",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/testing/state-checks.ts", // shows values as Node.js does

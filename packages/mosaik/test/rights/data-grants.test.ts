@@ -39,20 +39,20 @@ import { defaultSpace } from "../../../store/src/engine/spaces/names.ts";
 import { readCounter } from "../../../store/src/engine/table.ts";
 import { reserveKeys } from "../../../store/src/engine/transaction/reservation-operations.ts";
 import { type KeyspaceMessage, keyspaceProtocol } from "../../../store/src/engine/wire.ts";
-import { getRunValue } from "../../../store/src/work/jobs/queue/operations/reads/reading.ts";
-import { decodeMail } from "../../../store/src/work/jobs/queue/operations/records/mailbox.ts";
-import { checkRun } from "../../../store/src/work/jobs/queue/operations/transitions/completing.ts";
-import { storeSchedule } from "../../../store/src/work/jobs/schedule/operations.ts";
+import { getRunValue } from "../../../store/src/jobs/queue/operations/reads/reading.ts";
+import { decodeMail } from "../../../store/src/jobs/queue/operations/records/mailbox.ts";
+import { checkRun } from "../../../store/src/jobs/queue/operations/transitions/completing.ts";
+import { storeSchedule } from "../../../store/src/jobs/schedule/operations.ts";
 import {
   scheduleId,
   schedulesCollection,
-} from "../../../store/src/work/jobs/schedule/record-operations.ts";
-import { reportRuns } from "../../../store/src/work/jobs/worker/operations.ts";
-import { startChild } from "../../../store/src/work/jobs/workflow/operations/family-operations.ts";
+} from "../../../store/src/jobs/schedule/record-operations.ts";
+import { reportRuns } from "../../../store/src/jobs/worker/operations.ts";
+import { startChild } from "../../../store/src/jobs/workflow/operations/family-operations.ts";
 import {
   commitStep,
   readSteps,
-} from "../../../store/src/work/jobs/workflow/operations/step-operations.ts";
+} from "../../../store/src/jobs/workflow/operations/step-operations.ts";
 import { defineMap, defineQueue, failureNoticeSchema } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

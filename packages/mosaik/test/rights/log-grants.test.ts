@@ -11,14 +11,14 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { raiseBounds } from "../../../store/src/engine/bound-operations.ts";
 import { dropCollection } from "../../../store/src/engine/common-operations.ts";
+import { addManyJobs } from "../../../store/src/jobs/queue/operations/transitions/adding.ts";
+import { setQueueMode } from "../../../store/src/jobs/queue/operations/transitions/managing.ts";
 import { jobIdOf } from "../../../store/src/replay/consumer-groups/operations/feed.ts";
 import {
   acknowledgeEvent,
   createGroup,
 } from "../../../store/src/replay/consumer-groups/operations/group-operations.ts";
 import { groupRef } from "../../../store/src/replay/event-log/group-names.ts";
-import { addManyJobs } from "../../../store/src/work/jobs/queue/operations/transitions/adding.ts";
-import { setQueueMode } from "../../../store/src/work/jobs/queue/operations/transitions/managing.ts";
 import { defineEventLog, defineMap, PermanentError } from "../../src/index.ts";
 import { Scene, type SceneNode } from "./scene.ts";
 

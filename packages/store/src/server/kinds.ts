@@ -5,12 +5,12 @@ import { inventoryKind } from "../engine/common-operations.ts";
 import { holderKind, leaseKind } from "../engine/lock/ending-operations.ts";
 import { lockKind } from "../engine/lock/operations.ts";
 import type { Kind } from "../engine/operation.ts";
+import { scheduleKind } from "../jobs/schedule/firing-operations.ts";
+import { storeReceipt } from "../outbox/receipt-operations.ts";
 import { eventLogKind } from "../replay/event-log/operations/log-kind.ts";
-import { scheduleKind } from "../work/jobs/schedule/firing-operations.ts";
-import { storeReceipt } from "../work/outbox/receipt-operations.ts";
-import { queueKind } from "../work/queue-kind.ts";
 import { moveKind } from "./mover/copy-operations.ts";
 import { namesKind } from "./names/operations.ts";
+import { queueKind } from "./queue-kind.ts";
 import { toolsKind } from "./tools/operations.ts";
 
 /**

@@ -2,10 +2,10 @@ import { createLogger } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineList, defineMap, definePriorityQueue, defineSet } from "../../src/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { openByName, openQueueByName } from "../../src/server/tools/open.ts";
 import { readSettings } from "../../src/server/tools/settings.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
 

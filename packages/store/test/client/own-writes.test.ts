@@ -11,8 +11,8 @@ import {
   defineSet,
 } from "../../src/index.ts";
 import { call } from "../../src/internal.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
 import { all, withClients } from "../clients.ts";
 import { type Client, inCluster } from "../cluster.ts";
 

@@ -3,8 +3,8 @@ import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { SpaceClient } from "../../src/client/space-client.ts";
 import { defineList, defineMap } from "../../src/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
 import { withClients } from "../clients.ts";
 import type { Client } from "../cluster.ts";
 

@@ -9,7 +9,7 @@ import { pingIntervalMs } from "../../src/config.ts";
 import { defaultSpace } from "../../src/engine/spaces/names.ts";
 import type { KeyspaceLink } from "../../src/engine/wire.ts";
 import { defineMap } from "../../src/index.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { type Cluster, inCluster, leaderOf } from "../cluster.ts";
 
 const Texts = defineMap("texts", { schema: z.string() });

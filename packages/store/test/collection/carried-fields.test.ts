@@ -3,7 +3,7 @@ import { cborCodec, jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { defineMap, type SharedMap, type Transaction } from "../../src/index.ts";
-import { defineQueue } from "../../src/work/jobs/define-queue.ts";
+import { defineQueue } from "../../src/jobs/define-queue.ts";
 import { all, withClients } from "../clients.ts";
 import type { Client } from "../cluster.ts";
 

@@ -56,6 +56,15 @@ import { decodeFailure, encodeRead, encodeWrite } from "../../src/engine/request
 import { type Entry, type Key, LazyEntry, leadingNumber, take } from "../../src/engine/table.ts";
 // These tests measure work at the engine, below the tables that charge for it, so they notice work that is not charged.
 import { itemLimits } from "../../src/items/limits.ts";
+import { queueLimits } from "../../src/jobs/queue/operations/limits.ts";
+import { jobLayout, readJobRecord } from "../../src/jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../src/jobs/queue/operations/records/queue-head.ts";
+import { outputKey, queueKeys } from "../../src/jobs/queue/operations/records/queue-keys.ts";
+import { addManyJobs } from "../../src/jobs/queue/operations/transitions/adding.ts";
+import { cancelJobs, removeJobs } from "../../src/jobs/queue/operations/transitions/managing.ts";
+import { storeSchedule } from "../../src/jobs/schedule/operations.ts";
+import { reportRuns } from "../../src/jobs/worker/operations.ts";
+import { startChild } from "../../src/jobs/workflow/operations/family-operations.ts";
 import { blockLayout } from "../../src/replay/event-log/operations/blocks.ts";
 import { logLimits } from "../../src/replay/event-log/operations/limits.ts";
 import { blocksFrom } from "../../src/replay/event-log/operations/log-layout.ts";
@@ -63,21 +72,6 @@ import { appendEvents } from "../../src/replay/event-log/operations/log-operatio
 import { recordRound } from "../../src/replay/event-log/operations/record-operations.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { repairRecord } from "../../src/server/names/operations.ts";
-import { queueLimits } from "../../src/work/jobs/queue/operations/limits.ts";
-import {
-  jobLayout,
-  readJobRecord,
-} from "../../src/work/jobs/queue/operations/records/job-record.ts";
-import { readQueueHead } from "../../src/work/jobs/queue/operations/records/queue-head.ts";
-import { outputKey, queueKeys } from "../../src/work/jobs/queue/operations/records/queue-keys.ts";
-import { addManyJobs } from "../../src/work/jobs/queue/operations/transitions/adding.ts";
-import {
-  cancelJobs,
-  removeJobs,
-} from "../../src/work/jobs/queue/operations/transitions/managing.ts";
-import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
-import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
-import { startChild } from "../../src/work/jobs/workflow/operations/family-operations.ts";
 
 const registry = new Registry(builtInKinds);
 const peer = "ab".repeat(32);

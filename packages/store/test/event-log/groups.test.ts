@@ -4,9 +4,9 @@ import { z } from "zod";
 import { requestTimeoutMs } from "../../src/config.ts";
 import { call } from "../../src/engine/operation.ts";
 import { defineMap } from "../../src/index.ts";
+import { setQueueMode } from "../../src/jobs/queue/operations/transitions/managing.ts";
 import { groupRef } from "../../src/replay/event-log/group-names.ts";
 import type { EventGap, EventRun } from "../../src/replay/event-log/index.ts";
-import { setQueueMode } from "../../src/work/jobs/queue/operations/transitions/managing.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { append, numbers, range, untilDone, withLog } from "./setup.ts";
 

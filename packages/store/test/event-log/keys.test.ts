@@ -2,6 +2,7 @@ import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
+import { reportRuns } from "../../src/jobs/worker/operations.ts";
 import {
   defineEventLog,
   type EventGap,
@@ -9,7 +10,6 @@ import {
   type EventRun,
 } from "../../src/replay/event-log/index.ts";
 import { logLimits } from "../../src/replay/event-log/operations/limits.ts";
-import { reportRuns } from "../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collect, hang } from "../jobs/setup.ts";
 import { lowerLimits } from "../lower-limits.ts";

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import {
   defineEventLog,
   type EventGap,
@@ -8,7 +9,6 @@ import {
   type EventStart,
 } from "../../src/replay/event-log/index.ts";
 import { predictingLog } from "../../src/replay/event-log/predicting-log.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
 import { inCluster, leaderOf } from "../cluster.ts";
 import { collect } from "../jobs/setup.ts";
 import { append, numbers, range, withLog } from "./setup.ts";

@@ -2,13 +2,10 @@ import { expect, test } from "vitest";
 import { z } from "zod";
 import { encodeKey } from "../../src/engine/encoding/key-format.ts";
 import { call } from "../../src/engine/operation.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
+import { addManyJobs, addSingleJobs } from "../../src/jobs/queue/operations/transitions/adding.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { appendEvents } from "../../src/replay/event-log/operations/log-operations.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
-import {
-  addManyJobs,
-  addSingleJobs,
-} from "../../src/work/jobs/queue/operations/transitions/adding.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 import { collectWarnings } from "../warnings.ts";
 import { numbers } from "./setup.ts";

@@ -8,8 +8,8 @@ import {
   type JobWorker,
   type Queue,
   type QueueOptions,
-} from "../../src/work/jobs/index.ts";
-import { queueKeys } from "../../src/work/jobs/queue/operations/records/queue-keys.ts";
+} from "../../src/jobs/index.ts";
+import { queueKeys } from "../../src/jobs/queue/operations/records/queue-keys.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 /** The options of a queue of numbers. */

@@ -15,9 +15,9 @@ import {
 } from "../../src/engine/lock/lease-operations.ts";
 import { dataNode, keyspaceClient } from "../../src/index.ts";
 import { call, countEntries } from "../../src/internal.ts";
+import { defineQueue } from "../../src/jobs/define-queue.ts";
 import { findDuplicates } from "../../src/server/tools/duplicates.ts";
 import { countLeases, endLeases } from "../../src/server/tools/locks.ts";
-import { defineQueue } from "../../src/work/jobs/define-queue.ts";
 import { type Client, type Cluster, inCluster } from "../cluster.ts";
 
 /** Starts a data node, an operator's connection to it, and a client. */

@@ -1,8 +1,8 @@
 // What the users of a lease do when it has ended, but its signal has not told them yet.
 import { expect, test, vi } from "vitest";
 import type { Call } from "../../src/engine/operation.ts";
+import { advanceSchedule } from "../../src/jobs/schedule/operations.ts";
 import { endLeases } from "../../src/server/tools/locks.ts";
-import { advanceSchedule } from "../../src/work/jobs/schedule/operations.ts";
 import { type Client, inCluster } from "../cluster.ts";
 import { numbers, recordingLogger, withQueue } from "../jobs/setup.ts";
 

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, defineSignal } from "../../src/work/jobs/index.ts";
-import { queueFormats } from "../../src/work/jobs/queue/job-format.ts";
-import { decodeOutboxEntry, prepareSignal } from "../../src/work/outbox/entries.ts";
+import { defineQueue, defineSignal } from "../../src/jobs/index.ts";
+import { queueFormats } from "../../src/jobs/queue/job-format.ts";
+import { decodeOutboxEntry, prepareSignal } from "../../src/outbox/entries.ts";
 
 const Bills = defineQueue("bills", { schema: z.string() });
 const Paid = defineSignal("paid", { schema: z.string() });

@@ -24,6 +24,10 @@ import {
   defineSet,
   type Leadership,
 } from "../../src/index.ts";
+import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/jobs/index.ts";
+import { sweepSchedules } from "../../src/jobs/schedule/firing-operations.ts";
+import { schedulesCollection } from "../../src/jobs/schedule/record-operations.ts";
+import { receiptsName, storeReceipt } from "../../src/outbox/receipt-operations.ts";
 import { createGroup } from "../../src/replay/consumer-groups/operations/group-operations.ts";
 import { groupRef } from "../../src/replay/event-log/group-names.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
@@ -41,10 +45,6 @@ import {
   reportProgress,
 } from "../../src/server/mover/operations.ts";
 import { forgetMove, repairRecord } from "../../src/server/names/operations.ts";
-import { defineQueue, defineSignal, failureNoticeSchema } from "../../src/work/jobs/index.ts";
-import { sweepSchedules } from "../../src/work/jobs/schedule/firing-operations.ts";
-import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";
-import { receiptsName, storeReceipt } from "../../src/work/outbox/receipt-operations.ts";
 import type { Client, Cluster } from "../cluster.ts";
 import { hang } from "../jobs/setup.ts";
 

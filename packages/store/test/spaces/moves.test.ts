@@ -16,6 +16,8 @@ import { Registry } from "../../src/engine/registry.ts";
 import { decodeFailure, encodeWrite } from "../../src/engine/requests.ts";
 import { needsOfCall, needToOperate } from "../../src/engine/rights.ts";
 import { furtherAffinities } from "../../src/engine/spaces/moves.ts";
+import { storeSchedule } from "../../src/jobs/schedule/operations.ts";
+import { schedulesCollection } from "../../src/jobs/schedule/record-operations.ts";
 import { builtInKinds } from "../../src/server/kinds.ts";
 import { moveKind, receiveCollection } from "../../src/server/mover/copy-operations.ts";
 import {
@@ -28,8 +30,6 @@ import {
   movesCollection,
   stopLeases,
 } from "../../src/server/mover/operations.ts";
-import { storeSchedule } from "../../src/work/jobs/schedule/operations.ts";
-import { schedulesCollection } from "../../src/work/jobs/schedule/record-operations.ts";
 
 const peer = "ab".repeat(32);
 const stamp = { now: 1_000, wallMs: 1_000 };

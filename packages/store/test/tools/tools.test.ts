@@ -31,9 +31,9 @@ import {
   valueText,
   writeEntries,
 } from "../../src/internal.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { keyspaceClient } from "../../src/services.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
 import { type Cluster, inCluster } from "../cluster.ts";
 
 const Prices = defineMap("prices", { schema: z.number() });

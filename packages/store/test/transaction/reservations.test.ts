@@ -10,7 +10,7 @@ import {
   endReservation,
   reserveKeys,
 } from "../../src/engine/transaction/reservation-operations.ts";
-import { defineQueue } from "../../src/work/jobs/index.ts";
+import { defineQueue } from "../../src/jobs/index.ts";
 import { type Client, type Cluster, inCluster, leaderOf } from "../cluster.ts";
 
 const Views = defineMap("views", { schema: z.number() });

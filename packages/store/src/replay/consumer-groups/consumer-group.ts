@@ -10,15 +10,15 @@ import { collectionNameMax } from "../../config.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import { checkNoSeparator } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
-import { oneWrite } from "../../work/jobs/queue/batches.ts";
-import { decodeJobId } from "../../work/jobs/queue/job-format.ts";
-import { type ListingPlace, readJobPage } from "../../work/jobs/queue/operations/reads/listing.ts";
-import type { StoredJob } from "../../work/jobs/queue/operations/reads/reading.ts";
+import { oneWrite } from "../../jobs/queue/batches.ts";
+import { decodeJobId } from "../../jobs/queue/job-format.ts";
+import { type ListingPlace, readJobPage } from "../../jobs/queue/operations/reads/listing.ts";
+import type { StoredJob } from "../../jobs/queue/operations/reads/reading.ts";
 import {
   type JobSelection,
   removeJobs,
   retryJobs,
-} from "../../work/jobs/queue/operations/transitions/managing.ts";
+} from "../../jobs/queue/operations/transitions/managing.ts";
 import type { ConsumerGroupStatus, EventStart } from "../event-log/event-api.ts";
 import { decodeName, type EventFormat, readStart } from "../event-log/event-format.ts";
 import { groupRef } from "../event-log/group-names.ts";

@@ -13,14 +13,14 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { workerBackoff } from "../../config.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
-import { idempotencyKeyOf } from "../../work/jobs/idempotency-key.ts";
-import { encodeJobId } from "../../work/jobs/queue/job-format.ts";
-import type { EventFacts } from "../../work/jobs/queue/operations/records/feed-record.ts";
-import { readSettings } from "../../work/jobs/queue/settings.ts";
-import { lateWrite, RunWrites, unlessAborted } from "../../work/jobs/worker/run-writes.ts";
-import { Worker } from "../../work/jobs/worker/worker.ts";
-import type { JobRun, JobWorker } from "../../work/jobs/worker/worker-api.ts";
-import { type RunFormat, readWorkOptions } from "../../work/jobs/worker/worker-init.ts";
+import { idempotencyKeyOf } from "../../jobs/idempotency-key.ts";
+import { encodeJobId } from "../../jobs/queue/job-format.ts";
+import type { EventFacts } from "../../jobs/queue/operations/records/feed-record.ts";
+import { readSettings } from "../../jobs/queue/settings.ts";
+import { lateWrite, RunWrites, unlessAborted } from "../../jobs/worker/run-writes.ts";
+import { Worker } from "../../jobs/worker/worker.ts";
+import type { JobRun, JobWorker } from "../../jobs/worker/worker-api.ts";
+import { type RunFormat, readWorkOptions } from "../../jobs/worker/worker-init.ts";
 import {
   decodeName,
   type EventFormat,

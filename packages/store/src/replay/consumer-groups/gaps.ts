@@ -1,4 +1,4 @@
-import type { EventFacts } from "../../work/jobs/queue/operations/records/feed-record.ts";
+import type { EventFacts } from "../../jobs/queue/operations/records/feed-record.ts";
 import type { EventGap } from "../event-log/event-api.ts";
 import { decodeName } from "../event-log/event-format.ts";
 

@@ -1,6 +1,6 @@
 import type { Transaction, TransactionOptions } from "../../client/transaction/transaction.ts";
-import type { JobRetry } from "../../work/jobs/queue/job.ts";
-import type { WorkOptions } from "../../work/jobs/worker/worker-api.ts";
+import type { JobRetry } from "../../jobs/queue/job.ts";
+import type { WorkOptions } from "../../jobs/worker/worker-api.ts";
 import type { EventGap, EventInfo, EventStart } from "../event-log/event-api.ts";
 
 /** One attempt to handle an event. It is the second argument of the handler. */

@@ -12,7 +12,7 @@ import { configure } from "../../client/bounds.ts";
 import type { KeyspaceClient, WaitOptions } from "../../client/client.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { withSpanContext } from "../../items/span-context.ts";
-import type { JobWorker } from "../../work/jobs/worker/worker-api.ts";
+import type { JobWorker } from "../../jobs/worker/worker-api.ts";
 import { ConsumerGroup, groupOf } from "../consumer-groups/consumer-group.ts";
 import { startEventWorker } from "../consumer-groups/event-worker.ts";
 import type { EventHandler, WorkEventsOptions } from "../consumer-groups/group-api.ts";

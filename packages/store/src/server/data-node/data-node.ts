@@ -34,7 +34,7 @@ import { keyspaceMachineName } from "../../engine/spaces/machine-names.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import { existingSpaces, mergeRecords, type SpaceRecord } from "../../engine/spaces/records.ts";
 import { type DataNodeStatus, keyspaceProtocol } from "../../engine/wire.ts";
-import { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
+import { ScheduleTimers } from "../../jobs/schedule/schedule-timers.ts";
 import { type ReportedNode, Reporter } from "../diagnostics/reporter.ts";
 import { builtInKinds, latestLevel } from "../kinds.ts";
 import { AbandonedMoves } from "./abandoned-moves.ts";

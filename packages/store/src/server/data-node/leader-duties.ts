@@ -10,7 +10,7 @@ import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { call } from "../../engine/operation.ts";
 import { decodeFailure, encodeWrite } from "../../engine/requests.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
-import { schedulesCollection } from "../../work/jobs/schedule/record-operations.ts";
+import { schedulesCollection } from "../../jobs/schedule/record-operations.ts";
 import type { KeyspaceMember } from "./member.ts";
 
 /**

@@ -3,7 +3,7 @@ import type { RawMachine } from "@mosaik/groups/internal";
 import type { CommandResult, KeyspaceCommand, ReplacedState } from "../../engine/commands.ts";
 import type { Capacity } from "../../engine/head.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
-import type { ScheduleTimers } from "../../work/jobs/schedule/schedule-timers.ts";
+import type { ScheduleTimers } from "../../jobs/schedule/schedule-timers.ts";
 import type { AgreedClock } from "./agreed-clock.ts";
 import type { LeaseTimers } from "./lease-timers.ts";
 

@@ -4,8 +4,8 @@ import {
   decodeSchedule,
   scheduleKeys,
   schedulesCollection,
-} from "../../work/jobs/schedule/record-operations.ts";
-import { timesOf } from "../../work/jobs/schedule/schedule-plan.ts";
+} from "../../jobs/schedule/record-operations.ts";
+import { timesOf } from "../../jobs/schedule/schedule-plan.ts";
 import type { DataNode, ServedSpace } from "./data-node-api.ts";
 import type { KeyspaceMember } from "./member.ts";
 import type { RunningDataNode } from "./start.ts";

@@ -11,16 +11,16 @@ import { Budget } from "../../engine/budget.ts";
 import { isEngineFailure, unlessEngineFails } from "../../engine/engine.ts";
 import type { KeyspaceMachine } from "../../engine/machine.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
+import { queueMetrics, removeWorkerMetrics } from "../../jobs/metrics.ts";
+import { readStall } from "../../jobs/queue/operations/reads/stalls.ts";
+import { jobStates } from "../../jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../jobs/queue/operations/records/queue-head.ts";
+import { readDeclinedAge } from "../../jobs/queue/operations/transitions/declining.ts";
 import {
   hasEventsToTake,
   isHeldAtLimit,
   waitsForRoom,
 } from "../../replay/consumer-groups/operations/feed.ts";
-import { queueMetrics, removeWorkerMetrics } from "../../work/jobs/metrics.ts";
-import { readStall } from "../../work/jobs/queue/operations/reads/stalls.ts";
-import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
-import { readQueueHead } from "../../work/jobs/queue/operations/records/queue-head.ts";
-import { readDeclinedAge } from "../../work/jobs/queue/operations/transitions/declining.ts";
 import { type CollectionReport, reportOf, reportOfRecord } from "../tools/operations.ts";
 import { reportLimits } from "./limits.ts";
 import { logMetrics } from "./metrics.ts";

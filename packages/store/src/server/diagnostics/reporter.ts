@@ -6,12 +6,12 @@ import { unlessEngineFails } from "../../engine/engine.ts";
 import { leasesCollection } from "../../engine/lock/lease-operations.ts";
 import { defaultSpace } from "../../engine/spaces/names.ts";
 import type { DataNodeStatus } from "../../engine/wire.ts";
-import { schedulePage } from "../../work/jobs/schedule/operations.ts";
+import { schedulePage } from "../../jobs/schedule/operations.ts";
 import {
   noNextMs,
   schedulesCollection,
   unplannedMs,
-} from "../../work/jobs/schedule/record-operations.ts";
+} from "../../jobs/schedule/record-operations.ts";
 import type { KeyspaceMember } from "../data-node/member.ts";
 import { reportLimits } from "./limits.ts";
 import { keyspaceMetrics } from "./metrics.ts";

@@ -48,7 +48,7 @@ import {
   scheduleKeys,
   schedulesCollection,
   storedScheduleLayout,
-} from "../../work/jobs/schedule/record-operations.ts";
+} from "../../jobs/schedule/record-operations.ts";
 import {
   activateSet,
   beginSeek,

@@ -18,7 +18,7 @@ import { isInSet, isSameSet, type Move, membersOf } from "../../engine/spaces/mo
 import { describeSubject, type Subject } from "../../engine/spaces/names.ts";
 import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
 import { keyAfter } from "../../engine/table.ts";
-import { getQueueStatus } from "../../work/jobs/queue/operations/reads/reading.ts";
+import { getQueueStatus } from "../../jobs/queue/operations/reads/reading.ts";
 import {
   type CopyCursor,
   type CopyPage,

@@ -44,14 +44,14 @@ import { keyRange, prefixRange, take, textKey } from "../../engine/table.ts";
 import {
   readFailureRoute,
   readFailureSources,
-} from "../../work/jobs/queue/operations/records/failure-routes.ts";
-import { dropSchedulesOf } from "../../work/jobs/schedule/firing-operations.ts";
+} from "../../jobs/queue/operations/records/failure-routes.ts";
+import { dropSchedulesOf } from "../../jobs/schedule/firing-operations.ts";
 import {
   replaceSchedule,
   scheduleId,
   schedulesCollection,
-} from "../../work/jobs/schedule/record-operations.ts";
-import { waitingRelatives } from "../../work/jobs/workflow/operations/family-layout.ts";
+} from "../../jobs/schedule/record-operations.ts";
+import { waitingRelatives } from "../../jobs/workflow/operations/family-layout.ts";
 
 /** The operations of moves are addressed to this collection, which has no entries. */
 export const movesCollection: CollectionRef = { name: "mosaik/moves", kind: "move", codec: "" };

@@ -3,7 +3,7 @@ import { inventoryPages } from "../../client/keyspace.ts";
 import { reservedPrefix } from "../../config.ts";
 import { isInSet } from "../../engine/spaces/move.ts";
 import { ownerOf, type Subject } from "../../engine/spaces/names.ts";
-import { listSchedulesIn } from "../../work/jobs/schedule/schedule-records.ts";
+import { listSchedulesIn } from "../../jobs/schedule/schedule-records.ts";
 import { readMove } from "../mover/move-plan.ts";
 import { listLocks } from "./locks.ts";
 

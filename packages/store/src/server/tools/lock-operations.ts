@@ -33,7 +33,7 @@ import {
   prefixRange,
   take,
 } from "../../engine/table.ts";
-import { queueKeys } from "../../work/jobs/queue/operations/records/queue-keys.ts";
+import { queueKeys } from "../../jobs/queue/operations/records/queue-keys.ts";
 
 /** The most locks or leases in one answer. */
 export const rowsMax = 256;

@@ -16,12 +16,12 @@ import type { CollectionKey } from "../../engine/encoding/key-format.ts";
 import { findCodec } from "../../engine/encoding/value-format.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import { spaceIn } from "../../engine/spaces/names.ts";
+import { queueDefinition } from "../../jobs/define-queue.ts";
+import type { Queue } from "../../jobs/queue-handle.ts";
 import type { ConsumerGroup } from "../../replay/consumer-groups/consumer-group.ts";
 import { EventFormat } from "../../replay/event-log/event-format.ts";
 import { EventLog } from "../../replay/event-log/event-log.ts";
 import { parseGroupName } from "../../replay/event-log/group-names.ts";
-import { queueDefinition } from "../../work/jobs/define-queue.ts";
-import type { Queue } from "../../work/jobs/queue-handle.ts";
 import { type FindOptions, findByName } from "./find.ts";
 
 /** A queue that was opened by name. It has no `work`, because a worker needs the schema and the retry settings of a definition. */

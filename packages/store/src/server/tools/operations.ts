@@ -12,16 +12,16 @@ import {
   type ReadOperation,
 } from "../../engine/operation.ts";
 import { need, needToList } from "../../engine/rights.ts";
+import { jobStates } from "../../jobs/queue/operations/records/job-record.ts";
+import {
+  type RawQueueStatus,
+  readQueueStatus,
+} from "../../jobs/queue/operations/records/queue-head.ts";
 import {
   type ConsumerGroupReport,
   describeGroup,
 } from "../../replay/consumer-groups/operations/group-report.ts";
 import { readLogHead, readMissingItems } from "../../replay/event-log/operations/log-layout.ts";
-import { jobStates } from "../../work/jobs/queue/operations/records/job-record.ts";
-import {
-  type RawQueueStatus,
-  readQueueStatus,
-} from "../../work/jobs/queue/operations/records/queue-head.ts";
 import { findLeases, readLockPage, readLocks } from "./lock-operations.ts";
 
 /** A collection, a job queue, an event log or a consumer group, with its size and its status. */

@@ -2,8 +2,8 @@
 import type { Node } from "mosaik";
 import { z } from "zod";
 import { defineMap, definePriorityQueue } from "../../../src/index.ts";
+import { defineQueue } from "../../../src/jobs/index.ts";
 import { defineEventLog } from "../../../src/replay/event-log/index.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { collect } from "../../jobs/setup.ts";
 
 /** A collection as one definition sees it. Each call is safe to repeat. */

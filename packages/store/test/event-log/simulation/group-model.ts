@@ -1,7 +1,7 @@
 // What a consumer group promises, stated over the journal of a seed.
 import { isCalm, overlaps, type Period } from "@mosaik/simulator";
+import { queueLimits } from "../../../src/jobs/queue/operations/limits.ts";
 import type { EventGap } from "../../../src/replay/event-log/index.ts";
-import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
 import { range } from "../setup.ts";
 import {
   type EventFacts,

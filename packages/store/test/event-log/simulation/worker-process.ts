@@ -1,9 +1,9 @@
 import { PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Process, Program } from "@mosaik/simulator";
+import type { JobWorker } from "../../../src/jobs/index.ts";
+import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import type { EventRun } from "../../../src/replay/event-log/index.ts";
-import type { JobWorker } from "../../../src/work/jobs/index.ts";
-import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { defineLog, Effects, inProcess, type RunFacts, type Stage, type Value } from "./journal.ts";
 import { type GroupName, groupNames, type Release, settings } from "./plan.ts";

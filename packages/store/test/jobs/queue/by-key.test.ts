@@ -3,9 +3,9 @@ import { expect, it } from "vitest";
 import { call } from "../../../src/engine/operation.ts";
 import { queueLimits } from "../../../src/internal.ts";
 import { itemLimits } from "../../../src/items/limits.ts";
-import type { JobFilter, Queue } from "../../../src/work/jobs/index.ts";
-import { sourceOf } from "../../../src/work/jobs/queue/job-filter.ts";
-import { readJobIds } from "../../../src/work/jobs/queue/operations/reads/listing.ts";
+import type { JobFilter, Queue } from "../../../src/jobs/index.ts";
+import { sourceOf } from "../../../src/jobs/queue/job-filter.ts";
+import { readJobIds } from "../../../src/jobs/queue/operations/reads/listing.ts";
 import { lowerLimits } from "../../lower-limits.ts";
 import { collect, entriesOf, numbers, withQueue } from "../setup.ts";
 

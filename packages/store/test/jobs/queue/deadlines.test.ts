@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineQueue, type JobRun } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun } from "../../../src/jobs/index.ts";
 import { collect, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 
 it("a job fails at its deadline without a worker, counted from when it is due", () =>

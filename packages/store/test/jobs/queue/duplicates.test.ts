@@ -1,7 +1,7 @@
 import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, type Queue } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type Queue } from "../../../src/jobs/index.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 
 const forgetful = { retain: { jobs: 0 }, duplicateWindowMs: 3_600_000, retainFailed: { jobs: 0 } };

@@ -1,7 +1,7 @@
 import { jsonCodec, PermanentError } from "@mosaik/primitives";
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { defineQueue, failureNoticeSchema } from "../../../src/work/jobs/index.ts";
+import { defineQueue, failureNoticeSchema } from "../../../src/jobs/index.ts";
 import { type Client, inCluster } from "../../cluster.ts";
 import { collect, numbers, withQueue } from "../setup.ts";
 

@@ -2,7 +2,7 @@ import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineSignal, type JobRun } from "../../../src/work/jobs/index.ts";
+import { defineSignal, type JobRun } from "../../../src/jobs/index.ts";
 import { collect, withQueue } from "../setup.ts";
 
 const Card = defineSignal("card", { schema: z.string() });

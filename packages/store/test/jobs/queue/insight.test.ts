@@ -5,7 +5,7 @@ import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/collections/map/map.ts";
 import { queueLimits, signalsOf } from "../../../src/internal.ts";
-import { defineSignal, type JobFilter, type Queue } from "../../../src/work/jobs/index.ts";
+import { defineSignal, type JobFilter, type Queue } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { lowerLimits } from "../../lower-limits.ts";
 import { collect, hang, numbers, withQueue } from "../setup.ts";

@@ -7,7 +7,7 @@ import { WritableTable } from "../../../src/engine/tables.ts";
 import {
   JobIndex,
   readIndexBackwards,
-} from "../../../src/work/jobs/queue/operations/records/job-index.ts";
+} from "../../../src/jobs/queue/operations/records/job-index.ts";
 import { numbers } from "../setup.ts";
 
 /** The ids have different lengths, so a page holds a few keys, and some keys are larger than a page. */

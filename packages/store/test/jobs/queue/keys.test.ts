@@ -1,6 +1,6 @@
 import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
-import type { JobOptions, Queue } from "../../../src/work/jobs/index.ts";
+import type { JobOptions, Queue } from "../../../src/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 

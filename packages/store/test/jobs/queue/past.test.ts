@@ -5,21 +5,18 @@ import { expect, it } from "vitest";
 import { memoryEngine } from "../../../src/engine/engine.ts";
 import { Store } from "../../../src/engine/store.ts";
 import { WritableTable } from "../../../src/engine/tables.ts";
-import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
-import {
-  readHistory,
-  sampleQueue,
-} from "../../../src/work/jobs/queue/operations/records/history.ts";
+import { queueLimits } from "../../../src/jobs/queue/operations/limits.ts";
+import { readHistory, sampleQueue } from "../../../src/jobs/queue/operations/records/history.ts";
 import {
   queueHeadLayout,
   readQueueHead,
-} from "../../../src/work/jobs/queue/operations/records/queue-head.ts";
-import { queueKeys } from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
+} from "../../../src/jobs/queue/operations/records/queue-head.ts";
+import { queueKeys } from "../../../src/jobs/queue/operations/records/queue-keys.ts";
 import {
   readProfile,
   retireProfile,
   storeProfile,
-} from "../../../src/work/jobs/queue/operations/records/worker-profiles.ts";
+} from "../../../src/jobs/queue/operations/records/worker-profiles.ts";
 import { numbers } from "../setup.ts";
 
 const emptyTable = () => new WritableTable(new Store(memoryEngine()), numbers(), 1, 0);

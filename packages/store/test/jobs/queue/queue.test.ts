@@ -1,7 +1,7 @@
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { KeyspaceClient } from "../../../src/client/client.ts";
-import { defineQueue, type QueueEvent } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type QueueEvent } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { collect, entriesOf, hang, numbers, untilWorkers, withQueue } from "../setup.ts";
 

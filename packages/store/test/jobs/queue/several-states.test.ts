@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { pageBytesMax } from "../../../src/config.ts";
-import { defineQueue } from "../../../src/work/jobs/define-queue.ts";
+import { defineQueue } from "../../../src/jobs/define-queue.ts";
 import { inCluster } from "../../cluster.ts";
 import { collect, withQueue } from "../setup.ts";
 

@@ -1,9 +1,9 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { call } from "../../../src/engine/operation.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
-import { queueFormats } from "../../../src/work/jobs/queue/job-format.ts";
-import { addSingleJobs } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
+import { defineQueue } from "../../../src/jobs/index.ts";
+import { queueFormats } from "../../../src/jobs/queue/job-format.ts";
+import { addSingleJobs } from "../../../src/jobs/queue/operations/transitions/adding.ts";
 import { collect, hang, untilWorkers, withQueue } from "../setup.ts";
 
 const Texts = defineQueue("texts", { schema: z.string() });

@@ -4,15 +4,12 @@ import { readPage } from "../../../src/engine/common-operations.ts";
 import { call } from "../../../src/engine/operation.ts";
 import { prefixRange } from "../../../src/engine/table.ts";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineQueue, defineSignal } from "../../../src/work/jobs/index.ts";
-import { encodeJobId } from "../../../src/work/jobs/queue/job-format.ts";
-import { decodeMail } from "../../../src/work/jobs/queue/operations/records/mailbox.ts";
-import {
-  outputKey,
-  queueKeys,
-} from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
-import { removeJobs } from "../../../src/work/jobs/queue/operations/transitions/managing.ts";
-import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
+import { defineQueue, defineSignal } from "../../../src/jobs/index.ts";
+import { encodeJobId } from "../../../src/jobs/queue/job-format.ts";
+import { decodeMail } from "../../../src/jobs/queue/operations/records/mailbox.ts";
+import { outputKey, queueKeys } from "../../../src/jobs/queue/operations/records/queue-keys.ts";
+import { removeJobs } from "../../../src/jobs/queue/operations/transitions/managing.ts";
+import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import type { Client } from "../../cluster.ts";
 import { collect, entriesOf, numbers, withQueue } from "../setup.ts";
 

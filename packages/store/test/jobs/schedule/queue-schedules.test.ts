@@ -4,16 +4,16 @@ import { describe, expect, test } from "vitest";
 import { countEntries } from "../../../src/engine/common-operations.ts";
 import { leasesCollection } from "../../../src/engine/lock/lease-operations.ts";
 import { call, getEntry } from "../../../src/internal.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
-import { queueKeys } from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
-import { fireSchedule } from "../../../src/work/jobs/schedule/firing-operations.ts";
-import { storeSchedule } from "../../../src/work/jobs/schedule/operations.ts";
+import { defineQueue } from "../../../src/jobs/index.ts";
+import { queueKeys } from "../../../src/jobs/queue/operations/records/queue-keys.ts";
+import { fireSchedule } from "../../../src/jobs/schedule/firing-operations.ts";
+import { storeSchedule } from "../../../src/jobs/schedule/operations.ts";
 import {
   type ScheduledJob,
   scheduleId,
   schedulesCollection,
-} from "../../../src/work/jobs/schedule/record-operations.ts";
-import { putSchedule, removeSchedule } from "../../../src/work/jobs/schedule/schedule-records.ts";
+} from "../../../src/jobs/schedule/record-operations.ts";
+import { putSchedule, removeSchedule } from "../../../src/jobs/schedule/schedule-records.ts";
 import { type Client, inCluster, leaderOf } from "../../cluster.ts";
 import { collect } from "../setup.ts";
 

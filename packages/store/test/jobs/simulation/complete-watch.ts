@@ -3,9 +3,9 @@
 import type { Process, Simulation } from "@mosaik/simulator";
 import { KeyspaceMachine } from "../../../src/engine/machine.ts";
 import type { Change } from "../../../src/engine/wire.ts";
+import type { Queue, QueueEvent } from "../../../src/jobs/index.ts";
+import { queueKeys } from "../../../src/jobs/queue/operations/records/queue-keys.ts";
 import type { KeyspaceMember } from "../../../src/server/data-node/member.ts";
-import type { Queue, QueueEvent } from "../../../src/work/jobs/index.ts";
-import { queueKeys } from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
 
 /** The changes that the data nodes have applied to each watched queue, by their versions. Simulations run one after the other. */
 const recordings = new Map<string, Map<number, Change[]>>();

@@ -1,6 +1,6 @@
 import { threadId } from "node:worker_threads";
 import { MosaikError, PermanentError, RetryLaterError } from "@mosaik/primitives";
-import type { JobRun } from "../../../src/work/jobs/worker/worker-api.ts";
+import type { JobRun } from "../../../src/jobs/worker/worker-api.ts";
 
 class CardDeclined extends PermanentError {
   override name = "CardDeclined";

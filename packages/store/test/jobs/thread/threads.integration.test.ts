@@ -11,9 +11,9 @@ import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
+import { defineQueue, type JobWorker, type QueueOptions } from "../../../src/jobs/index.ts";
 import { dataNode } from "../../../src/server/data-node/service.ts";
 import { keyspaceClient } from "../../../src/services.ts";
-import { defineQueue, type JobWorker, type QueueOptions } from "../../../src/work/jobs/index.ts";
 import type { Task } from "./handler.ts";
 
 const handler = new URL("./handler.ts", import.meta.url);

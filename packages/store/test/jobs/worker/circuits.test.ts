@@ -2,8 +2,8 @@ import { PermanentError, RetryLaterError } from "@mosaik/primitives";
 import { workerCircuit } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
+import type { JobRun, Queue } from "../../../src/jobs/index.ts";
 import { defineEventLog } from "../../../src/replay/event-log/index.ts";
-import type { JobRun, Queue } from "../../../src/work/jobs/index.ts";
 import type { Client, Cluster } from "../../cluster.ts";
 import { hang, type NumberOptions, numbers, untilWorkers, withQueue } from "../setup.ts";
 

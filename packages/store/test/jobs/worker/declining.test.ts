@@ -3,8 +3,8 @@ import { z } from "zod";
 import { readPage } from "../../../src/engine/common-operations.ts";
 import { call } from "../../../src/engine/operation.ts";
 import { prefixRange } from "../../../src/engine/table.ts";
-import { defineSignal, type Queue, type WorkOptions } from "../../../src/work/jobs/index.ts";
-import { queueKeys } from "../../../src/work/jobs/queue/operations/records/queue-keys.ts";
+import { defineSignal, type Queue, type WorkOptions } from "../../../src/jobs/index.ts";
+import { queueKeys } from "../../../src/jobs/queue/operations/records/queue-keys.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
 import {
   collect,

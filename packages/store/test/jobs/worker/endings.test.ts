@@ -2,9 +2,9 @@ import { PermanentError } from "@mosaik/primitives";
 import { describe, expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
+import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/jobs/index.ts";
+import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import { defineEventLog } from "../../../src/replay/event-log/index.ts";
-import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/work/jobs/index.ts";
-import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
 import { type Client, type Cluster, inCluster } from "../../cluster.ts";
 import { hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 

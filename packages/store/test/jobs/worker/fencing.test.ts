@@ -3,21 +3,21 @@ import { beforeEach, describe, expect, it } from "vitest";
 import { encodeKey } from "../../../src/engine/encoding/key-format.ts";
 import type { LeaseRef } from "../../../src/engine/lock/lease-operations.ts";
 import { type Call, call } from "../../../src/engine/operation.ts";
-import { queueLimits } from "../../../src/work/jobs/queue/operations/limits.ts";
+import { queueLimits } from "../../../src/jobs/queue/operations/limits.ts";
 import {
   type JobRecord,
   readJobRecord,
-} from "../../../src/work/jobs/queue/operations/records/job-record.ts";
-import { addManyJobs } from "../../../src/work/jobs/queue/operations/transitions/adding.ts";
+} from "../../../src/jobs/queue/operations/records/job-record.ts";
+import { addManyJobs } from "../../../src/jobs/queue/operations/transitions/adding.ts";
 import {
   checkRun,
   type Report,
-} from "../../../src/work/jobs/queue/operations/transitions/completing.ts";
+} from "../../../src/jobs/queue/operations/transitions/completing.ts";
 import {
   changeWorkerLease,
   registerWorker,
-} from "../../../src/work/jobs/queue/operations/transitions/registering.ts";
-import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
+} from "../../../src/jobs/queue/operations/transitions/registering.ts";
+import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import { ann, bob, outcomeOf, ScriptedKeyspace } from "../../lock/scripted-keyspace.ts";
 
 const queue = { name: "jobs", kind: "queue", codec: "raw" };

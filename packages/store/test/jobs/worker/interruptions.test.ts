@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, failureNoticeSchema, type JobRun } from "../../../src/work/jobs/index.ts";
+import { defineQueue, failureNoticeSchema, type JobRun } from "../../../src/jobs/index.ts";
 import { append, numbers as events, range, untilDone, withLog } from "../../event-log/setup.ts";
 import {
   collect,

@@ -1,8 +1,8 @@
 import { expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
+import { defineQueue } from "../../../src/jobs/index.ts";
 import { defineEventLog } from "../../../src/replay/event-log/index.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { hang } from "../setup.ts";
 

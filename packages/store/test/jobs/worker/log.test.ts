@@ -2,8 +2,8 @@ import { PermanentError } from "@mosaik/primitives";
 import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/collections/map/map.ts";
-import { defineSignal, type Queue } from "../../../src/work/jobs/index.ts";
-import { reportRuns } from "../../../src/work/jobs/worker/operations.ts";
+import { defineSignal, type Queue } from "../../../src/jobs/index.ts";
+import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import { inCluster } from "../../cluster.ts";
 import { entriesOf, hang, numbers, withQueue } from "../setup.ts";
 

@@ -2,7 +2,7 @@ import { jsonCodec, superjsonCodec } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { formatValue, parseValue } from "../../../src/engine/encoding/text.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
+import { defineQueue } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { collect, nextDecline, numbers, withQueue } from "../setup.ts";
 

@@ -1,7 +1,7 @@
 import { MosaikError } from "@mosaik/primitives";
 import { describe, expect, it, vi } from "vitest";
 import { call, countEntries } from "../../../src/internal.ts";
-import { WorkerLease } from "../../../src/work/jobs/worker/worker-lease.ts";
+import { WorkerLease } from "../../../src/jobs/worker/worker-lease.ts";
 import { type Cluster, inCluster } from "../../cluster.ts";
 
 const queue = { name: "jobs", kind: "queue", codec: "raw" };

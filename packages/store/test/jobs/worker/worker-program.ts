@@ -2,8 +2,8 @@ import { discovery } from "@mosaik/discovery";
 import { composeNode } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { z } from "zod";
+import { defineQueue } from "../../../src/jobs/index.ts";
 import { keyspaceClient } from "../../../src/services.ts";
-import { defineQueue } from "../../../src/work/jobs/index.ts";
 
 // A client without a disk. It runs jobs that never end, and tells its parent of each.
 const node = await composeNode({

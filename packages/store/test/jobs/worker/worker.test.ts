@@ -5,9 +5,9 @@ import { expect, it, vi } from "vitest";
 import { z } from "zod";
 import type { ChangeListener } from "../../../src/client/subscriptions.ts";
 import { pageBytesMax } from "../../../src/config.ts";
-import { describeFailure } from "../../../src/work/jobs/failure.ts";
-import { defineQueue, type JobHandler, type JobRun } from "../../../src/work/jobs/index.ts";
-import { queueMetrics } from "../../../src/work/jobs/metrics.ts";
+import { describeFailure } from "../../../src/jobs/failure.ts";
+import { defineQueue, type JobHandler, type JobRun } from "../../../src/jobs/index.ts";
+import { queueMetrics } from "../../../src/jobs/metrics.ts";
 import { inCluster, leaderOf } from "../../cluster.ts";
 import { collect, hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 

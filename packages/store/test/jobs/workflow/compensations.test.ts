@@ -1,12 +1,7 @@
 import { PermanentError } from "@mosaik/primitives";
 import { expect, it } from "vitest";
 import { z } from "zod";
-import {
-  defineQueue,
-  defineSignal,
-  type JobRun,
-  type Queue,
-} from "../../../src/work/jobs/index.ts";
+import { defineQueue, defineSignal, type JobRun, type Queue } from "../../../src/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 import { hang, type NumberOptions, nextDecline, numbers, withQueue } from "../setup.ts";
 

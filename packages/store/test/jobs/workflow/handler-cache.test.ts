@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
-import { defineQueue, type JobRun } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import { lowerLimits } from "../../lower-limits.ts";
 import { numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";

@@ -1,6 +1,6 @@
 import { PermanentError } from "@mosaik/primitives";
 import { z } from "zod";
-import { defineSignal, type Queue, type Step } from "../../../src/work/jobs/index.ts";
+import { defineSignal, type Queue, type Step } from "../../../src/jobs/index.ts";
 import type { Cluster } from "../../cluster.ts";
 
 /** A signal with the name of whoever has approved. */

@@ -1,7 +1,7 @@
 import { isMosaikError, type MosaikError, RetryLaterError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineSignal, type JobRun, type Step } from "../../../src/work/jobs/index.ts";
+import { defineSignal, type JobRun, type Step } from "../../../src/jobs/index.ts";
 import { hang, nextDecline, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, timeline, untilState } from "./handlers.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
-import { defineQueue, type JobRun, type Queue } from "../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun, type Queue } from "../../../src/jobs/index.ts";
 import { hang, numbers, recordingLogger, withQueue } from "../setup.ts";
 import { Approval, createLimiter, failOnce, refuse, untilState } from "./handlers.ts";
 

@@ -2,12 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { queueLimits } from "../../../src/internal.ts";
-import {
-  defineQueue,
-  defineSignal,
-  type JobRun,
-  type Queue,
-} from "../../../src/work/jobs/index.ts";
+import { defineQueue, defineSignal, type JobRun, type Queue } from "../../../src/jobs/index.ts";
 import { inCluster } from "../../cluster.ts";
 import {
   collect,

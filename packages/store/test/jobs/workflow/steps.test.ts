@@ -2,7 +2,7 @@ import { isMosaikError } from "@mosaik/primitives";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../../src/index.ts";
-import { defineSignal, type JobRun, type Step } from "../../../src/work/jobs/index.ts";
+import { defineSignal, type JobRun, type Step } from "../../../src/jobs/index.ts";
 import {
   collect,
   entriesOf,

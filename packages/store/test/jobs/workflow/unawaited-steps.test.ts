@@ -1,6 +1,6 @@
 import { isIgnoredRejection } from "@mosaik/primitives/internal";
 import { beforeEach, describe, expect, it } from "vitest";
-import type { JobRun, Step } from "../../../src/work/jobs/index.ts";
+import type { JobRun, Step } from "../../../src/jobs/index.ts";
 import { numbers, withQueue } from "../setup.ts";
 import { Approval, failOnce, refuse, timeline } from "./handlers.ts";
 

@@ -8,8 +8,8 @@
  * @module
  */
 
-import type { EventFacts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import type { JobSettings } from "../../../work/jobs/queue/operations/records/job-record.ts";
+import type { EventFacts } from "../../../jobs/queue/operations/records/feed-record.ts";
+import type { JobSettings } from "../../../jobs/queue/operations/records/job-record.ts";
 
 /** The settings of the job of an event. A count of 0 is left out, which is all that level 1 ever stores. */
 export function settingsOfEvent(event: EventFacts, missingBefore = 0): JobSettings {

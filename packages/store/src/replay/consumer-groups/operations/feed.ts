@@ -36,25 +36,22 @@ import {
   take,
 } from "../../../engine/table.ts";
 import type { Start } from "../../../items/log-start.ts";
-import { queueLimits } from "../../../work/jobs/queue/operations/limits.ts";
+import { queueLimits } from "../../../jobs/queue/operations/limits.ts";
 import type {
   EventFacts,
   FeedRecord,
   InFlightEvent,
-} from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { ranks } from "../../../work/jobs/queue/operations/records/job-index.ts";
+} from "../../../jobs/queue/operations/records/feed-record.ts";
+import { ranks } from "../../../jobs/queue/operations/records/job-index.ts";
 import {
   type JobRecord,
   readJobRecord,
-} from "../../../work/jobs/queue/operations/records/job-record.ts";
-import {
-  type JobAssignment,
-  postNotice,
-} from "../../../work/jobs/queue/operations/records/mailbox.ts";
-import { newRecord } from "../../../work/jobs/queue/operations/records/new-record.ts";
-import type { QueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { queueKeys, valueKey } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
-import { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
+} from "../../../jobs/queue/operations/records/job-record.ts";
+import { type JobAssignment, postNotice } from "../../../jobs/queue/operations/records/mailbox.ts";
+import { newRecord } from "../../../jobs/queue/operations/records/new-record.ts";
+import type { QueueHead } from "../../../jobs/queue/operations/records/queue-head.ts";
+import { queueKeys, valueKey } from "../../../jobs/queue/operations/records/queue-keys.ts";
+import { QueueWrite } from "../../../jobs/queue/operations/transitions/queue-write.ts";
 import { parseGroupName } from "../../event-log/group-names.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";
 import {

@@ -7,14 +7,14 @@ import type {
   QueueExtension,
   RunSelection,
   Supply,
-} from "../../../work/jobs/queue/operations/extension.ts";
-import type { FeedRecord } from "../../../work/jobs/queue/operations/records/feed-record.ts";
+} from "../../../jobs/queue/operations/extension.ts";
+import type { FeedRecord } from "../../../jobs/queue/operations/records/feed-record.ts";
 import {
   hasEnded,
   type JobRecord,
   withoutRun,
-} from "../../../work/jobs/queue/operations/records/job-record.ts";
-import type { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
+} from "../../../jobs/queue/operations/records/job-record.ts";
+import type { QueueWrite } from "../../../jobs/queue/operations/transitions/queue-write.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";
 import { attachGroup, GroupFeed } from "./feed.ts";
 

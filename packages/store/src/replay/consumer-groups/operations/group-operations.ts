@@ -18,14 +18,14 @@ import { type Start, startLayout } from "../../../items/log-start.ts";
 import {
   type BlockingRead,
   defineBlockingRead,
-} from "../../../work/jobs/queue/operations/reads/stalls.ts";
-import { runFields } from "../../../work/jobs/queue/operations/records/fields.ts";
-import { idInIndex, runningPrefix } from "../../../work/jobs/queue/operations/records/job-index.ts";
-import type { JobRecord } from "../../../work/jobs/queue/operations/records/job-record.ts";
-import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { heldJob } from "../../../work/jobs/queue/operations/records/workers.ts";
-import { change } from "../../../work/jobs/queue/operations/transitions/change.ts";
-import type { QueueWrite } from "../../../work/jobs/queue/operations/transitions/queue-write.ts";
+} from "../../../jobs/queue/operations/reads/stalls.ts";
+import { runFields } from "../../../jobs/queue/operations/records/fields.ts";
+import { idInIndex, runningPrefix } from "../../../jobs/queue/operations/records/job-index.ts";
+import type { JobRecord } from "../../../jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../../jobs/queue/operations/records/queue-head.ts";
+import { heldJob } from "../../../jobs/queue/operations/records/workers.ts";
+import { change } from "../../../jobs/queue/operations/transitions/change.ts";
+import type { QueueWrite } from "../../../jobs/queue/operations/transitions/queue-write.ts";
 import type { ConsumerGroupStatus } from "../../event-log/event-api.ts";
 import { parseGroupName } from "../../event-log/group-names.ts";
 import {

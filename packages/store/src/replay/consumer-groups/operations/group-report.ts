@@ -1,9 +1,9 @@
 import { decodeKey } from "../../../engine/encoding/key-format.ts";
 import type { CollectionRef, ReadContext } from "../../../engine/operation.ts";
 import type { ReadonlyTable } from "../../../engine/table.ts";
-import { listIds } from "../../../work/jobs/queue/operations/reads/listing.ts";
-import { readJobRecord } from "../../../work/jobs/queue/operations/records/job-record.ts";
-import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
+import { listIds } from "../../../jobs/queue/operations/reads/listing.ts";
+import { readJobRecord } from "../../../jobs/queue/operations/records/job-record.ts";
+import { readQueueHead } from "../../../jobs/queue/operations/records/queue-head.ts";
 import type { ConsumerGroupStatus } from "../../event-log/event-api.ts";
 import { parseGroupName } from "../../event-log/group-names.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";

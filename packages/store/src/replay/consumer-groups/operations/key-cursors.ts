@@ -32,8 +32,8 @@ import {
   take,
 } from "../../../engine/table.ts";
 import { counterLayout } from "../../../items/fields.ts";
-import type { CursorCounts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
-import { queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
+import type { CursorCounts } from "../../../jobs/queue/operations/records/feed-record.ts";
+import { queueKeys } from "../../../jobs/queue/operations/records/queue-keys.ts";
 import { logLimits } from "../../event-log/operations/limits.ts";
 import type { LogEvents } from "./log-events.ts";
 

@@ -1,6 +1,6 @@
 import { invariant } from "@mosaik/primitives/internal";
 import type { ReadonlyTable } from "../../../engine/table.ts";
-import type { EventFacts } from "../../../work/jobs/queue/operations/records/feed-record.ts";
+import type { EventFacts } from "../../../jobs/queue/operations/records/feed-record.ts";
 import {
   type Block,
   decodeBlock,

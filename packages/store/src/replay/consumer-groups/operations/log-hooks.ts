@@ -13,9 +13,9 @@ import {
   take,
   valueLength,
 } from "../../../engine/table.ts";
-import { readQueueHead } from "../../../work/jobs/queue/operations/records/queue-head.ts";
-import { queueKeys } from "../../../work/jobs/queue/operations/records/queue-keys.ts";
-import { change } from "../../../work/jobs/queue/operations/transitions/change.ts";
+import { readQueueHead } from "../../../jobs/queue/operations/records/queue-head.ts";
+import { queueKeys } from "../../../jobs/queue/operations/records/queue-keys.ts";
+import { change } from "../../../jobs/queue/operations/transitions/change.ts";
 import { groupRef } from "../../event-log/group-names.ts";
 import { endOfBlock, readGroupNames } from "../../event-log/operations/log-layout.ts";
 import { rewindMarkersBefore, updateGroup } from "./feed.ts";

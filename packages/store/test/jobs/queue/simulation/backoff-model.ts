@@ -1,6 +1,6 @@
 import type { Dice } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineQueue, type Queue } from "../../../../src/work/jobs/index.ts";
+import { defineQueue, type Queue } from "../../../../src/jobs/index.ts";
 
 /** A queue that leaves the retries to its jobs. */
 export const Retried = defineQueue("retried", { schema: z.enum(["original", "successor"]) });

@@ -2,7 +2,7 @@
 import { sleep } from "@mosaik/primitives/internal";
 import type { Workload } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineQueue, type JobRun } from "../../../../src/work/jobs/index.ts";
+import { defineQueue, type JobRun } from "../../../../src/jobs/index.ts";
 import { insist } from "../../simulation/expectations.ts";
 import { interruptionBugs } from "./planted-bugs.ts";
 

@@ -6,7 +6,7 @@ import type {
   JobStatus,
   RemovedJob,
   WorkerEvent,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import type { Behaviour, JobChange } from "./plan.ts";
 
 /** The value of a job. Ids are used again and again, but each call of `add` has its own serial number. */

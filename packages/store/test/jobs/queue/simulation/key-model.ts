@@ -1,6 +1,6 @@
 // What a queue promises about keys, stated over the journal of a seed. Nothing here looks inside the queue.
 import { calmAfter, isCalm, overlaps } from "@mosaik/simulator";
-import type { JobStatus } from "../../../../src/work/jobs/index.ts";
+import type { JobStatus } from "../../../../src/jobs/index.ts";
 import { isDeadlineFailure, type Journal, type Step } from "./journal.ts";
 import { type KeyPlan, settings } from "./plan.ts";
 

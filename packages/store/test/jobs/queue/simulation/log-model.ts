@@ -1,5 +1,5 @@
 // What a queue promises about `run.log`.
-import type { Job, JobAttempt, JobLog } from "../../../../src/work/jobs/index.ts";
+import type { Job, JobAttempt, JobLog } from "../../../../src/jobs/index.ts";
 import { type Journal, type Outcome, reasonOf, type Task } from "./journal.ts";
 
 /** Compares the log that a job has at the end with what its runs have logged. */

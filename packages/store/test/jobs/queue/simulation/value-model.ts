@@ -1,6 +1,6 @@
 import { isMosaikError, jsonCodec } from "@mosaik/primitives";
 import { z } from "zod";
-import { defineQueue, type Queue } from "../../../../src/work/jobs/index.ts";
+import { defineQueue, type Queue } from "../../../../src/jobs/index.ts";
 
 /** A queue that declares no result, and takes any JSON or no value at all. */
 export const Webhooks = defineQueue("webhooks", { schema: z.unknown(), codec: jsonCodec });

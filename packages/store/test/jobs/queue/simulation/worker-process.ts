@@ -14,7 +14,7 @@ import {
   failureNoticeSchema,
   type JobRun,
   type JobWorker,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import {
   type Journal,
   type Outcome,

@@ -14,7 +14,7 @@ import {
   type JobOptions,
   type JobState,
   type Queue,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import { watchCompletely } from "../../simulation/complete-watch.ts";
 import { affects, expectedCodes, hasDataNodeRestarted } from "../../simulation/expectations.ts";

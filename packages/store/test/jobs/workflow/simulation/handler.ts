@@ -7,7 +7,7 @@ import {
   defineSignal,
   type JobRun,
   type Step,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import type { Journal } from "./journal.ts";
 import {
   type Instruction,

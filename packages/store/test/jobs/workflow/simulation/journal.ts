@@ -1,5 +1,5 @@
 import { isCalm, type Period } from "@mosaik/simulator";
-import type { JobStatus } from "../../../../src/work/jobs/index.ts";
+import type { JobStatus } from "../../../../src/jobs/index.ts";
 
 /** Where and when a handler did something. Times are those of the simulation. */
 interface Occasion {

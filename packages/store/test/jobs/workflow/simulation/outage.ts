@@ -2,7 +2,7 @@
 import { RetryLaterError } from "@mosaik/primitives";
 import type { Process, Simulation } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineQueue, type JobStatus, type JobWorker } from "../../../../src/work/jobs/index.ts";
+import { defineQueue, type JobStatus, type JobWorker } from "../../../../src/jobs/index.ts";
 import { insist } from "../../simulation/expectations.ts";
 import { lossesMax } from "./model.ts";
 

@@ -10,7 +10,7 @@ import {
   type JobStep,
   type JobWorker,
   type Queue,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import { collect } from "../../setup.ts";
 import { insist } from "../../simulation/expectations.ts";
 import { lossesMax } from "./model.ts";

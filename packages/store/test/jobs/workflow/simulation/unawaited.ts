@@ -9,7 +9,7 @@ import {
   type JobStep,
   type JobWorker,
   type Step,
-} from "../../../../src/work/jobs/index.ts";
+} from "../../../../src/jobs/index.ts";
 import { insist } from "../../simulation/expectations.ts";
 import { lossesMax } from "./model.ts";
 

@@ -10,9 +10,9 @@ import type {
   WorkloadRun,
 } from "@mosaik/simulator";
 import type { KeyspaceMachine } from "../../../../src/engine/machine.ts";
-import type { JobWorker, Queue } from "../../../../src/work/jobs/index.ts";
-import { queueLimits } from "../../../../src/work/jobs/queue/operations/limits.ts";
-import { queueKeys } from "../../../../src/work/jobs/queue/operations/records/queue-keys.ts";
+import type { JobWorker, Queue } from "../../../../src/jobs/index.ts";
+import { queueLimits } from "../../../../src/jobs/queue/operations/limits.ts";
+import { queueKeys } from "../../../../src/jobs/queue/operations/records/queue-keys.ts";
 import { collect } from "../../setup.ts";
 import { watchCompletely } from "../../simulation/complete-watch.ts";
 import { affects, insist, wasAccepted } from "../../simulation/expectations.ts";

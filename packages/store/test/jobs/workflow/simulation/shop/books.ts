@@ -1,4 +1,4 @@
-import type { JobStatus, JobStep } from "../../../../../src/work/jobs/index.ts";
+import type { JobStatus, JobStep } from "../../../../../src/jobs/index.ts";
 
 /** What the shop asks of the bank, the insurer and the carrier. */
 export type Effect = "charge" | "refund" | "insure" | "uninsure" | "ship" | "recall";

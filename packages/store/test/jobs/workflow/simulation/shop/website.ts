@@ -1,7 +1,7 @@
 import type { Dice, Simulation } from "@mosaik/simulator";
 import type { Node } from "mosaik";
 import { z } from "zod";
-import type { SignalDefinition } from "../../../../../src/work/jobs/index.ts";
+import type { SignalDefinition } from "../../../../../src/jobs/index.ts";
 import { insist, wasAccepted } from "../../../simulation/expectations.ts";
 import type { Books, SentSignal } from "./books.ts";
 import { copiesOf, Invoices, newInvoice, StoredInvoices } from "./invoices.ts";

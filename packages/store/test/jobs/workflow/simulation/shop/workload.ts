@@ -10,7 +10,7 @@ import {
   type Workload,
   type WorkloadRun,
 } from "@mosaik/simulator";
-import type { JobWorker } from "../../../../../src/work/jobs/index.ts";
+import type { JobWorker } from "../../../../../src/jobs/index.ts";
 import { affects, insist } from "../../../simulation/expectations.ts";
 import { Books } from "./books.ts";
 import { checkOrder } from "./model.ts";
