@@ -7,6 +7,7 @@
 
 export type { RunDelivery } from "./consumer/inbox.ts";
 export type { ProducerStanding, ProducerSurvey } from "./consumer/producer-survey.ts";
+export type { Recording, RecordingLog } from "./consumer/record.ts";
 export type { StreamIdentity } from "./define-stream.ts";
 export {
   type ConsumedStream,
@@ -18,7 +19,6 @@ export {
   streamsMetrics,
 } from "./diagnostics.ts";
 export { ConsumerLosing, GroupLosing, ItemsMissed, StreamIncompatible } from "./problems.ts";
-export type { Recording, RecordingLog } from "./record.ts";
 export {
   type PublishedTopic,
   type SubscribedTopic,

@@ -1,7 +1,7 @@
 import { rawCodec } from "@mosaik/primitives";
 import { describe, expect, it, vi } from "vitest";
+import { KeptBudget, keptLimits } from "../src/environment/kept-budget.ts";
 import { type ConsumeOptions, defineStream, type ProduceOptions } from "../src/index.ts";
-import { KeptBudget, keptLimits } from "../src/producer/keeping/kept-budget.ts";
 import { type Cluster, inCluster, type Node } from "./cluster.ts";
 import { warningsAndErrors } from "./logs.ts";
 

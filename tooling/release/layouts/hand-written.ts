@@ -72,7 +72,7 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "store/src/server/placement/node-file.ts",
     "store/src/jobs/idempotency-key.ts",
     "store/src/jobs/queue/operations/records/feed-record.ts",
-    "streams/src/item-trace.ts",
+    "streams/src/items/item-trace.ts",
     "streams/src/presence/entry-table.ts",
     "streams/src/topics/frames.ts",
     "transport/src/connections/coordinates.ts",

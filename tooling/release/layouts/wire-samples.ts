@@ -15,7 +15,7 @@ import {
 } from "../../../packages/primitives/src/internal.ts";
 import type { Call } from "../../../packages/store/src/engine/operation.ts";
 import * as requests from "../../../packages/store/src/engine/requests.ts";
-import { withTrace } from "../../../packages/streams/src/item-trace.ts";
+import { withTrace } from "../../../packages/streams/src/items/item-trace.ts";
 import { encodeAnnouncement } from "../../../packages/streams/src/presence/entry-table.ts";
 import { writeMessageFrame } from "../../../packages/streams/src/topics/frames.ts";
 import { encodeCoordinate } from "../../../packages/transport/src/connections/coordinates.ts";

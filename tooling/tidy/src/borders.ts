@@ -38,6 +38,27 @@ export const borders: readonly Border[] = [
     ],
     fix: "put what a log asks of its groups into consumer-groups/operations/log-hooks.ts",
   },
+  {
+    root: "packages/streams/src/",
+    from: "producer/",
+    to: "consumer/",
+    crossings: [],
+    fix: "the two ends meet only on the wire; move what both need down to items/",
+  },
+  {
+    root: "packages/streams/src/",
+    from: "consumer/",
+    to: "producer/",
+    crossings: [],
+    fix: "the two ends meet only on the wire; move what both need down to items/",
+  },
+  {
+    root: "packages/streams/src/",
+    from: "work/",
+    to: "producer/",
+    crossings: [],
+    fix: "the two ends meet only on the wire; move what both need down to items/",
+  },
 ];
 
 /** An import passes a border only at one of its crossings. That includes types, `import()` and tests. */

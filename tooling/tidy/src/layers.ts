@@ -58,6 +58,17 @@ export const layers: Layers = {
     ["reads/"],
     ["transitions/"],
   ],
+  "packages/streams/src/": [
+    ["config.ts", "diagnostics.ts", "problems.ts", "version.ts", "wire.ts", "wire.test.ts"],
+    ["structures/", "losses/"],
+    // Topics and presence are a product of their own, which needs nothing of the streams above it.
+    ["topics/", "presence/"],
+    ["define-stream.ts"],
+    ["items/", "peers/"],
+    ["environment/"],
+    ["producer/", "consumer/"],
+    ["work/"],
+  ],
 };
 
 const rule = "layers";

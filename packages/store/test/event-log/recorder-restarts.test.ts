@@ -4,7 +4,7 @@ import { defineStream, type ProduceOptions, type StreamDefinition } from "@mosai
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import type { NodeInit } from "../../../discovery/test/simulated-network.ts";
-import { KeptBudget } from "../../../streams/src/producer/keeping/kept-budget.ts";
+import { KeptBudget } from "../../../streams/src/environment/kept-budget.ts";
 import { warningsAndErrors } from "../../../streams/test/logs.ts";
 import { defineEventLog } from "../../src/replay/event-log/index.ts";
 import { Cluster, inCluster } from "../cluster.ts";

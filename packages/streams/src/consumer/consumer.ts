@@ -7,10 +7,10 @@ import {
   waitOptions,
 } from "@mosaik/primitives/internal";
 import { batchItemsDefault } from "../config.ts";
-import type { StreamConditions, SubscriptionInfo } from "../connected-peers.ts";
 import type { StreamDefinition } from "../define-stream.ts";
-import type { StreamPosition, StreamStart } from "../start.ts";
-import { readableOf } from "../web-streams.ts";
+import type { StreamPosition, StreamStart } from "../items/start.ts";
+import type { StreamConditions, SubscriptionInfo } from "../peers/connected-peers.ts";
+import { readableOf } from "../structures/web-streams.ts";
 import type { RefusalReason } from "../wire.ts";
 import type { ConsumerSpans } from "./consumer-spans.ts";
 import {

@@ -1,7 +1,7 @@
 import type { Timer } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { missedLogIntervalMs } from "../config.ts";
-import { LossWatch } from "../loss-watch.ts";
+import { LossWatch } from "../losses/loss-watch.ts";
 import { ItemsMissed } from "../problems.ts";
 
 const message = "data loss: a consumer has missed items, and reads no gaps";

@@ -1,4 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
+import type { Settle } from "../wire.ts";
 
 /** The origin of encoded items: one subscription to one producer. */
 export interface RawSource {
@@ -27,4 +28,14 @@ export interface RawSource {
   countUnreadable(error: unknown): void;
   /** Counts an item that the listener dropped because it did not match the filter. */
   countFiltered(): void;
+}
+
+/** The subscription of a consumer group's member to one producer. */
+export interface GroupSource extends RawSource {
+  /** The shortest of the last few round trips, in milliseconds. */
+  readonly minRttMs: number;
+  /** Sends a report, and frees the part of the window that the settled items used. */
+  settle(message: Settle, cost: number): void;
+  /** Tells the producer that the member finishes items, although they may be those of other producers. */
+  reportProgress(): void;
 }

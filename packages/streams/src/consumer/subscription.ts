@@ -3,8 +3,8 @@ import type { EntryVersion } from "@mosaik/discovery/internal";
 import type { PeerId, Timer } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
 import { retryTimings } from "../config.ts";
-import { hasSameContent, withRoundTrip } from "../connected-peers.ts";
-import type { StreamPosition } from "../start.ts";
+import type { StreamPosition } from "../items/start.ts";
+import { hasSameContent, withRoundTrip } from "../peers/connected-peers.ts";
 import type { RefusalReason } from "../wire.ts";
 import {
   type ConsumerContext,

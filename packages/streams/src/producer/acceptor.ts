@@ -2,7 +2,7 @@ import type { PeerInfo } from "@mosaik/discovery";
 import type { Clock, PeerId } from "@mosaik/primitives";
 import type { CloseReason, Gate, LinkListener } from "@mosaik/transport";
 import { pendingLinksMax, subscribeTimeoutMs } from "../config.ts";
-import { type Holds, isRestricted, judge, type StreamRights } from "../rights.ts";
+import { type Holds, isRestricted, judge, type StreamRights } from "../peers/rights.ts";
 import type { StreamLink, StreamMessage, StreamReason, Subscribe } from "../wire.ts";
 import { SharedSlots } from "./shared-slots.ts";
 

@@ -1,8 +1,8 @@
 import type { Timer } from "@mosaik/primitives";
 import { afterIdle } from "@mosaik/transport/internal";
 import { fullLinkStallMs, stallMs, stallWarningMs, turnBytesMax, turnItemsMax } from "../config.ts";
+import type { Space } from "../items/outgoing-queue.ts";
 import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
-import type { Space } from "./outgoing-queue.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 import type { ProducerContext } from "./producer-context.ts";
 import { SendBudget } from "./send-budget.ts";

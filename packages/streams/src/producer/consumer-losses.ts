@@ -1,7 +1,7 @@
 import type { Clock, PeerId } from "@mosaik/primitives";
 import { lossAccountsMax } from "../config.ts";
 import type { ProducedStream } from "../diagnostics.ts";
-import { LossCount } from "../loss-count.ts";
+import { LossCount } from "../losses/loss-count.ts";
 import type { SelectionState } from "../wire.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 

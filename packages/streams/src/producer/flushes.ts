@@ -1,5 +1,5 @@
 import { MosaikError, type PeerId } from "@mosaik/primitives";
-import { PendingCalls } from "../pending-calls.ts";
+import { PendingCalls } from "../structures/pending-calls.ts";
 import { FirstConsumers } from "./first-consumers.ts";
 import type { ProducerContext } from "./producer-context.ts";
 

@@ -3,7 +3,7 @@ import { concatBytes } from "@mosaik/primitives/internal";
 import { frame, frameKinds } from "@mosaik/transport/internal";
 import { expect, it } from "vitest";
 import { defineStream, splitFrames, translationOf } from "../define-stream.ts";
-import { withTrace } from "../item-trace.ts";
+import { withTrace } from "../items/item-trace.ts";
 import { ItemForms } from "./item-forms.ts";
 
 const Orders = defineStream<{ readonly id: number }>("orders", {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { packBytes } from "../config.ts";
+import type { LaggingConsumer, LagPolicy } from "../items/outgoing-queue.ts";
 import { hasSpace, holdsUp, spaceLeft } from "./lag-policies.ts";
-import type { LaggingConsumer, LagPolicy } from "./outgoing-queue.ts";
 
 const itemsMax = 100;
 const bytesMax = 1_000_000;

@@ -1,6 +1,6 @@
 // The lag policies: when a producer waits for its consumers, and which of them it leaves behind.
 import { packBytes } from "../config.ts";
-import type { LaggingConsumer, LagPolicy, QueueSpace, Space } from "./outgoing-queue.ts";
+import type { LaggingConsumer, LagPolicy, QueueSpace, Space } from "../items/outgoing-queue.ts";
 
 const unlimited: Space = { itemsLeft: Infinity, bytesLeft: Infinity };
 export const onePack: Space = { itemsLeft: Infinity, bytesLeft: packBytes };

@@ -3,8 +3,8 @@ import { World } from "@mosaik/testing";
 import { frame, frameKinds, itemCost } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
+import type { EncodedPack } from "../items/outgoing-queue.ts";
 import { NewestQueue } from "./newest-queue.ts";
-import type { EncodedPack } from "./outgoing-queue.ts";
 import { readSelectionRequest, Selections } from "./selection.ts";
 
 const lag = { policy: "latest", maxItems: 1_000, maxBytes: 1e6 } as const;

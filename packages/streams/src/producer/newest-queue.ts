@@ -1,6 +1,12 @@
 import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/internal";
-import { joinBytes } from "../join-bytes.ts";
-import type { EncodedPack, Lag, NewestItem, OutgoingQueue, TakenFrames } from "./outgoing-queue.ts";
+import type {
+  EncodedPack,
+  Lag,
+  NewestItem,
+  OutgoingQueue,
+  TakenFrames,
+} from "../items/outgoing-queue.ts";
+import { joinBytes } from "../structures/join-bytes.ts";
 
 /** An item that waits, with its position since the queue was created. */
 interface WaitingItem {

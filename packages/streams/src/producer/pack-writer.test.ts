@@ -2,7 +2,7 @@ import { BufferPool, concatBytes } from "@mosaik/primitives/internal";
 import { frame, frameKinds } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { EncodedPack } from "./outgoing-queue.ts";
+import type { EncodedPack } from "../items/outgoing-queue.ts";
 import { PackWriter } from "./pack-writer.ts";
 import { SendQueue } from "./send-queue.ts";
 

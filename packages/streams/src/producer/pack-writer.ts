@@ -1,7 +1,7 @@
 import type { BufferPool, SharedBuffer } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameKinds, writeFrameHeader } from "@mosaik/transport/internal";
 import { lightTurnBytes, smallPackBytes } from "../config.ts";
-import type { EncodedPack } from "./outgoing-queue.ts";
+import type { EncodedPack } from "../items/outgoing-queue.ts";
 
 const noBytes = new Uint8Array(0);
 

@@ -1,6 +1,6 @@
-import type { StreamsEnvironment } from "../config.ts";
-import type { ConnectedPeers } from "../connected-peers.ts";
 import type { StreamDefinition, Translation } from "../define-stream.ts";
+import type { StreamsEnvironment } from "../environment/environment.ts";
+import type { ConnectedPeers } from "../peers/connected-peers.ts";
 import type { Demand } from "./demand.ts";
 import type { LateJoiners } from "./late-joiners.ts";
 import type { ProducerSettings } from "./produce-options.ts";

@@ -2,10 +2,10 @@ import { type Clock, type PeerId, superjsonCodec, type Timer } from "@mosaik/pri
 import { encodeHex, sha256 } from "@mosaik/primitives/internal";
 import { frameHeaderBytes } from "@mosaik/transport/internal";
 import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../config.ts";
-import { readField } from "../field-path.ts";
-import { formatFilter, readFilter } from "../filter.ts";
+import { readField } from "../items/field-path.ts";
+import { formatFilter, readFilter } from "../items/filter.ts";
+import type { EncodedPack, NewestItem } from "../items/outgoing-queue.ts";
 import type { SelectionState, Subscribe } from "../wire.ts";
-import type { EncodedPack, NewestItem } from "./outgoing-queue.ts";
 
 /**
  * The items that some of a producer's consumers want: the items that match their filter, or the

@@ -1,4 +1,4 @@
-import type { Space } from "./outgoing-queue.ts";
+import type { Space } from "../items/outgoing-queue.ts";
 
 /**
  * Budget of items and bytes that a producer may still accept. It is limited per turn of the event loop

@@ -8,8 +8,8 @@ import {
 } from "@mosaik/transport/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import type { Lag } from "../items/outgoing-queue.ts";
 import { hasSpace } from "./lag-policies.ts";
-import type { Lag } from "./outgoing-queue.ts";
 import { SendQueue } from "./send-queue.ts";
 
 const unlimited: Lag = { policy: "wait", maxItems: 1e9, maxBytes: 1e9 };

@@ -13,7 +13,7 @@ import type {
   OutgoingQueue,
   SelectedItems,
   TakenFrames,
-} from "./outgoing-queue.ts";
+} from "../items/outgoing-queue.ts";
 
 /**
  * Queue of the items that a producer has yet to send to one consumer.

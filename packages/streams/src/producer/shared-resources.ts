@@ -2,7 +2,13 @@
 import type { Clock } from "@mosaik/primitives";
 import { BufferPool, OncePerTurn } from "@mosaik/primitives/internal";
 import { freeBufferBytesMax, packBytes, queueMemory, smallPackBytes } from "../config.ts";
-import type { Lag, LagPolicy, MeasuredQueues, MemoryShare, QueueLimits } from "./outgoing-queue.ts";
+import type {
+  Lag,
+  LagPolicy,
+  MeasuredQueues,
+  MemoryShare,
+  QueueLimits,
+} from "../items/outgoing-queue.ts";
 
 /** Creates the pool of a node's send buffers: small buffers for quiet producers, large buffers for busy producers. */
 export function createSendBuffers(): BufferPool {

@@ -2,7 +2,7 @@
 // match. Values that JSON lacks are in MongoDB's Extended JSON. record.sh asks MongoDB again.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { encodeFilter, readFilter } from "../../src/filter.ts";
+import { encodeFilter, readFilter } from "../../src/items/filter.ts";
 
 interface Row {
   readonly item?: object;

@@ -1,7 +1,7 @@
 import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
 import { keptPackOverheadBytes } from "../../config.ts";
-import type { BacklogBytes } from "../backlog-budget.ts";
-import type { EncodedPack, Lag } from "../outgoing-queue.ts";
+import type { BacklogBytes } from "../../environment/backlog-budget.ts";
+import type { EncodedPack, Lag } from "../../items/outgoing-queue.ts";
 import { withoutFirstItems } from "../send-queue.ts";
 
 /** A pack, and its place among all packs that were ever kept. */

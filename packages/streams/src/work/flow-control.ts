@@ -1,12 +1,12 @@
 import type { Clock, Timer } from "@mosaik/primitives";
 import { OncePerTurn } from "@mosaik/primitives/internal";
-import { passedOverWaitFactor, prefetchWaitMs } from "../../config.ts";
-import type { RawSource } from "../../consumer/raw-source.ts";
+import { passedOverWaitFactor, prefetchWaitMs } from "../config.ts";
+import type { GroupSource, RawSource } from "../consumer/raw-source.ts";
 import { CreditLedger, type HandlerLoad } from "./credit-ledger.ts";
 import { HandlerTimes } from "./handler-times.ts";
 import type { Parcel } from "./parcel.ts";
 import type { ParcelQueue } from "./parcel-queue.ts";
-import { type GroupSource, ProducerAccount } from "./producer-account.ts";
+import { ProducerAccount } from "./producer-account.ts";
 import { measureRoom, noRoom, type Room } from "./room.ts";
 import type { WorkSettings } from "./work-options.ts";
 

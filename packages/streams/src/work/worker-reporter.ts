@@ -2,7 +2,7 @@ import type { Clock, Logger, PeerId } from "@mosaik/primitives";
 import { isPermanent, workerCircuit } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { FailureWatch } from "@mosaik/transport/internal";
-import { abortedHandlerMs, workWarningIntervalMs } from "../../config.ts";
+import { abortedHandlerMs, workWarningIntervalMs } from "../config.ts";
 import type { HandlerBatch } from "./handler-batch.ts";
 import type { Parcel } from "./parcel.ts";
 

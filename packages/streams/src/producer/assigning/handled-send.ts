@@ -1,5 +1,5 @@
 import { onAbort } from "@mosaik/primitives/internal";
-import type { SendInput } from "../../producer/send-errors.ts";
+import type { SendInput } from "../send-errors.ts";
 
 /**
  * A call of `send()` or `sendMany()` that waits until the required groups have handled its items.

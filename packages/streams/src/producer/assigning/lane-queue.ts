@@ -1,4 +1,4 @@
-import { type Linked, LinkedList } from "../linked-list.ts";
+import { type Linked, LinkedList } from "../../structures/linked-list.ts";
 
 /** An entry of a {@link LaneQueue}. Its fields must not change while it is in the queue. */
 export interface Queued<Entry> extends Linked<Entry> {

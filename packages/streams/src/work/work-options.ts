@@ -5,14 +5,9 @@ import {
   checkType,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import {
-  batchSizeDefault,
-  batchSizeMax,
-  concurrencyMax,
-  groupNameLengthMax,
-} from "../../config.ts";
-import type { ConsumeOptions } from "../../consumer/raw-consumer.ts";
-import type { StreamGap } from "../../gap.ts";
+import { batchSizeDefault, batchSizeMax, concurrencyMax, groupNameLengthMax } from "../config.ts";
+import type { ConsumeOptions } from "../consumer/raw-consumer.ts";
+import type { StreamGap } from "../losses/gap.ts";
 
 /**
  * Where an item of a consumer group comes from. The three fields together identify the item across redeliveries.

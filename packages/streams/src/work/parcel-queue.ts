@@ -1,4 +1,4 @@
-import { LinkedList } from "../linked-list.ts";
+import { LinkedList } from "../structures/linked-list.ts";
 import { FailedBatch } from "./failed-batch.ts";
 import type { Cohort, Parcel } from "./parcel.ts";
 

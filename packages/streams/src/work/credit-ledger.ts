@@ -13,7 +13,7 @@
 // Invitations overbook the room, and items may cross a message that takes credit back. So the member
 // accepts whatever arrives, and gives back what it cannot begin in time.
 import { invariant } from "@mosaik/primitives/internal";
-import { passedOverIdleMs } from "../../config.ts";
+import { passedOverIdleMs } from "../config.ts";
 import { type Room, refillMs } from "./room.ts";
 
 /** What a member knows of one producer. Only the {@link CreditLedger} changes it. */

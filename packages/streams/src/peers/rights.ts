@@ -2,7 +2,7 @@
 import type { PeerInfo, PeerRule } from "@mosaik/discovery";
 import type { Logger } from "@mosaik/primitives";
 import type { Gate, Right } from "@mosaik/transport";
-import type { StreamIdentity } from "./define-stream.ts";
+import type { StreamIdentity } from "../define-stream.ts";
 
 /** A right whose rule sees the catalog entry of a peer. */
 export type PeerRight = Right<PeerInfo>;

@@ -1,11 +1,11 @@
 import type { PeerId } from "@mosaik/primitives";
 import { checkInteger, checkOptions } from "@mosaik/primitives/internal";
 import type { Lifecycle } from "@mosaik/transport";
-import { workCloseTimeoutMsDefault } from "../../config.ts";
-import type { StreamConditions, SubscriptionInfo } from "../../connected-peers.ts";
-import type { RawConsumer } from "../../consumer/raw-consumer.ts";
-import type { StreamIdentity } from "../../define-stream.ts";
-import type { RefusalReason } from "../../wire.ts";
+import { workCloseTimeoutMsDefault } from "../config.ts";
+import type { RawConsumer } from "../consumer/raw-consumer.ts";
+import type { StreamIdentity } from "../define-stream.ts";
+import type { StreamConditions, SubscriptionInfo } from "../peers/connected-peers.ts";
+import type { RefusalReason } from "../wire.ts";
 import type { HandlerPool } from "./handler-pool.ts";
 
 /** The totals of a {@link StreamWorker}. */

@@ -1,11 +1,11 @@
 import type { Clock, Infer, PeerId, Timer } from "@mosaik/primitives";
 import { summarizeValue, TokenBucket } from "@mosaik/primitives/internal";
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
-import { sampleLimits } from "./config.ts";
-import { type StreamDefinition, unpackItem } from "./define-stream.ts";
-import type { SampledItem, StreamSampleSection } from "./diagnostics.ts";
+import { sampleLimits } from "../config.ts";
+import { type StreamDefinition, unpackItem } from "../define-stream.ts";
+import type { SampledItem, StreamSampleSection } from "../diagnostics.ts";
 import { itemOfTraced } from "./item-trace.ts";
-import type { EncodedPack } from "./producer/outgoing-queue.ts";
+import type { EncodedPack } from "./outgoing-queue.ts";
 
 /**
  * Samples the items that a producer or consumer handles, for diagnostics. It is inactive until

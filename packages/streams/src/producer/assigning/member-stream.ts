@@ -8,9 +8,9 @@ import {
   lossesBeforeOwnBatch,
   stuckMemberMs,
 } from "../../config.ts";
-import { joinBytes } from "../../join-bytes.ts";
-import { createPace, type Pace, type PaceLimits } from "../../producer/egress.ts";
+import { joinBytes } from "../../structures/join-bytes.ts";
 import type { ReturnedParcel, Settle, StreamLink, StreamMessage } from "../../wire.ts";
+import { createPace, type Pace, type PaceLimits } from "../egress.ts";
 import type { GroupStats } from "./group-stats.ts";
 import type { MemberCircuits } from "./member-circuits.ts";
 import type { FramedItem, GroupItem, WorkQueue } from "./work-queue.ts";

@@ -14,16 +14,11 @@ import {
   waitAtMost,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
-import {
-  abortedHandlerMs,
-  handlerTurnMs,
-  postponedMsMin,
-  progressIntervalMs,
-} from "../../config.ts";
-import type { MemberListener } from "../../consumer/incoming-stream.ts";
-import type { RawSource } from "../../consumer/raw-source.ts";
-import type { StreamDefinition } from "../../define-stream.ts";
-import type { Assignment } from "./assignments.ts";
+import { abortedHandlerMs, handlerTurnMs, postponedMsMin, progressIntervalMs } from "../config.ts";
+import type { Assignment } from "../consumer/assignments.ts";
+import type { MemberListener } from "../consumer/incoming-stream.ts";
+import type { GroupSource, RawSource } from "../consumer/raw-source.ts";
+import type { StreamDefinition } from "../define-stream.ts";
 import type { HandlerLoad } from "./credit-ledger.ts";
 import { FailedBatch } from "./failed-batch.ts";
 import { FlowControl } from "./flow-control.ts";
@@ -36,7 +31,6 @@ import {
 } from "./handler-run.ts";
 import { Parcel } from "./parcel.ts";
 import { ParcelQueue } from "./parcel-queue.ts";
-import type { GroupSource } from "./producer-account.ts";
 import type { StreamWorkOptions, WorkSettings } from "./work-options.ts";
 import { WorkerReporter } from "./worker-reporter.ts";
 

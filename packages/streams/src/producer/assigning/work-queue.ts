@@ -1,5 +1,5 @@
 import { invariant } from "@mosaik/primitives/internal";
-import { type Linked, LinkedList } from "../linked-list.ts";
+import { type Linked, LinkedList } from "../../structures/linked-list.ts";
 import { LaneQueue, type Queued } from "./lane-queue.ts";
 
 /** How many members an item must have been lost with to become a suspect. One crash says nothing about its items. */

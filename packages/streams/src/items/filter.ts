@@ -6,7 +6,7 @@
 // libraries walk a path through an array differently, which replacing an operator does not fix. With any of them we
 // would also have to check the form and the size of a filter, and that is half of this file.
 import { superjsonCodec } from "@mosaik/primitives";
-import { filterLimits } from "./config.ts";
+import { filterLimits } from "../config.ts";
 import { parsePath, readField } from "./field-path.ts";
 
 /** A value that a filter can compare a field with. */

@@ -1,7 +1,7 @@
 import { waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closingWorkMs, closingWorkShare } from "../../config.ts";
-import { notSentError, type SendInput, withdrawnError } from "../../producer/send-errors.ts";
+import { notSentError, type SendInput, withdrawnError } from "../send-errors.ts";
 import { HandledSend } from "./handled-send.ts";
 import type { GroupPack, LiveGroup } from "./live-group.ts";
 

@@ -1,7 +1,7 @@
 import type { Counter, Gauge, MeterScope } from "@mosaik/primitives";
 import type { ServiceContext } from "@mosaik/transport";
 import { streamsMetrics } from "../../diagnostics.ts";
-import { LossCount } from "../../loss-count.ts";
+import { LossCount } from "../../losses/loss-count.ts";
 
 /** The metrics of a consumer group at a producer. Peers choose the names of groups, so the series end with their group. */
 export class GroupStats implements Disposable {

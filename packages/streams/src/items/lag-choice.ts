@@ -1,7 +1,7 @@
 import { checkInteger, checkOptions } from "@mosaik/primitives/internal";
-import { sampleIntervalMaxMs } from "./config.ts";
+import { sampleIntervalMaxMs } from "../config.ts";
+import type { Subscribe } from "../wire.ts";
 import { parsePath } from "./field-path.ts";
-import type { Subscribe } from "./wire.ts";
 
 /**
  * What happens while a consumer is slower than a producer. Skipped items are reported as gaps.

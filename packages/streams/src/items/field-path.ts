@@ -1,5 +1,5 @@
 // Paths such as "venue.name", by which consumers name the fields of items in filters and in `latestBy`.
-import { filterLimits } from "./config.ts";
+import { filterLimits } from "../config.ts";
 
 /**
  * Splits a path into the names of its fields.

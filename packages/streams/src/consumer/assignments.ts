@@ -1,5 +1,5 @@
 import { frameHeaderBytes, frameLength } from "@mosaik/transport/internal";
-import type { Assign } from "../../wire.ts";
+import type { Assign } from "../wire.ts";
 
 /** An `assign` message with its encoded items. */
 export interface Assignment extends Assign {

@@ -1,5 +1,5 @@
 import type { Clock, PeerId } from "@mosaik/primitives";
-import type { QueueSpace } from "./outgoing-queue.ts";
+import type { QueueSpace } from "../items/outgoing-queue.ts";
 
 /** Beyond these limits, a node prepares no further backlog for a peer. */
 const backlogLimits = {

@@ -1,9 +1,9 @@
 import type { PeerId } from "@mosaik/primitives";
-import type { Consumer } from "./consumer/consumer.ts";
-import type { RunDelivery } from "./consumer/inbox.ts";
-import type { ConsumeOptions } from "./consumer/raw-consumer.ts";
-import type { StreamGap } from "./gap.ts";
-import type { ProducerPosition } from "./start.ts";
+import type { ProducerPosition } from "../items/start.ts";
+import type { StreamGap } from "../losses/gap.ts";
+import type { Consumer } from "./consumer.ts";
+import type { RunDelivery } from "./inbox.ts";
+import type { ConsumeOptions } from "./raw-consumer.ts";
 
 /** Options of {@link Streams.record}. */
 export interface RecordOptions extends Pick<ConsumeOptions, "peers"> {

@@ -1,7 +1,7 @@
 import { jsonCodec, superjsonCodec, type TraceContext } from "@mosaik/primitives";
 import { invariant } from "@mosaik/primitives/internal";
-import { decodeItem, type StreamDefinition } from "../../define-stream.ts";
-import { itemOfTraced, traceOfTraced } from "../../item-trace.ts";
+import { decodeItem, type StreamDefinition } from "../define-stream.ts";
+import { itemOfTraced, traceOfTraced } from "../items/item-trace.ts";
 import type { FailedBatch } from "./failed-batch.ts";
 import type { Parcel } from "./parcel.ts";
 import type { ProducerAccount } from "./producer-account.ts";

@@ -1,9 +1,9 @@
 import { invariant } from "@mosaik/primitives/internal";
 import { itemCost } from "@mosaik/transport/internal";
-import { lossesBeforeOwnBatch, prefetchWaitMs } from "../../config.ts";
-import type { ReturnedParcel } from "../../wire.ts";
-import type { Linked } from "../linked-list.ts";
-import type { Assignment } from "./assignments.ts";
+import { lossesBeforeOwnBatch, prefetchWaitMs } from "../config.ts";
+import type { Assignment } from "../consumer/assignments.ts";
+import type { Linked } from "../structures/linked-list.ts";
+import type { ReturnedParcel } from "../wire.ts";
 import type { FailedBatch } from "./failed-batch.ts";
 import type { ProducerAccount } from "./producer-account.ts";
 

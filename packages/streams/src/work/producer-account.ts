@@ -1,17 +1,7 @@
-import { settledMax } from "../../config.ts";
-import type { RawSource } from "../../consumer/raw-source.ts";
-import type { ReturnedParcel, Settle } from "../../wire.ts";
+import { settledMax } from "../config.ts";
+import type { GroupSource } from "../consumer/raw-source.ts";
+import type { ReturnedParcel, Settle } from "../wire.ts";
 import type { CreditAccount } from "./credit-ledger.ts";
-
-/** The subscription of a consumer group's member to one producer. */
-export interface GroupSource extends RawSource {
-  /** The shortest of the last few round trips, in milliseconds. */
-  readonly minRttMs: number;
-  /** Sends a report, and frees the part of the window that the settled items used. */
-  settle(message: Settle, cost: number): void;
-  /** Tells the producer that the member finishes items, although they may be those of other producers. */
-  reportProgress(): void;
-}
 
 /** What a member knows of one producer: its credit, and what the next report has to tell it. */
 export class ProducerAccount implements CreditAccount {

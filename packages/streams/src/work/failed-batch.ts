@@ -1,4 +1,4 @@
-import { type Linked, LinkedList } from "../linked-list.ts";
+import { type Linked, LinkedList } from "../structures/linked-list.ts";
 
 /**
  * The items of a batch that has failed, until each has succeeded or has failed alone. They are tried in
