@@ -7,7 +7,7 @@ export default defineConfig({
     advanced: "src/advanced.ts",
     "for-adapters": "src/for-adapters.ts",
     internal: "src/internal.ts",
-    node: "src/node/index.ts",
+    node: "src/nodejs/index.ts",
     browser: "src/browser.ts",
     opentelemetry: "src/opentelemetry.ts",
     operations: "src/operations/index.ts",

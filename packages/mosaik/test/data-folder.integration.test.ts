@@ -16,7 +16,7 @@ import {
   type Node,
   silentLogger,
 } from "../src/index.ts";
-import { fileStorage } from "../src/node/index.ts";
+import { fileStorage } from "../src/nodejs/index.ts";
 import { healthHandler, watchNetwork } from "../src/operations/index.ts";
 import { issueRevocation } from "../src/tickets.ts";
 

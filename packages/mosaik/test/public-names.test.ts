@@ -41,6 +41,6 @@ test.each(["jobs", "replay/event-log"])(
 
 test("browsers get a substitute for everything that only Node.js has", async () => {
   const inBrowsers = await import("../src/browser.ts");
-  expect(Object.keys(inBrowsers)).toEqual(Object.keys(await import("../src/node/index.ts")));
+  expect(Object.keys(inBrowsers)).toEqual(Object.keys(await import("../src/nodejs/index.ts")));
   expect(() => inBrowsers.fileStorage()).toThrow("keep the durable members on servers");
 });

@@ -108,7 +108,8 @@ export const adapters: readonly string[] = [
   "packages/store/src/engine/disk/memory/",
   "packages/store/src/engine/disk/node/",
   "packages/store/src/jobs/thread/node/",
-  "packages/mosaik/src/node/",
+  "packages/mosaik/src/nodejs/",
+  "packages/mosaik/src/shutdown/signals.ts",
   "packages/mosaik/src/testing/real-work.ts", // watches real timers and requests
   "packages/mosaik/src/testing/state-checks.ts", // shows values as Node.js does
   "packages/mosaik/src/testing/view-checks.ts", // compares instances by how Node.js shows them

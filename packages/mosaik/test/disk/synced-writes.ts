@@ -11,7 +11,7 @@ import {
   readNodeFile,
   writeNodeFile,
 } from "../../../store/src/server/placement/node-file.ts";
-import { openDataFolder } from "../../src/node/data-folder.ts";
+import { openDataFolder } from "../../src/nodejs/data-folder.ts";
 
 /** A write that promises to be durable. Nothing may follow it in its folder, or a later sync could hide a missing one. */
 interface SyncedWrite {

@@ -48,7 +48,7 @@ test.for([
   {
     title: "closes all nodes of all copies of mosaik, also one that is created meanwhile",
     source: `
-      const copy = await import("../../src/sigterm.ts?copy");
+      const copy = await import("../../src/shutdown/sigterm.ts?copy");
       const second = await createNode({ ...options, closeOnSignals: false });
       copy.terminateOnSigterm({ termination: second["~termination"], isDataNode: false, log: console });
       slowly(second);

@@ -2,7 +2,7 @@ import { isMosaikError, type Logger } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { NodeHandle } from "@mosaik/transport";
-import { declareCloser, echoMs, isWatched, slowShutdownMs, terminateNodes } from "../sigterm.ts";
+import { declareCloser, echoMs, isWatched, slowShutdownMs, terminateNodes } from "./sigterm.ts";
 
 /** A node that closes on SIGTERM and SIGINT. */
 export interface SignalledNode {

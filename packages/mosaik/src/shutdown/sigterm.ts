@@ -1,5 +1,5 @@
 // What SIGTERM does by default: the nodes of the process terminate, and the process then ends by that signal.
-// Every node loads this module, so it imports nothing of Node.js. `node/signals.ts` has the option `closeOnSignals`.
+// Every node loads this module, so it imports nothing of Node.js. `signals.ts` has the option `closeOnSignals`.
 import type { Logger } from "@mosaik/primitives";
 import { systemClock } from "@mosaik/primitives/system";
 import {
