@@ -5,7 +5,7 @@ const root = join(import.meta.dirname, "..", "..", "..");
 
 /** The documents outside `docs/` that are pages of the site too, as patterns for `glob`. */
 export const projectDocuments = [
-  "{ARCHITECTURE,CONTRIBUTING,SECURITY,STYLE}.md",
+  "{ARCHITECTURE,CHANGELOG,CONTRIBUTING,SECURITY,STYLE}.md",
   "bench/README.md",
   "packages/*/README.md",
   "tooling/{doctest,release,scripts,simulator}/README.md",
