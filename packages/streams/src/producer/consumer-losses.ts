@@ -8,7 +8,7 @@ import type { OutgoingStream } from "./outgoing-stream.ts";
 /** What a producer knows about the losses of one consumer. */
 interface LossAccount {
   readonly peer: PeerId;
-  readonly consumerKey: string | undefined;
+  readonly consumerKey: string;
   readonly lost: LossCount;
   /** The part of `lost` that the consumer will hear of only when it subscribes again. */
   untold: number;
@@ -88,7 +88,7 @@ export class ConsumerLosses {
   describe(): NonNullable<ProducedStream["losses"]> {
     return [...this.#accounts.values()].map(({ peer, consumerKey, lost, untold }) => ({
       peer,
-      ...(consumerKey !== undefined && { consumerKey }),
+      consumerKey,
       ...lost.figures,
       untold,
     }));

@@ -305,8 +305,8 @@ export function describeSubscriptions(
       group: stream.group,
       unacknowledged: stream.unacknowledged,
     };
-    const consumerKey = "consumerKey" in stream ? stream.consumerKey : undefined;
-    const consumer = { peer: info.peer, ...(consumerKey !== undefined && { consumerKey }) };
+    const key = "consumerKey" in stream && { consumerKey: stream.consumerKey };
+    const consumer = { peer: info.peer, ...key };
     const figures = { ...figuresOf(stream), waitingItems, waitingBytes };
     return [stream.number, { ...consumer, ...member, ...choices, ...figures }] as const;
   });

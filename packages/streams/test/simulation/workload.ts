@@ -51,7 +51,7 @@ const schema = z.object({
   padding: z.string(),
 });
 const PackedOrders = defineStream<Order>("simulated orders", { schema, partitionBy });
-/** Without the schema, a node has no packed form, like a node of an earlier release. */
+/** Without the schema, a node has no packed form. */
 const Orders = defineStream<Order>("simulated orders", { partitionBy });
 
 /** For this long, the producers send and faults begin. */
