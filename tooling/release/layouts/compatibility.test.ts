@@ -10,7 +10,15 @@ message streams = variant
 message streams > <subscribe> = object
 message streams > <subscribe> > credit = number
 message streams > <subscribe> > filter = strict_object
-protocol streams version 1 = messages streams
+message streams > <subscribe> > id = optional string
+message invite = object
+message invite > name = optional string
+protocol streams version 1 = messages streams up to 9 bytes
+schema store/node-file schema = object
+schema store/node-file schema > zone = optional string
+section streams = version 1
+section streams > value = object
+section streams > value > taken = optional number
 stored journal version 1 = 0102
 `;
 
@@ -56,6 +64,48 @@ it("a new operation needs a level that is not released", () => {
   expect(breaksOf(`${operation} 1`)).toEqual(only("`since: 2`"));
   expect(breaksOf(`${operation} 2`)).toEqual(only("raise `latestLevel`"));
   expect(breaksOf(`${operation} 2\nlevel 2 = known`)).toEqual([]);
+});
+
+describe("what only older nodes have needed", () => {
+  const [id, taken] = ["message streams > <subscribe> > id", "section streams > value > taken"];
+  const required = (key: string): string => released.replace(`${key} = optional `, `${key} = `);
+  const without = (key: string): string => released.replace(new RegExp(`^${key}.*`, "gm"), "");
+  const sent = (key: string): Gates => ({ [key]: { lastRelease: "always sends it" } });
+  const unused = (key: string): Gates => ({ [key]: { lastRelease: "does not use it" } });
+
+  it.each([id, taken])("%s may become required if the last release always sends it", (key) => {
+    expect(breaksOf(required(key))).toEqual(only("has changed"));
+    expect(breaksOf(required(key), sent(key))).toEqual([]);
+    expect(breaksOf(required(key), unused(key))).toEqual(only("must not change"));
+    expect(breaksOf(without(key), sent(key))).toEqual(only("nothing else"));
+    const retyped = released.replace(new RegExp(`${key} = .*`), `${key} = boolean`);
+    expect(breaksOf(retyped, sent(key))).toEqual(only("nothing else"));
+  });
+
+  it.each([id, "message streams > <subscribe>", "section streams", "protocol streams version 1"])(
+    "%s may go if the last release does not use it",
+    (key) => {
+      expect(breaksOf(without(key))).toEqual(only("is gone"));
+      expect(breaksOf(without(key), unused(key))).toEqual([]);
+    },
+  );
+
+  it("a field that the last release requires must stay", () => {
+    const key = "message streams > <subscribe> > credit";
+    expect(breaksOf(without(key), unused(key))).toEqual(only("requires it"));
+  });
+
+  it.each(["message invite > name", "schema store/node-file schema > zone"])(
+    "%s is stored, and so stays as it is",
+    (key) => {
+      expect(breaksOf(required(key), sent(key))).toEqual(only("may be stored"));
+      expect(breaksOf(without(key), unused(key))).toEqual(only("may be stored"));
+    },
+  );
+
+  it("an entry that allows nothing is refused", () => {
+    expect(breaksOf(released, sent(id))).toEqual(only("not a released line that has changed"));
+  });
 });
 
 describe("a new kind of message", () => {

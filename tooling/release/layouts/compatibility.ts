@@ -10,8 +10,13 @@ type Gate =
   /** It is written only once the store has reached this level. */
   | { readonly level: number };
 
-/** Gates, by the key of the line that they allow. */
-export type Gates = Readonly<Record<string, Gate>>;
+/** What the code of the last release does with a part of the wire. Its schemas allow more, for the sake of older nodes. */
+interface Usage {
+  readonly lastRelease: "always sends it" | "does not use it";
+}
+
+/** Gates and usages, by the key of the line that they allow. */
+export type Gates = Readonly<Record<string, Gate | Usage>>;
 
 /** Says what would keep the present code from working with released data or released nodes. */
 export function findBreaks(released: Lines, present: Lines, gates: Gates): string[] {
@@ -21,7 +26,11 @@ export function findBreaks(released: Lines, present: Lines, gates: Gates): strin
     const now = present.get(key);
     if (now === text || isSuperseded(key, present)) continue;
     const parent = parentOf(key);
-    if (now !== undefined)
+    const gate = gates[key];
+    if (gate !== undefined && "lastRelease" in gate) {
+      const objection = objectToUsage(key, gate, promised, now);
+      if (objection !== undefined) breaks.push(`${key} ${objection}`);
+    } else if (now !== undefined)
       breaks.push(`${key} has changed. ${remedyFor(key)}\n  released: ${text}\n  now:      ${now}`);
     else if (parent === undefined || present.has(parent))
       breaks.push(`${key} is gone. ${remedyFor(key)}`);
@@ -30,8 +39,12 @@ export function findBreaks(released: Lines, present: Lines, gates: Gates): strin
     const objection = promised.has(key) ? undefined : objectTo(key, promised, present, gates);
     if (objection !== undefined) breaks.push(`${key} is new, ${objection}`);
   }
-  for (const key of Object.keys(gates)) {
-    if (!present.has(key)) breaks.push(`gates.ts names "${key}", which is not in the report.`);
+  for (const [key, gate] of Object.entries(gates)) {
+    if ("lastRelease" in gate) {
+      if (!promised.has(key) || promised.get(key) === present.get(key))
+        breaks.push(`gates.ts names "${key}", which is not a released line that has changed.`);
+    } else if (!present.has(key))
+      breaks.push(`gates.ts names "${key}", which is not in the report.`);
   }
   return breaks;
 }
@@ -41,7 +54,35 @@ function remedyFor(key: string): string {
     return "Keep the released operation, and add one with another name and `since` a new level.";
   if (/^(layout|stored) /.test(key))
     return "Keep the released layout, and add a new one behind a new marker, level or protocol version.";
-  return "Restore it. What released nodes read can only gain optional fields and gated kinds.";
+  return "Restore it. What released nodes read can only gain optional fields and gated kinds, unless gates.ts says that the last release always sends it, or does not use it.";
+}
+
+/** Says why a usage does not justify the change of a released line, if it does not. */
+function objectToUsage(
+  key: string,
+  { lastRelease }: Usage,
+  released: Lines,
+  now: string | undefined,
+): string | undefined {
+  if (!isOnlySent(key, released))
+    return "may be stored, and stored data outlives its release. Restore it.";
+  const text = released.get(key) ?? "";
+  if (lastRelease === "always sends it") {
+    if (text === `optional ${now}`) return undefined;
+    return `may become required, but nothing else.\n  released: ${text}\n  now:      ${now ?? "gone"}`;
+  }
+  if (now !== undefined) return "may go, but it must not change.";
+  const isField = parentOf(key) !== undefined && !isAlternative(key);
+  if (isField && !text.startsWith("optional ")) return "is gone, but released code requires it.";
+  return undefined;
+}
+
+/** True for the lines of the diagnostics, and of the messages of protocols. Other messages, such as invites, are stored. */
+function isOnlySent(key: string, released: Lines): boolean {
+  const [format = ""] = key.split(step);
+  if (/^(section|action|protocol) /.test(format)) return true;
+  const use = `${format.replace(/^message /, "messages ")} up to `;
+  return [...released].some(([name, text]) => name.startsWith("protocol ") && text.startsWith(use));
 }
 
 /** Says what is wrong with a new line, if anything. */
@@ -57,8 +98,7 @@ function objectTo(key: string, released: Lines, present: Lines, gates: Gates): s
   }
   const parentText = released.get(parent);
   if (parentText === undefined) return undefined; // released code never sees a part of something new
-  if (key.startsWith("<", parent.length + step.length))
-    return objectToGate(key, gates[key], released, present);
+  if (isAlternative(key)) return objectToGate(key, gates[key], released, present);
   if (parentText.includes("strict_object")) return "but released code refuses unknown fields here.";
   if (text.startsWith("optional ")) return undefined;
   return "and required, but released code does not write it. Make it an optional field with a name.";
@@ -66,11 +106,11 @@ function objectTo(key: string, released: Lines, present: Lines, gates: Gates): s
 
 function objectToGate(
   key: string,
-  gate: Gate | undefined,
+  gate: Gate | Usage | undefined,
   released: Lines,
   present: Lines,
 ): string | undefined {
-  if (gate === undefined)
+  if (gate === undefined || "lastRelease" in gate)
     return "and released code refuses it. Send it only to an end that has announced it, and say how in gates.ts.";
   if ("announcedBy" in gate) {
     const { announcedBy } = gate;
@@ -94,6 +134,10 @@ function isSuperseded(key: string, present: Lines): boolean {
 function highest(prefix: string, lines: Lines): number {
   const keys = [...lines.keys()].filter((key) => key.startsWith(prefix));
   return Math.max(0, ...keys.map((key) => Number.parseInt(key.slice(prefix.length), 10)));
+}
+
+function isAlternative(key: string): boolean {
+  return key.startsWith(`${step}<`, key.lastIndexOf(step));
 }
 
 function parentOf(key: string): string | undefined {
