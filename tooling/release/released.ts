@@ -17,7 +17,7 @@ export interface ReleasedCommit {
 /** The version of the stored formats in the working tree. Raise it with the first change of a stored format after a release. */
 export const latestFormatVersion = 2;
 
-/** The released commits, oldest first. `pnpm run version` adds each new release. */
+/** The released commits, oldest first. `pnpm record-release` and `pnpm run version` write this list. */
 export const releasedCommits: readonly ReleasedCommit[] = [
   {
     commit: "3c0ec4f5effd60ccaf0b15f7066fcc292c84f2aa",
@@ -27,9 +27,16 @@ export const releasedCommits: readonly ReleasedCommit[] = [
   },
   {
     commit: "849598e1286a0fe15f73e0056c2507b4c3bfcfc1",
-    covers: "stored data and wire",
+    covers: "stored data",
     level: 1,
     formatVersion: 1,
     recordingSha256: "fee968cf94f3a875c0397f5dca916fc00b49b8d47939e3d1a2453d0db455db34",
+  },
+  {
+    commit: "489184b8bf195e9bf1d9f68334c8dc82956f6390",
+    covers: "stored data and wire",
+    level: 2,
+    formatVersion: 2,
+    recordingSha256: "f1261f92d96cbcbc9830811ebd08711ee6b4603d5e14f895a74aac9afabc9161",
   },
 ];

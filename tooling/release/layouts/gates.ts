@@ -1,27 +1,16 @@
 import type { Gates } from "./compatibility.ts";
 
 /**
- * The kinds of messages, and the other alternatives, that were added to a released format. Each entry is a promise that
- * the code sends it only behind this gate. For example:
+ * The changes since the last release that the report alone cannot justify. Recording a release removes its entries.
+ *
+ * A new kind of message, or another new alternative, has the gate behind which the code sends it:
  *
  *     "message mosaik/streams > <pause>": { protocol: "streams", version: 2 },
  *     "message mosaik/streams > <pause>": { announcedBy: "message mosaik/streams > <subscribe> > canPause" },
+ *
+ * A field that has become required, or a part that is gone, has what the code of the last release does with it:
+ *
+ *     "message mosaik/streams > <subscribe> > canPause": { lastRelease: "always sends it" },
+ *     "message mosaik/streams > <halt>": { lastRelease: "does not use it" },
  */
-export const gates: Gates = {
-  "message mosaik/functions > <reads>": {
-    announcedBy: "message mosaik/functions > <use> > inputForm",
-  },
-  "message mosaik/streams > <confirm>": {
-    announcedBy: "message mosaik/streams > <accepted> > keeps",
-  },
-  "message mosaik/streams > <state>": {
-    announcedBy: "message mosaik/streams > <subscribe> > readsSecondState",
-  },
-  "message mosaik/streams > <closing>": {
-    announcedBy: "message mosaik/streams > <subscribe> > reportsWork",
-  },
-  // It is only sent in answer to `closing`.
-  "message mosaik/streams > <working>": {
-    announcedBy: "message mosaik/streams > <closing> > kind",
-  },
-};
+export const gates: Gates = {};

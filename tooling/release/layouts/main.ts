@@ -9,6 +9,7 @@ import { parseArgs } from "node:util";
 import { findBreaks } from "./compatibility.ts";
 import { gates } from "./gates.ts";
 import { formatLines, parseLines } from "./lines.ts";
+import { releaseLayouts } from "./release.ts";
 import { createReport } from "./report.ts";
 
 const { values: flags } = parseArgs({
@@ -33,6 +34,5 @@ if (problems.length > 0) {
   console.error(`${problems.join("\n\n")}\n\nThe rules are in tooling/release/layouts/README.md.`);
   process.exitCode = 1;
 } else if (flags.release) {
-  const comment = "The layouts of the last release. `pnpm run version` writes this file.";
-  writeFileSync(releasedFile, formatLines(comment, lines));
+  releaseLayouts(lines, readFileSync(join(import.meta.dirname, "gates.ts"), "utf8"));
 }

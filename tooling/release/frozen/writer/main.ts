@@ -1,4 +1,4 @@
-// Writes one piece of a set. `../main.ts` runs it in a checkout of the release, once for each piece.
+// Writes one piece of a set. `../freeze.ts` runs it in a checkout of the release, once for each piece.
 import assert from "node:assert/strict";
 import { cp, glob, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
