@@ -1,6 +1,8 @@
+import { releasedCommits } from "../../release/released.ts";
 import { borders, bordersHold } from "./borders.ts";
 import { documented } from "./documented.ts";
 import { errorCodes } from "./error-codes.ts";
+import { fallbacksEnd } from "./fallbacks.ts";
 import { importsPointDown, layers } from "./layers.ts";
 import { claimsTested, linksLead } from "./links.ts";
 import { numberedRules } from "./numbered-rules.ts";
@@ -23,6 +25,7 @@ export const rules: Readonly<Record<string, Rule>> = {
   "whatever a package exports is documented": documented,
   "error codes are documented and thrown, and no other code is named": errorCodes,
   "rules that comments cite are written down, with code and tests that exist": numberedRules,
+  "fallbacks serve only a release that covers the wire": fallbacksEnd(releasedCommits),
   "links between documents lead somewhere": linksLead,
   "claims about security have tests": claimsTested,
 };
