@@ -1,10 +1,8 @@
 import type { Topics } from "@mosaik/streams/topics";
-
-/** The topics services of the open nodes. They share one listener, because Node.js warns about more than ten. */
-const open = new Set<Topics>();
+import { registry } from "./registry.ts";
 
 function warn(): void {
-  for (const { unsentBytes, context } of open) {
+  for (const { unsentBytes, context } of registry().topics) {
     if (unsentBytes === 0) continue;
     context.log.warn(
       "the process exits before this node has sent all that it has published, so those messages are lost: await node.close() first",
@@ -16,12 +14,8 @@ function warn(): void {
 export function warnOfUnsentAtExit(topics: Topics): Disposable {
   // A browser has no process, or a stub from its bundler.
   const { process } = globalThis;
-  if (open.size === 0) process?.on?.("exit", warn);
-  open.add(topics);
-  return {
-    [Symbol.dispose]: () => {
-      open.delete(topics);
-      if (open.size === 0) process?.off?.("exit", warn);
-    },
-  };
+  return registry().topics.register(topics, () => {
+    process?.on?.("exit", warn);
+    return () => process?.off?.("exit", warn);
+  });
 }

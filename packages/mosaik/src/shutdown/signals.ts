@@ -1,26 +1,9 @@
-import { isMosaikError, type Logger } from "@mosaik/primitives";
+// The option `closeOnSignals`: the nodes close, and the process then exits with a code.
+import { isMosaikError } from "@mosaik/primitives";
 import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
-import type { NodeHandle } from "@mosaik/transport";
-import { declareCloser, echoMs, isWatched, slowShutdownMs, terminateNodes } from "./sigterm.ts";
-
-/** A node that closes on SIGTERM and SIGINT. */
-export interface SignalledNode {
-  readonly node: Pick<NodeHandle, "close">;
-  readonly isDataNode: boolean;
-  readonly timeoutMs: number;
-  /** True if the application has not chosen `timeoutMs`. */
-  readonly hasDefaultTimeout: boolean;
-  readonly beforeExit: (() => unknown) | undefined;
-  /** True if a function of `beforeClose()` has failed or a required group has lost items, which `close()` only logs. */
-  readonly hasFailedShutdown: () => boolean;
-  readonly log: Logger;
-}
-
-interface SignalRegistry {
-  readonly nodes: Set<SignalledNode>;
-  readonly listener: (signal: NodeJS.Signals) => void;
-}
+import { beginShutdown, registry, type SignalledNode } from "./registry.ts";
+import { isWatched, terminateNodes } from "./sigterm.ts";
 
 const signals = ["SIGTERM", "SIGINT"] as const;
 /** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */
@@ -31,46 +14,42 @@ const beforeExitMs = 3_000;
  */
 const watchedTimeoutMsMax = 1_000;
 
-/** A bundler may put several copies of this module into one process, and only one of them may end it. */
-const registryKey = Symbol.for("mosaik.signals");
-const shared = globalThis as { [registryKey]?: SignalRegistry }; // only this module uses the key
-
 /** Closes a node on SIGTERM and SIGINT, and then ends the process. Dispose of the result when the node has closed. */
 export function closeOnSignals(node: SignalledNode): Disposable {
-  shared[registryKey] ??= createRegistry();
-  const { nodes, listener } = shared[registryKey];
-  if (nodes.size === 0) for (const signal of signals) process.on(signal, listener);
-  nodes.add(node);
-  return {
-    [Symbol.dispose]: () => {
-      nodes.delete(node);
-      if (nodes.size === 0) for (const signal of signals) process.off(signal, listener);
-    },
-  };
+  return registry().signalledNodes.register(node, () => {
+    registry().closer = onSignal;
+    for (const signal of signals) process.on(signal, onSignal);
+    return stopListening;
+  });
 }
 
-function createRegistry(): SignalRegistry {
-  const nodes = new Set<SignalledNode>();
-  const listener = (signal: NodeJS.Signals): void => {
-    const startMs = systemClock.monotonic();
-    const exitUnlessEcho = (second: NodeJS.Signals): void => {
-      if (systemClock.monotonic() - startMs >= echoMs)
-        process.exit(second === "SIGINT" ? 130 : 143);
-    };
-    for (const each of signals) process.on(each, exitUnlessEcho).off(each, listener);
-    // Without sockets, nothing else would keep the process alive until the deadline and `beforeExit`.
-    setInterval(() => {}, 60_000);
-    void shutDown([...nodes], startMs).then((isClean) => {
-      if (!isClean) process.exit(1);
-      process.exit(process.exitCode ?? (signal === "SIGINT" ? 130 : 0));
-    });
-  };
-  declareCloser(listener);
-  return { nodes, listener };
+function stopListening(): void {
+  for (const signal of signals) process.off(signal, onSignal);
+}
+
+function onSignal(signal: NodeJS.Signals): void {
+  const all = [...registry().signalledNodes];
+  const unprepared = all.find((node) => node.hasDefaultTimeout);
+  const elapsedMs = beginShutdown({
+    signals,
+    onSecondSignal: (second) => process.exit(second === "SIGINT" ? 130 : 143),
+    warnOfKill: () =>
+      unprepared?.log.warn(
+        "the node is still closing, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows",
+        { timeoutMs: unprepared.timeoutMs },
+      ),
+  });
+  stopListening();
+  // Without sockets, nothing else would keep the process alive until the deadline and `beforeExit`.
+  setInterval(() => {}, 60_000);
+  void shutDown(all, elapsedMs).then((isClean) => {
+    if (!isClean) process.exit(1);
+    process.exit(process.exitCode ?? (signal === "SIGINT" ? 130 : 0));
+  });
 }
 
 /** Resolves with false if a step has failed, which it has logged. */
-async function shutDown(all: readonly SignalledNode[], startMs: number): Promise<boolean> {
+async function shutDown(all: readonly SignalledNode[], elapsedMs: () => number): Promise<boolean> {
   let isClean = true;
   // Closing rejects whatever the program still awaits, such as `waitFor()` at the top of a module. Node.js would end
   // the process on the spot, in the middle of the shutdown.
@@ -82,14 +61,6 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
     isClean = false;
     all[0]?.log.error("an error was not caught during the shutdown", { error });
   });
-  // A killed process cannot say what has happened, so it warns beforehand.
-  setTimeout(() => {
-    const unprepared = all.find((node) => node.hasDefaultTimeout);
-    unprepared?.log.warn(
-      "the node is still closing, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows",
-      { timeoutMs: unprepared.timeoutMs },
-    );
-  }, slowShutdownMs);
   const forEach = (
     nodes: readonly SignalledNode[],
     failure: string,
@@ -105,7 +76,7 @@ async function shutDown(all: readonly SignalledNode[], startMs: number): Promise
     );
   const leftMs = (timeoutMs: number): number => {
     const allowedMs = isWatched() ? Math.min(timeoutMs, watchedTimeoutMsMax) : timeoutMs;
-    return Math.max(0, allowedMs - (systemClock.monotonic() - startMs));
+    return Math.max(0, allowedMs - elapsedMs());
   };
   const close = (isDataNode: boolean) =>
     forEach(

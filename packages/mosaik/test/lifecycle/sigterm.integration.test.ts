@@ -48,6 +48,10 @@ test.for([
   {
     title: "closes all nodes of all copies of mosaik, also one that is created meanwhile",
     source: `
+      (await import("node:module")).registerHooks({
+        resolve: (name, context, next) =>
+          next(context.parentURL?.endsWith("?copy") && name.startsWith("./") ? name + "?copy" : name, context),
+      });
       const copy = await import("../../src/shutdown/sigterm.ts?copy");
       const second = await createNode({ ...options, closeOnSignals: false });
       copy.terminateOnSigterm({ termination: second["~termination"], isDataNode: false, log: console });
