@@ -139,6 +139,7 @@ export {
   type NodeWith,
   type ProblemDefinition,
   type ProblemFacts,
+  type ProblemOptions,
   type ProblemReporter,
   type Protocol,
   type ProtocolTraits,

@@ -30,6 +30,7 @@ export {
   defineProblem,
   type ProblemDefinition,
   type ProblemFacts,
+  type ProblemOptions,
   type ProblemReporter,
 } from "./diagnostics/problem.ts";
 export { ConnectionsSection, NodeSection } from "./diagnostics/sections.ts";

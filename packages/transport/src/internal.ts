@@ -41,7 +41,7 @@ export { applyDelta, type Delta, difference, type Plain } from "./diagnostics/de
 export type { EventFact, Transfer } from "./diagnostics/diagnostics.ts";
 export { FailureWatch } from "./diagnostics/failure-watch.ts";
 export { OverloadWatch } from "./diagnostics/overload-watch.ts";
-export { hasFacts, remedyOf, severities } from "./diagnostics/problem.ts";
+export { hasFacts, remedyOf, severities, whileRecent } from "./diagnostics/problem.ts";
 export { describeProblems, ProblemRegistry } from "./diagnostics/problem-registry.ts";
 export {
   type DialAttempt,

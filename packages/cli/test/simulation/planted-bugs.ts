@@ -38,7 +38,9 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "unserved-calls-stay-green",
     bug: "a caller does not report a function that has no handler",
-    patches: [{ from: "this.#problems.set(NoHandler, facts, message);", to: "" }],
+    patches: [
+      { from: "this.#problems.set(NoHandler, facts, message, undefined, whileRecent);", to: "" },
+    ],
     violation: /after the end of the handler, the verdict has/,
     seed: 3,
   },

@@ -1,5 +1,5 @@
-import type { Timer } from "@mosaik/primitives";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
+import { whileRecent } from "@mosaik/transport/internal";
 import type { FunctionsEnvironment } from "../config.ts";
 import type { AnyFunction, FunctionId } from "../define-function.ts";
 import { handlerOffer } from "./known-handlers.ts";
@@ -7,9 +7,6 @@ import { handlerOffer } from "./known-handlers.ts";
 /** How many calls have to fail, and over how many milliseconds. A handler that only restarts needs no operator. */
 const failuresMin = 3;
 const reportAfterMs = 10_000;
-
-/** How long the failures are remembered, in milliseconds. A function that nobody calls any more needs no handler. */
-const forgetAfterMs = 300_000;
 
 type FunctionFacts = { readonly function: string; readonly version: number };
 
@@ -26,7 +23,7 @@ interface Failures {
   readonly count: number;
   /** In monotonic time. */
   readonly firstAt: number;
-  readonly expiry: Timer;
+  readonly lastAt: number;
 }
 
 /** Reports the functions whose calls keep failing because no node serves them. Only a caller can know that. */
@@ -42,18 +39,19 @@ export class UnservedCalls {
 
   /** Records that a call has waited in vain for any handler. */
   fail({ id, name, version }: AnyFunction): void {
-    const { clock } = this.#environment.context;
-    const now = clock.monotonic();
+    const now = this.#environment.context.clock.monotonic();
+    // A function that nobody calls any more needs no handler.
+    for (const [each, { lastAt }] of this.#failures) {
+      if (now - lastAt >= whileRecent.ttlMs) this.#forget(each);
+    }
     const before = this.#failures.get(id);
-    before?.expiry.cancel();
     const facts = { function: name, version };
     const count = (before?.count ?? 0) + 1;
     const firstAt = before?.firstAt ?? now;
-    const expiry = clock.after(forgetAfterMs, () => this.#forget(id));
-    this.#failures.set(id, { facts, count, firstAt, expiry });
+    this.#failures.set(id, { facts, count, firstAt, lastAt: now });
     if (count < failuresMin || now - firstAt < reportAfterMs) return;
     const message = `calls of "${name}" keep failing, because no node serves its version ${version}`;
-    this.#problems.set(NoHandler, facts, message);
+    this.#problems.set(NoHandler, facts, message, undefined, whileRecent);
   }
 
   /** Ends the problems of the functions that have got a handler. Call it when the catalog has changed. */
@@ -70,7 +68,6 @@ export class UnservedCalls {
   }
 
   close(): void {
-    for (const { expiry } of this.#failures.values()) expiry.cancel();
     this.#failures.clear();
     this.#problems[Symbol.dispose]();
   }
@@ -78,7 +75,6 @@ export class UnservedCalls {
   #forget(id: FunctionId): void {
     const failures = this.#failures.get(id);
     if (failures === undefined) return;
-    failures.expiry.cancel();
     this.#failures.delete(id);
     this.#problems.clear(NoHandler, failures.facts);
   }

@@ -55,9 +55,7 @@ export class MissedItems implements Disposable {
     for (const [name, { isReporting }] of this.#watches) {
       if (!isReporting) this.#watches.delete(name);
     }
-    const watch = new LossWatch(this.#context, (problems) =>
-      problems.set(ItemsMissed, { stream }, message),
-    );
+    const watch = new LossWatch(this.#context, ItemsMissed, { stream }, message);
     this.#watches.set(stream, watch);
     return watch;
   }

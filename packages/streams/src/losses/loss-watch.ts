@@ -1,52 +1,47 @@
-import type { Clock, Timer } from "@mosaik/primitives";
-import type { ProblemReporter, ServiceContext } from "@mosaik/transport";
+import type { Clock } from "@mosaik/primitives";
+import type {
+  ProblemDefinition,
+  ProblemFacts,
+  ProblemReporter,
+  ServiceContext,
+} from "@mosaik/transport";
+import { whileRecent } from "@mosaik/transport/internal";
 
-/** How long the problem outlasts the last loss. A value that arrives proves nothing, because only some may be lost. */
-const forgetAfterMs = 300_000;
-
-/** Reports a problem from the first loss until a while after the last. */
-export class LossWatch implements Disposable {
+/** Reports a problem until a while after the last loss. A value that arrives proves nothing, because only some may be lost. */
+export class LossWatch<Facts extends ProblemFacts = ProblemFacts> implements Disposable {
   readonly #clock: Clock;
   readonly #problems: ProblemReporter;
-  readonly #report: (problems: ProblemReporter) => void;
-  #lastLossMs = 0;
-  /** It is set while the problem is reported. */
-  #expiry: Timer | undefined;
-  #isDisposed = false;
+  readonly #problem: ProblemDefinition<Facts>;
+  readonly #report: () => void;
+  /** Every value may be lost, so the problem is renewed at most once a millisecond. */
+  #nextReportMs = Number.NEGATIVE_INFINITY;
 
-  /** @param report - Sets the problem. */
-  constructor({ clock, diagnostics }: ServiceContext, report: (problems: ProblemReporter) => void) {
+  constructor(
+    { clock, diagnostics }: ServiceContext,
+    problem: ProblemDefinition<Facts>,
+    facts: Facts,
+    message: string,
+  ) {
     this.#clock = clock;
     this.#problems = diagnostics.problems();
-    this.#report = report;
+    this.#problem = problem;
+    this.#report = () => this.#problems.set(problem, facts, message, undefined, whileRecent);
   }
 
   get isReporting(): boolean {
-    return this.#expiry !== undefined;
+    return this.#problems.has(this.#problem);
   }
 
-  /** Records a loss. That may happen to every value, so only the first sets a timer. */
   record(): void {
-    this.#lastLossMs = this.#clock.monotonic();
-    // Buffered values can still be read after the end.
-    if (this.isReporting || this.#isDisposed) return;
-    this.#expireWhenDue();
-    this.#report(this.#problems);
+    const nowMs = this.#clock.monotonic();
+    if (nowMs < this.#nextReportMs) return;
+    this.#nextReportMs = nowMs + 1;
+    this.#report();
   }
 
   [Symbol.dispose](): void {
-    this.#isDisposed = true;
-    this.#expiry?.cancel();
+    // Buffered values can still be read after the end.
+    this.#nextReportMs = Number.POSITIVE_INFINITY;
     this.#problems[Symbol.dispose]();
-  }
-
-  #expireWhenDue(): void {
-    const leftMs = Math.ceil(this.#lastLossMs + forgetAfterMs - this.#clock.monotonic());
-    if (leftMs > 0) {
-      this.#expiry = this.#clock.after(leftMs, () => this.#expireWhenDue());
-    } else {
-      this.#expiry = undefined;
-      this.#problems.replace(() => {});
-    }
   }
 }

@@ -16,6 +16,6 @@ const SchemaMismatch = defineProblem<MismatchFacts>("schema.mismatch", {
 export class MismatchWatch extends LossWatch {
   constructor(context: ServiceContext, facts: MismatchFacts) {
     const message = `data loss: values of the ${facts.kind} ${facts.name} do not fit this node's schema or codec, and are skipped`;
-    super(context, (problems) => problems.set(SchemaMismatch, facts, message));
+    super(context, SchemaMismatch, facts, message);
   }
 }

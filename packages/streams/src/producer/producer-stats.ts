@@ -81,8 +81,11 @@ export class ProducerStats {
     }
     const message =
       "data loss: the producer has dropped items of a consumer group whose workers were too slow or away";
-    const watch = new LossWatch(this.#context, (problems) =>
-      problems.set(GroupLosing, { stream: this.#stream, group }, message),
+    const watch = new LossWatch(
+      this.#context,
+      GroupLosing,
+      { stream: this.#stream, group },
+      message,
     );
     this.#losingGroups.set(group, watch);
     return watch;
@@ -125,7 +128,7 @@ export class ProducerStats {
     const facts = { stream: this.#stream, consumer: this.#context.names.of(peer), peer };
     const message =
       "data loss: the producer has disconnected a consumer that was too slow, and dropped its items";
-    return new LossWatch(this.#context, (problems) => problems.set(ConsumerLosing, facts, message));
+    return new LossWatch(this.#context, ConsumerLosing, facts, message);
   }
 
   /** Logs the items that a closing producer has not sent to a consumer that wants all of them. */

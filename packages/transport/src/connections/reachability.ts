@@ -58,7 +58,6 @@ export class Reachability implements ReachabilityWatch {
   readonly #tests: AddressTests;
   readonly #holePunching: HolePunching;
   readonly #ends: Disposable[];
-  readonly #exhausted = new Map<PeerId | "self", Timer>();
   #own = "";
   #hasHadReservation = false;
   /** How many periodic checks in a row have found that peers offer to relay, and none reaches this node. */
@@ -106,7 +105,6 @@ export class Reachability implements ReachabilityWatch {
   close(): void {
     this.#problems[Symbol.dispose]();
     this.#reserving?.cancel();
-    for (const timer of this.#exhausted.values()) timer.cancel();
     for (const end of this.#ends.splice(0)) end[Symbol.dispose]();
   }
 
@@ -290,15 +288,9 @@ export class Reachability implements ReachabilityWatch {
 
   /** Shows the limit of a relay in the status of this node, until the relay works again. */
   #reportExhausted(relay: PeerId | "self", message: string, resumesInMs: number): void {
-    this.#problems.set(RelayExhausted, { relay }, message, {
-      resumesInMs: Math.round(resumesInMs),
-    });
-    this.#exhausted.get(relay)?.cancel();
-    const timer = this.#init.clock.after(resumesInMs, () => {
-      this.#exhausted.delete(relay);
-      this.#problems.clear(RelayExhausted, { relay });
-    });
-    this.#exhausted.set(relay, timer);
+    const details = { resumesInMs: Math.round(resumesInMs) };
+    const ttlMs = Math.max(0, resumesInMs);
+    this.#problems.set(RelayExhausted, { relay }, message, details, { ttlMs });
   }
 
   async #dialBack(

@@ -1,12 +1,9 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
 import { inspectable } from "@mosaik/primitives/internal";
-import { defineProblem, type ProblemReporter } from "./problem.ts";
+import { defineProblem, type ProblemReporter, whileRecent } from "./problem.ts";
 
 /** How long a handler has to fail without a success before it is reported. A shorter outage needs no operator. */
 const reportAfterMs = 30_000;
-
-/** How long the report outlasts the last failure. A handler that gets no more work cannot show that it has recovered. */
-const forgetAfterMs = 300_000;
 
 /** What a handler works on. */
 type HandlerFacts = {
@@ -40,15 +37,14 @@ export interface FailureWatchInit {
  *
  * 1. A failure raises the problem if the threshold is reached, and the first failure since the last
  *    success is 30 seconds old.
- * 2. The problem ends with a success, or five minutes after the last failure.
+ * 2. The problem ends with a success, or five minutes after the last failure. A handler that gets no
+ *    more work cannot show that it has recovered.
  */
 export class FailureWatch implements Disposable {
   readonly #init: FailureWatchInit;
   readonly #problem: typeof HandlerFailing;
   #failures = 0;
   #firstFailureMs = 0;
-  /** Ends the problem. It is set while the problem is reported. */
-  #expiry: Timer | undefined;
   #isDisposed = false;
 
   constructor(init: FailureWatchInit) {
@@ -58,8 +54,9 @@ export class FailureWatch implements Disposable {
   }
 
   succeed(): void {
+    if (this.#failures === 0) return;
     this.#failures = 0;
-    this.#clear();
+    this.#init.problems.clear(this.#problem, this.#init.facts);
   }
 
   /** Records the first failure of a call, job, step or item. */
@@ -74,20 +71,11 @@ export class FailureWatch implements Disposable {
     if (this.#isDisposed || this.#failures < threshold) return;
     if (clock.monotonic() - this.#firstFailureMs < reportAfterMs) return;
     const message = `the handler of ${facts.subject} keeps failing, most recently with ${kindOf(error)}`;
-    problems.set(this.#problem, facts, message, { error: inspectable(error) });
-    this.#expiry?.cancel();
-    this.#expiry = clock.after(forgetAfterMs, () => this.#clear());
+    problems.set(this.#problem, facts, message, { error: inspectable(error) }, whileRecent);
   }
 
   [Symbol.dispose](): void {
     this.#isDisposed = true;
-    this.#clear();
-  }
-
-  #clear(): void {
-    if (this.#expiry === undefined) return;
-    this.#expiry.cancel();
-    this.#expiry = undefined;
     this.#init.problems.clear(this.#problem, this.#init.facts);
   }
 }

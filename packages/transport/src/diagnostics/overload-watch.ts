@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "@mosaik/primitives";
+import type { Clock } from "@mosaik/primitives";
 import { defineProblem, type ProblemReporter } from "./problem.ts";
 
 /** An overload is over after this long without a refusal. */
@@ -20,8 +20,6 @@ export class OverloadWatch implements Disposable {
   readonly #subject: string;
   #firstRefusalMs = 0;
   #lastRefusalMs = Number.NEGATIVE_INFINITY;
-  /** It is set while the problem is reported. */
-  #expiry: Timer | undefined;
 
   /** @param subject - A phrase for the title, such as `function checkout`. */
   constructor(clock: Clock, problems: ProblemReporter, subject: string) {
@@ -35,26 +33,13 @@ export class OverloadWatch implements Disposable {
     const nowMs = this.#clock.monotonic();
     if (nowMs - this.#lastRefusalMs >= calmMs) this.#firstRefusalMs = nowMs;
     this.#lastRefusalMs = nowMs;
-    if (this.#expiry !== undefined || nowMs - this.#firstRefusalMs < reportAfterMs) return;
+    if (nowMs - this.#firstRefusalMs < reportAfterMs) return;
     const subject = this.#subject;
     const message = `the ${subject} has been refusing requests for a minute, because it gets more than it can handle`;
-    this.#expireWhenCalm();
-    this.#problems.set(Overloaded, { subject }, message);
+    this.#problems.set(Overloaded, { subject }, message, undefined, { ttlMs: calmMs });
   }
 
   [Symbol.dispose](): void {
-    this.#end();
-  }
-
-  #expireWhenCalm(): void {
-    const leftMs = Math.ceil(this.#lastRefusalMs + calmMs - this.#clock.monotonic());
-    if (leftMs > 0) this.#expiry = this.#clock.after(leftMs, () => this.#expireWhenCalm());
-    else this.#end();
-  }
-
-  #end(): void {
-    this.#expiry?.cancel();
-    this.#expiry = undefined;
     this.#lastRefusalMs = Number.NEGATIVE_INFINITY;
     this.#problems.clear(Overloaded, { subject: this.#subject });
   }

@@ -1,6 +1,6 @@
-import { createLogger } from "@mosaik/primitives";
+import { createLogger, silentLogger } from "@mosaik/primitives";
 import { World } from "@mosaik/testing";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { diagnosticsLimits } from "../config.ts";
 import { defineProblem } from "./problem.ts";
 import { describeProblems, ProblemRegistry } from "./problem-registry.ts";
@@ -54,6 +54,40 @@ test("replace ends the problems that are not set again, and leaves the others un
   problems.replace(() => problems.set(Jammed, back, "rust"));
   expect(shown()).toHaveLength(1);
   expect(shown()[0]).toBe(kept);
+});
+
+test("a problem ends when its TTL has passed since it was last set, and renewing it sets no timer", async () => {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const after = vi.spyOn(clock, "after");
+  const problems = new ProblemRegistry(clock).createReporter(silentLogger);
+  for (let left = 5; left > 0; left--) {
+    await world.run(100);
+    problems.set(Jammed, front, "rust", undefined, { ttlMs: 1_000 });
+  }
+  expect(after).toHaveBeenCalledOnce();
+  await world.run(999);
+  expect(problems.has(Jammed)).toBe(true);
+  await world.run(1);
+  expect(problems.has(Jammed)).toBe(false);
+});
+
+test("the last call decides how long a problem lasts", async () => {
+  const { world, shown, problems } = setUp();
+  for (const facts of [front, back])
+    problems.set(Jammed, facts, "rust", undefined, { ttlMs: 1_000 });
+  problems.set(Jammed, front, "rust", undefined, { ttlMs: 10 });
+  problems.set(Jammed, back, "rust");
+  for (const ms of [10, 2_000]) {
+    await world.run(ms);
+    expect(shown()).toMatchObject([{ facts: back }]);
+  }
+});
+
+test.for([-1, Number.NaN])("a TTL of %d is refused", (ttlMs) => {
+  const { shown, problems } = setUp();
+  expect(() => problems.set(Jammed, front, "rust", undefined, { ttlMs })).toThrow(RangeError);
+  expect(shown()).toEqual([]);
 });
 
 test("the details of a problem are not sent to readers", () => {

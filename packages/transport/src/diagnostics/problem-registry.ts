@@ -1,4 +1,5 @@
-import { type Clock, type Infer, type Logger, WatchSource } from "@mosaik/primitives";
+import { type Clock, type Infer, type Logger, type Timer, WatchSource } from "@mosaik/primitives";
+import { checkOptions } from "@mosaik/primitives/internal";
 import { diagnosticsLimits } from "../config.ts";
 import type { ProblemsSection } from "./built-in-sections.ts";
 import type { NodeProblem, NodeStatus } from "./diagnostics.ts";
@@ -19,6 +20,8 @@ interface OpenProblem {
   shown: NodeProblem;
   /** The last message that was logged, and when, on the monotonic clock. */
   logged?: { readonly message: string; readonly atMs: number };
+  /** When its TTL runs out, on the monotonic clock, and a timer that fires no later than that. */
+  expiry?: { atMs: number; readonly timer: Timer } | undefined;
 }
 
 /**
@@ -42,6 +45,7 @@ export class ProblemRegistry {
     const end = (isOver: (problem: OpenProblem) => boolean): void => {
       for (const [key, problem] of own) {
         if (!isOver(problem)) continue;
+        problem.expiry?.timer.cancel();
         own.delete(key);
         this.open.delete(problem);
         const level = problem.definition.logLevel === "debug" ? "debug" : "info";
@@ -49,8 +53,33 @@ export class ProblemRegistry {
         this.#publish();
       }
     };
+    const expireAt = (problem: OpenProblem, atMs: number): void => {
+      const { expiry } = problem;
+      // A problem may be renewed for every lost item, so the timer stays, and finds the later time when it fires.
+      if (expiry !== undefined && expiry.atMs <= atMs && atMs < Infinity) {
+        expiry.atMs = atMs;
+        return;
+      }
+      expiry?.timer.cancel();
+      problem.expiry = undefined;
+      if (atMs === Infinity) return;
+      const timer = this.#clock.after(
+        Math.ceil(Math.max(0, atMs - this.#clock.monotonic())),
+        () => {
+          problem.expiry = undefined;
+          if (next.atMs > this.#clock.monotonic()) expireAt(problem, next.atMs);
+          else end((each) => each === problem);
+        },
+      );
+      const next = { atMs, timer };
+      problem.expiry = next;
+    };
     return {
-      set: (definition, facts, message, details) => {
+      set: (definition, facts, message, details, options) => {
+        checkOptions("set()", options, { ttlMs: true });
+        const { ttlMs = Infinity } = options ?? {};
+        if (typeof ttlMs !== "number" || !(ttlMs >= 0))
+          throw new RangeError(`ttlMs of set() must be a number of at least 0, got ${ttlMs}`);
         const { name, severity, logLevel = severity === "error" ? "error" : "warn" } = definition;
         const key = name + JSON.stringify(facts, Object.keys(facts).sort());
         const now = this.#clock.now();
@@ -63,6 +92,7 @@ export class ProblemRegistry {
         unconfirmed?.delete(problem);
         const { logged } = problem;
         const atMs = this.#clock.monotonic();
+        expireAt(problem, atMs + ttlMs);
         const mayLog = logged === undefined || atMs - logged.atMs >= diagnosticsLimits.problemLogMs;
         if (mayLog && logged?.message !== message) {
           problem.logged = { message, atMs };

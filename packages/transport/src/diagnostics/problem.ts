@@ -30,6 +30,18 @@ export interface ProblemDefinition<Facts extends ProblemFacts = ProblemFacts> {
   readonly logLevel?: LogLevel;
 }
 
+/** The options of {@link ProblemReporter.set}. */
+export interface ProblemOptions {
+  /**
+   * Ends the problem after this many milliseconds, unless it is set again. Use it for a cause whose
+   * end you cannot observe, such as lost items. Default: the problem lasts until it is cleared.
+   */
+  readonly ttlMs?: number | undefined;
+}
+
+/** Keeps a problem for five minutes after its last cause, which is long enough for an alert to fire. */
+export const whileRecent: { readonly ttlMs: number } = { ttlMs: 300_000 };
+
 /**
  * Reports the problems of one owner, such as a worker. Owners cannot clear each other's problems,
  * even if the facts are the same. Disposing of a reporter clears all its current problems.
@@ -43,12 +55,14 @@ export interface ProblemReporter extends Disposable {
    * keep secrets and application data out of them.
    *
    * @param details - Further facts for the log alone, such as `{ error }`.
+   * @throws `RangeError` if `ttlMs` is not a number of at least 0.
    */
   set<Facts extends ProblemFacts>(
     problem: ProblemDefinition<Facts>,
     facts: NoInfer<Facts>,
     message: string,
     details?: LogFacts,
+    options?: ProblemOptions,
   ): void;
   /** Ends the problems of a kind that have these facts, or all of that kind, and logs their end as `info`. */
   clear<Facts extends ProblemFacts>(

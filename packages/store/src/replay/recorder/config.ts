@@ -14,6 +14,3 @@ export const runWait = {
   /** The pause before the log is asked again grows with the wait, within these bounds. */
   pauseMs: { min: 10, max: 200 },
 } as const;
-
-/** How long missing items are a problem of their recorder's node, in milliseconds. */
-export const missingProblemMs = 300_000;

@@ -1,8 +1,8 @@
-import type { PeerId, Timer } from "@mosaik/primitives";
+import type { PeerId } from "@mosaik/primitives";
 import { detached } from "@mosaik/primitives/internal";
 import type { RecordOptions } from "@mosaik/streams";
 import { defineProblem, type ProblemReporter, type ServiceContext } from "@mosaik/transport";
-import { missingProblemMs } from "./config.ts";
+import { whileRecent } from "@mosaik/transport/internal";
 import type { RecorderNames } from "./round-writer.ts";
 
 const ItemsMissing = defineProblem<RecorderNames>("recorder.items-missing", {
@@ -19,8 +19,8 @@ export class GapReports {
   readonly #names: RecorderNames;
   readonly #onGap: RecordOptions["onGap"];
   readonly #problems: ProblemReporter;
-  /** The missing items since the problem began, and the timer that ends it. It outlasts the recorder. */
-  #recent: { readonly items: number; readonly end: Timer } | undefined;
+  /** The missing items since the problem began. The problem outlasts the recorder. */
+  #recentItems = 0;
 
   constructor(context: ServiceContext, names: RecorderNames, onGap: RecordOptions["onGap"]) {
     this.#context = context;
@@ -42,15 +42,10 @@ export class GapReports {
   }
 
   #raiseProblem(producer: PeerId, missing: number): void {
-    const items = (this.#recent?.items ?? 0) + missing;
-    this.#recent?.end.cancel();
-    const end = this.#context.clock.after(missingProblemMs, () => {
-      this.#recent = undefined;
-      this.#problems.clear(ItemsMissing);
-    });
-    this.#recent = { items, end };
+    const items = (this.#problems.has(ItemsMissing) ? this.#recentItems : 0) + missing;
+    this.#recentItems = items;
     const { stream, log } = this.#names;
     const message = `the recording of "${stream}" in "${log}" has recently lost ${items} ${items === 1 ? "item" : "items"}`;
-    this.#problems.set(ItemsMissing, this.#names, message, { producer });
+    this.#problems.set(ItemsMissing, this.#names, message, { producer }, whileRecent);
   }
 }
