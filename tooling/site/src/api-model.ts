@@ -100,6 +100,11 @@ export function arrange(
         isMember: true,
       })),
     ]);
+    if (sections.length === 0) {
+      throw new Error(
+        `the page "${task.title}" of the API reference is empty: correct its pattern ${task.files} in api-tasks.ts`,
+      );
+    }
     // Headings with the same anchor are numbered, as VitePress numbers them.
     const counts = new Map<string, number>();
     for (const { title, declaration } of sections) {
