@@ -74,6 +74,7 @@ export const pure: Readonly<Record<string, readonly string[]>> = {
   "packages/streams/src/work/room.ts": [],
   "packages/streams/src/producer/pack-writer.ts": ["@mosaik/transport"],
   "packages/streams/src/producer/send-budget.ts": [],
+  "packages/streams/src/producer/subscription-plan.ts": ["@mosaik/primitives"],
   "packages/streams/src/producer/send-queue.ts": ["@mosaik/transport"],
   "packages/streams/src/items/outgoing-queue.ts": [],
 };
