@@ -4,6 +4,7 @@ import { eventLogs } from "./event-logs.ts";
 import { group } from "./group.ts";
 import { jobs } from "./jobs.ts";
 import { locks } from "./locks.ts";
+import { missingItems } from "./missing-items.ts";
 import { outbox } from "./outbox.ts";
 import { recordings } from "./recordings.ts";
 import { schedules } from "./schedules.ts";
@@ -18,6 +19,7 @@ export const subjects: Readonly<Record<string, Subject<unknown>>> = {
   group,
   jobs,
   locks,
+  missingItems,
   outbox,
   recordings,
   schedules,
