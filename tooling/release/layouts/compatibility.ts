@@ -31,9 +31,9 @@ export function findBreaks(released: Lines, present: Lines, gates: Gates): strin
       const objection = objectToUsage(key, gate, promised, now);
       if (objection !== undefined) breaks.push(`${key} ${objection}`);
     } else if (now !== undefined)
-      breaks.push(`${key} has changed. ${remedyFor(key)}\n  released: ${text}\n  now:      ${now}`);
+      breaks.push(`${key} has changed. ${remedyFor(key, promised)}\n  released: ${text}\n  now:      ${now}`);
     else if (parent === undefined || present.has(parent))
-      breaks.push(`${key} is gone. ${remedyFor(key)}`);
+      breaks.push(`${key} is gone. ${remedyFor(key, promised)}`);
   }
   for (const key of present.keys()) {
     const objection = promised.has(key) ? undefined : objectTo(key, promised, present, gates);
@@ -49,12 +49,14 @@ export function findBreaks(released: Lines, present: Lines, gates: Gates): strin
   return breaks;
 }
 
-function remedyFor(key: string): string {
+function remedyFor(key: string, released: Lines): string {
   if (/^(operation|kind) /.test(key))
     return "Keep the released operation, and add one with another name and `since` a new level.";
   if (/^(layout|stored) /.test(key))
     return "Keep the released layout, and add a new one behind a new marker, level or protocol version.";
-  return "Restore it. What released nodes read can only gain optional fields and gated kinds, unless gates.ts says that the last release always sends it, or does not use it.";
+  if (isOnlySent(key, released))
+    return "Restore it. If the last release always sends it, or does not use it, say that in gates.ts instead.";
+  return "Restore it. What released nodes read can only gain optional fields and gated kinds.";
 }
 
 /** Says why a usage does not justify the change of a released line, if it does not. */

@@ -55,10 +55,19 @@ it("changes that released code or data would not survive fail the check", () => 
     ],
     ["store/src/engine/head.ts", "export interface", "const hidden = () => layout.struct({});\n$&"],
     ["store/src/engine/quota.ts", "export ", "const hidden = () => new ByteWriter();\n$&"],
+    [
+      "store/src/replay/event-log/operations/blocks.ts",
+      "sequence: counterLayout,\n      missingBefore: counterLayout,",
+      "missingBefore: counterLayout,\n      sequence: counterLayout,",
+    ],
+    ["store/src/replay/view/samples.ts", "hasValues: layout.flag,", "$& isLast: layout.flag,"],
+    ["primitives/src/values/packed/scalars.ts", "bytes.f64(timeMs);", "bytes.f64(-timeMs);"],
+    ["store/src/replay/event-log/operations/record-operations.ts", "isRefused: layout.flag,", ""],
   ]);
   expect(status).toBe(1);
   for (const expected of [
-    /feedLayout has changed/,
+    // A layout that has moved since the release, and then changes, is not recognised under its new name.
+    /feedLayout (has changed|is gone)/,
     /^stored journal record version \d+ has changed/,
     /^wire raft message > <append> has changed/,
     /^message mosaik\/discovery\/entry\/1 > offers > \[] has changed.*tuple of 2.*tuple of 3/s,
@@ -68,6 +77,10 @@ it("changes that released code or data would not survive fail the check", () => 
     /Root > nextId is gone/,
     /head.ts:\d+ defines a format that the report cannot reach/,
     /quota.ts encodes by hand/,
+    /recordedBlockLayout has changed/,
+    /samplesLayout has changed/,
+    /^wire packed value has changed/,
+    /^operation log.record-round > output has changed/,
   ])
     expect(problems).toContainEqual(expect.stringMatching(expected));
 });
