@@ -562,6 +562,9 @@ importers:
       mosaik:
         specifier: workspace:*
         version: link:../mosaik
+      string-width:
+        specifier: ^8.3.0
+        version: 8.3.0
       valibot:
         specifier: ^1.5.0
         version: 1.6.0(typescript@6.0.3)

@@ -1,4 +1,5 @@
 import { sanitizeText } from "@mosaik/primitives/internal";
+import stringWidth from "string-width";
 
 /** A part of a line with one style. */
 export interface TextSpan {
@@ -24,19 +25,12 @@ const codes: Readonly<Record<Style, number>> = {
   selected: 7,
 };
 
-const wide =
-  /[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]|\p{Emoji_Presentation}/u;
-const zeroWidth = /\p{Mn}|\p{Me}|\p{Join_C}/u;
-/** A flag, a keycap, an emoji with its skin tone and all that is joined to it, or else one code point. */
-const letters =
-  /\p{RI}{2}|[\d#*]\ufe0f\u20e3|\p{ExtPict}(?:\ufe0f|\p{EMod}|\u200d\p{ExtPict})*|./gsu;
+/** Splits a text into the parts that a terminal draws as one, and that must not be cut. */
+const letters = new Intl.Segmenter();
 
 /** The width of a text in terminal columns. */
 export function widthOf(text: string): number {
-  if (/^[ -~]*$/.test(text)) return text.length;
-  let width = 0;
-  for (const letter of lettersOf(text)) width += widthOfLetter(letter);
-  return width;
+  return stringWidth(text);
 }
 
 /**
@@ -74,23 +68,10 @@ export function cut(text: string, columns: number): string {
   if (columns <= 0) return "";
   let kept = "";
   let width = 0;
-  for (const letter of lettersOf(text)) {
-    width += widthOfLetter(letter);
+  for (const { segment } of letters.segment(text)) {
+    width += widthOf(segment);
     if (width >= columns) break;
-    kept += letter;
+    kept += segment;
   }
   return `${kept}…`;
-}
-
-/** The parts of a text that a terminal draws as one, and that must not be cut. */
-function lettersOf(text: string): Iterable<string> {
-  const hasSequences = /\u200d|\ufe0f|\p{EMod}|\p{RI}/u.test(text);
-  return hasSequences ? (text.match(letters) ?? []) : text;
-}
-
-function widthOfLetter(letter: string): number {
-  // Only an emoji has several code points.
-  if (letter.length > 2 || (letter.length === 2 && letter.endsWith("\ufe0f"))) return 2;
-  if (letter <= "~") return 1;
-  return wide.test(letter) ? 2 : zeroWidth.test(letter) ? 0 : 1;
 }
