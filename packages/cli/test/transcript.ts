@@ -112,7 +112,7 @@ export function normalised(text: string, nodes: readonly Named[]): string {
     .replaceAll(/\b[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\b/g, "<uuid>")
     .replaceAll(/(?<=: )\d+(\.\d+)? k?B\b/g, "SIZE")
     .replaceAll(new RegExp(`"(${times})":-?[\\d.e+-]+`, "g"), '"$1":0')
-    .replaceAll(/\b\d+(\.\d+)? (ms|s|m|h)\b/g, "TIME")
+    .replaceAll(/\b\d+(\.\d+)? (ms|s|min|h)\b/g, "TIME")
     .replaceAll(/\b\d\d:\d\d:\d\d\.\d{3}\b/g, "CLOCK")
     .replaceAll(/\b\d+ [kM]?B\/s/g, "N B/s")
     .replaceAll(/\b\d+( items| commands| calls)\/s/g, "N$1/s")

@@ -12,6 +12,7 @@ export {
   catchUpShare,
   countOf,
   formatCatchUp,
+  formatDuration,
   formatMargin,
   formatSpan,
   listOf,

@@ -19,25 +19,6 @@ export function formatRate(perSecond: number | undefined): string {
   return `${perSecond < 10 ? perSecond.toFixed(1) : compact.format(perSecond)}/s`;
 }
 
-/** Formats a number of bytes in a suitable unit. */
-export function formatBytes(bytes: number): string {
-  const units = ["B", "kB", "MB", "GB", "TB"];
-  let value = bytes;
-  let unit = 0;
-  while (value >= 1_000 && unit < units.length - 1) {
-    value /= 1_000;
-    unit += 1;
-  }
-  return `${value < 10 && unit > 0 ? value.toFixed(1) : Math.round(value)} ${units[unit]}`;
-}
-
-/** Formats a round-trip time. */
-export function formatRtt(ms: number | undefined): string {
-  if (ms === undefined) return "–";
-  if (ms >= 1_000) return `${(ms / 1_000).toFixed(1)} s`;
-  return ms < 10 ? `${ms.toFixed(1)} ms` : `${Math.round(ms)} ms`;
-}
-
 /** The viewer's time zone at a time, as `UTC`, `UTC+1` or `UTC-3:30`. Abbreviations such as CST are ambiguous. */
 export function formatZone(at: Date | number): string {
   const minutes = -Math.round(new Date(at).getTimezoneOffset());

@@ -1,8 +1,9 @@
+import { formatDuration } from "mosaik/internal";
 import type { Caller, Handler, RemoteFunction } from "../model/functions.ts";
 import { nameIn } from "../model/identity.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { type Column, countColumn, troubleColumn } from "../parts/data-table.tsx";
-import { formatCount, formatRate, formatRtt } from "../parts/format.ts";
+import { formatCount, formatRate } from "../parts/format.ts";
 import { Link, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame } from "../parts/states.tsx";
 import { HeadedTable } from "../parts/table-section.tsx";
@@ -28,7 +29,7 @@ const recent: readonly Column<Handler | Caller>[] = [
     cell: ({ failedShare }) => <Share of={failedShare} />,
   },
   troubleColumn("failures", "Failures so far", ({ failed }) => failed),
-  countColumn("duration", "Duration", ({ meanMs }) => meanMs, formatRtt),
+  countColumn("duration", "Duration", ({ meanMs }) => meanMs, formatDuration),
 ];
 
 const handlerColumns: readonly Column<Handler>[] = [

@@ -1,8 +1,8 @@
-import { sumOf } from "mosaik/internal";
+import { formatDuration, sumOf } from "mosaik/internal";
 import { failuresOf, functionsOf, type RemoteFunction } from "../model/functions.ts";
 import { downChannelsIn } from "../model/outage.ts";
 import { type Column, countColumn, DataTable, troubleColumn } from "../parts/data-table.tsx";
-import { formatRate, formatRtt } from "../parts/format.ts";
+import { formatRate } from "../parts/format.ts";
 import { DownChannels } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
@@ -68,7 +68,7 @@ const columns: readonly Column<RemoteFunction>[] = [
     cell: (row) => <Share of={meanOf(row, "failedShare")} />,
   },
   troubleColumn("failures", "Failures so far", failuresOf),
-  countColumn("duration", "Duration", (row) => meanOf(row, "meanMs"), formatRtt),
+  countColumn("duration", "Duration", (row) => meanOf(row, "meanMs"), formatDuration),
   countColumn("running", "Running", runningOf),
   countColumn("refused", "Refused", refusedOf),
 ];

@@ -1,5 +1,11 @@
 import { GroupLogSection } from "@mosaik/groups/internal";
-import { formatSpan, type ObservedGroup, type ObservedMember } from "mosaik/internal";
+import { formatBytes } from "@mosaik/primitives/internal";
+import {
+  formatDuration,
+  formatSpan,
+  type ObservedGroup,
+  type ObservedMember,
+} from "mosaik/internal";
 import type { GroupHealth } from "mosaik/operations";
 import { Fragment } from "preact";
 import { commandTimesOf } from "../model/command-times.ts";
@@ -8,13 +14,7 @@ import { leaderTermsOf } from "../model/leader-terms.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { CatchUpBar } from "../parts/catch-up.tsx";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
-import {
-  formatBytes,
-  formatClock,
-  formatCount,
-  formatDateTime,
-  formatRtt,
-} from "../parts/format.ts";
+import { formatClock, formatCount, formatDateTime } from "../parts/format.ts";
 import { Link, PeerLink, peerColumn } from "../parts/peer.tsx";
 import { ScreenFrame, Scrolled, SectionStatus } from "../parts/states.tsx";
 import { Advice, Id, SafeText } from "../parts/text.tsx";
@@ -104,7 +104,7 @@ export function GroupDetail({ group }: { readonly group: ObservedGroup }) {
           <div title={`based on ${formatCount(times.count)} commands since the nodes started`}>
             <dt>Command latency</dt>
             <dd>
-              {formatRtt(times.p50)} <small>p99 {formatRtt(times.p99)}</small>
+              {formatDuration(times.p50)} <small>p99 {formatDuration(times.p99)}</small>
             </dd>
           </div>
         )}

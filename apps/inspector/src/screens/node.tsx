@@ -1,6 +1,6 @@
 import { CatalogEntrySection } from "@mosaik/discovery/internal";
 import { GroupsSection } from "@mosaik/groups/internal";
-import { isId } from "@mosaik/primitives/internal";
+import { formatBytes, isId } from "@mosaik/primitives/internal";
 import { StreamsSection } from "@mosaik/streams/internal";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport";
 import {
@@ -10,18 +10,12 @@ import {
   RefusalsSection,
 } from "@mosaik/transport/internal";
 import { useSignal } from "@preact/signals";
-import { clockAheadMs } from "mosaik/internal";
+import { clockAheadMs, formatDuration } from "mosaik/internal";
 import { nameIn, peersOf, tagsOf, wholeNameIn } from "../model/identity.ts";
 import { reportOf } from "../model/reports.ts";
 import { type Peer, sectionOf } from "../model/snapshot.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
-import {
-  formatBytes,
-  formatClock,
-  formatCount,
-  formatDateTime,
-  formatRtt,
-} from "../parts/format.ts";
+import { formatClock, formatCount, formatDateTime } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { Link, PeerFacts, peerColumn, Tags } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";
@@ -264,7 +258,7 @@ const columns: readonly Column<ConnectionRow>[] = [
     cell: ({ direction }) => direction,
   },
   { name: "path", title: "Path", by: ({ path }) => path, cell: ({ path }) => path },
-  countColumn("rtt", "Round trip", ({ rttMs }) => rttMs, formatRtt),
+  countColumn("rtt", "Round trip", ({ rttMs }) => rttMs, formatDuration),
   countColumn("links", "Links", ({ links }) => links),
   countColumn("bytes", "Traffic", ({ bytes }) => bytes, formatBytes),
 ];

@@ -1,3 +1,4 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { PublishAction, StreamSampleSection } from "@mosaik/streams/internal";
 import { type Signal, useSignal } from "@preact/signals";
 import {
@@ -13,7 +14,7 @@ import { itemFilter } from "../model/item-filter.ts";
 import { sanitize } from "../model/sanitize.ts";
 import { type ConsumerGroup, consumerGroupsOf, slowConsumerRuleOf } from "../model/streams.ts";
 import { type Column, countColumn } from "../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatRate } from "../parts/format.ts";
+import { formatClock, formatCount, formatRate } from "../parts/format.ts";
 import { NodeActionButton } from "../parts/node-action-button.tsx";
 import { MissingProducers } from "../parts/outage.tsx";
 import { isPayloadForm, Payload, type PayloadForm, payloadForms } from "../parts/payload.tsx";

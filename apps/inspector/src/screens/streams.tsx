@@ -1,8 +1,9 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { longestQueueOf, lossesOf, type ObservedStream, sumOf } from "mosaik/internal";
 import { downChannelsIn } from "../model/outage.ts";
 import { mayHaveLostMore } from "../model/streams.ts";
 import { type Column, countColumn, DataTable } from "../parts/data-table.tsx";
-import { formatBytes, formatLosses, formatRate } from "../parts/format.ts";
+import { formatLosses, formatRate } from "../parts/format.ts";
 import { DownChannels, ProducerCount } from "../parts/outage.tsx";
 import { Link } from "../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../parts/states.tsx";

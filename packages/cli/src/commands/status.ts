@@ -1,4 +1,4 @@
-import { commandVerdict } from "mosaik/internal";
+import { commandVerdict, formatDuration } from "mosaik/internal";
 import type { NetworkHealth, NodeReport } from "mosaik/operations";
 import { serveVerdict, watchNetwork } from "mosaik/operations";
 import type { InspectFlags } from "../config/options.ts";
@@ -6,7 +6,7 @@ import type { Environment } from "../environment.ts";
 import { Exit, exitCodes } from "../errors.ts";
 import { readKeyOf } from "../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../network/join.ts";
-import { formatDuration, notice, Printer } from "../output/printer.ts";
+import { notice, Printer } from "../output/printer.ts";
 import { explainWait } from "../output/progress.ts";
 import { whenTerminated } from "../output/repeat.ts";
 import { stateSpan } from "../terminal/overview.ts";

@@ -19,16 +19,6 @@ export function shortenId(id: string): string {
   return `${id.slice(0, 8)}…`;
 }
 
-/** Formats a duration in a suitable unit: `350 ms`, `12 s`, `3 h`. */
-export function formatDuration(ms: number | undefined): string {
-  if (ms === undefined) return "-";
-  if (ms < 1_000) return `${ms < 10 ? Math.round(ms * 10) / 10 : Math.round(ms)} ms`;
-  if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
-  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} m`;
-  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
-  return `${Math.round(ms / 86_400_000)} d`;
-}
-
 /** Formats a count for a table, which shows "-" if it is unknown. */
 export function formatCount(count: number | undefined): string {
   return count === undefined ? "" : String(count);

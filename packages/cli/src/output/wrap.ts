@@ -42,7 +42,7 @@ const command = ["`mosaik [^`]*`", "'mosaik [^']*'", bareCommand].join("|");
 /** A name in quotes may contain spaces. */
 const quoted = String.raw`(?<!\w)'[^' ][^']{0,62}'(?!\w)|(?<!\w)"[^" ][^"]{0,62}"(?!\w)`;
 /** A quantity stays with its unit. */
-const quantity = String.raw`\d (?:ms|[smhd]|[kKMGT]?i?B)\b`;
+const quantity = String.raw`\d (?:ms|min|[smhd]|[kKMGT]?i?B)\b`;
 const unbreakable = new RegExp(`${command}|${quoted}|${quantity}`, "g");
 /** What stands before the text of a list item or a hint. */
 const marker = /^ *(?:(?:[-*•→▌]|\d+\.|try:|hint:|docs:|warning:) )?/;

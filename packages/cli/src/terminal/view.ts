@@ -1,7 +1,6 @@
 import { formatBytes } from "@mosaik/primitives/internal";
-import { countOf, formatMargin, isChecking, weakestOf } from "mosaik/internal";
+import { countOf, formatDuration, formatMargin, isChecking, weakestOf } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
-import { formatDuration } from "../output/printer.ts";
 import type { Line, TextSpan } from "../output/text.ts";
 import { wrapLine } from "../output/wrap.ts";
 import { marginStyle, overviewLines, stateSpan } from "./overview.ts";

@@ -1,8 +1,9 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { useRef } from "preact/hooks";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton } from "../../parts/action-button.tsx";
 import { type Column, countColumn, DataTable } from "../../parts/data-table.tsx";
-import { formatBytes, formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
+import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
 import { describeRows, Pager, pageStart } from "../../parts/pager.tsx";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";

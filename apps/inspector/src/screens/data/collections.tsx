@@ -1,5 +1,6 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
-import { formatBytes, formatCount } from "../../parts/format.ts";
+import { formatCount } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { useRead } from "../../parts/use-read.ts";
 import { route } from "../../shell/route.ts";

@@ -1,8 +1,9 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { formatSpan } from "mosaik/internal";
 import { sanitize } from "../../model/sanitize.ts";
 import { ActionButton, DangerZone } from "../../parts/action-button.tsx";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
-import { formatBytes, formatCount, formatCountOf } from "../../parts/format.ts";
+import { formatCount, formatCountOf } from "../../parts/format.ts";
 import { Link } from "../../parts/peer.tsx";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
 import { useRead } from "../../parts/use-read.ts";

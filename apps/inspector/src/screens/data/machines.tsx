@@ -1,8 +1,8 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { formatDrain, formatHeld, type ObservedMachine } from "mosaik/internal";
 import { placementIn } from "../../model/data.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, DataTable, textColumn } from "../../parts/data-table.tsx";
-import { formatBytes } from "../../parts/format.ts";
 import { peerColumn } from "../../parts/peer.tsx";
 import { SafeText } from "../../parts/text.tsx";
 import { view } from "../../shell/app.ts";

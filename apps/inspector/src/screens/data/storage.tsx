@@ -1,3 +1,4 @@
+import { formatBytes } from "@mosaik/primitives/internal";
 import { type DataNode, hasDataNodes, type Space, spacesIn } from "../../model/data.ts";
 import {
   type AbsentDataNode,
@@ -8,7 +9,6 @@ import {
 import { sanitize } from "../../model/sanitize.ts";
 import { CatchUpBar } from "../../parts/catch-up.tsx";
 import { type Column, countColumn, DataTable, textColumn } from "../../parts/data-table.tsx";
-import { formatBytes } from "../../parts/format.ts";
 import { Link, peerColumn } from "../../parts/peer.tsx";
 import { ScreenFrame } from "../../parts/states.tsx";
 import { TableSection } from "../../parts/table-section.tsx";

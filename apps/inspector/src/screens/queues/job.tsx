@@ -1,6 +1,6 @@
 import { parseGroupName } from "@mosaik/store/internal";
 import { useSignal } from "@preact/signals";
-import { isErrorOutdated } from "mosaik/internal";
+import { formatDuration, isErrorOutdated } from "mosaik/internal";
 import { sanitize } from "../../model/sanitize.ts";
 import { formatClock, formatCount, formatCountOf } from "../../parts/format.ts";
 import { Empty, ScreenFrame } from "../../parts/states.tsx";
@@ -15,7 +15,7 @@ import { HelpJob, hasEnded, JobDangerZone } from "./job-actions.tsx";
 import { JobLink, type JobPlace, QueueLink, State } from "./links.tsx";
 import { ListLink } from "./queue.tsx";
 import { Signals } from "./signals.tsx";
-import { formatDuration, Timeline } from "./timeline.tsx";
+import { Timeline } from "./timeline.tsx";
 import { Waits } from "./waits.tsx";
 
 type Job = NonNullable<OutputOf<"job.get">>;

@@ -1,5 +1,5 @@
 import { useSignal } from "@preact/signals";
-import { formatSpan } from "mosaik/internal";
+import { formatDuration } from "mosaik/internal";
 import { formatCount, formatDateTime } from "../../parts/format.ts";
 import { SafeText } from "../../parts/text.tsx";
 import { useRead } from "../../parts/use-read.ts";
@@ -104,12 +104,6 @@ export function Timeline(
       )}
     </section>
   );
-}
-
-/** Formats a duration that may be shorter than a second. */
-export function formatDuration(ms: number): string {
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
-  return ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : formatSpan(ms);
 }
 
 /** What a step waits for, and what has come of it. */

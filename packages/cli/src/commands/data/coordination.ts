@@ -3,6 +3,7 @@ import { Deadline } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import type { ScheduleInfo } from "@mosaik/store";
 import { type LockReport, listLocks, listSchedulesIn } from "@mosaik/store/internal";
+import { formatDuration } from "mosaik/internal";
 import type { Environment } from "../../environment.ts";
 import { inspectNodes, readKeyOf, unseenOf } from "../../network/inspect.ts";
 import type { ClientNode, NodeSession } from "../../network/join.ts";
@@ -14,13 +15,7 @@ import {
   type ScheduleTrouble,
 } from "../../network/schedule-trouble.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import {
-  type Column,
-  type Facts,
-  formatCount,
-  formatDuration,
-  notice,
-} from "../../output/printer.ts";
+import { type Column, type Facts, formatCount, notice } from "../../output/printer.ts";
 import { type DataListFlags, listData } from "./listing.ts";
 
 /** A schedule as it is printed. */

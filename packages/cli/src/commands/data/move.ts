@@ -10,12 +10,13 @@ import {
   planMove,
   readMove,
 } from "@mosaik/store/internal";
+import { formatDuration } from "mosaik/internal";
 import type { ActFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { type ClientNode, deadlineOf, type NodeSession, withNode } from "../../network/join.ts";
 import { confirm } from "../../output/confirm.ts";
-import { factLines, formatDuration, notice, Printer } from "../../output/printer.ts";
+import { factLines, notice, Printer } from "../../output/printer.ts";
 import { ProgressLine, progressEveryMs } from "../../output/progress.ts";
 import type { Line } from "../../output/text.ts";
 import { connectToData, connectToSpaces, quoted } from "./data-nodes.ts";

@@ -2,6 +2,7 @@ import type { PeerId } from "@mosaik/primitives";
 import { isNameTag, sanitizeText } from "@mosaik/primitives/internal";
 import { ConnectionsSection, NodeSection } from "@mosaik/transport";
 import { formatAddress } from "@mosaik/transport/internal";
+import { formatDuration } from "mosaik/internal";
 import { explainDisconnect, type NodeReport, readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
@@ -10,7 +11,7 @@ import { withNode } from "../../network/join.ts";
 import { chooseStream, findPeer } from "../../network/names.ts";
 import { completeAdvice } from "../../output/advice.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatDuration, Printer } from "../../output/printer.ts";
+import { type Column, Printer } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
 
 const intervalMs = 200;

@@ -3,7 +3,7 @@ import type { Infer, PeerId } from "@mosaik/primitives";
 import { isNameTag } from "@mosaik/primitives/internal";
 import { NodeSection } from "@mosaik/transport";
 import { formatAddress } from "@mosaik/transport/internal";
-import { assessNetwork, type ObservedNode } from "mosaik/internal";
+import { assessNetwork, formatDuration, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { type InspectResult, inspectNodes, readKeyOf } from "../../network/inspect.ts";
@@ -11,7 +11,7 @@ import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { chooseStream, readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { type Column, formatDuration, notice, shortenId } from "../../output/printer.ts";
+import { type Column, notice, shortenId } from "../../output/printer.ts";
 
 /** A row of `peers ls`. Some fields need the peer to allow inspection. */
 interface PeerRow {

@@ -3,6 +3,7 @@ import type { Infer, PeerId } from "@mosaik/primitives";
 import { clampedDate } from "@mosaik/primitives/internal";
 import { NodeSection } from "@mosaik/transport";
 import { type DialAttempt, DialsSection } from "@mosaik/transport/internal";
+import { formatDuration } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { messageOf } from "../../errors.ts";
@@ -10,7 +11,7 @@ import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { findPeer, readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
-import { factLines, formatDuration, Printer } from "../../output/printer.ts";
+import { factLines, Printer } from "../../output/printer.ts";
 import type { Line } from "../../output/text.ts";
 
 /** The attempts of one peer to dial another, as it reports them. */

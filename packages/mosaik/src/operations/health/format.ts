@@ -55,6 +55,18 @@ export function durationOf(ms: number): string {
   return seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
 }
 
+/** Formats a duration in one unit, such as `350 ms`, `1.4 s` or `3 h`, or a dash if it is unknown. */
+export function formatDuration(ms: number | undefined): string {
+  if (ms === undefined) return "-";
+  const rounded = (count: number): number =>
+    count < 10 ? Math.round(count * 10) / 10 : Math.round(count);
+  if (ms < 1_000) return `${rounded(ms)} ms`;
+  if (ms < 120_000) return `${rounded(ms / 1_000)} s`;
+  if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
+  if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
+  return `${Math.round(ms / 86_400_000)} d`;
+}
+
 /** Formats a duration in its two largest units. */
 export function formatSpan(ms: number): string {
   const seconds = Math.max(0, Math.round(ms / 1_000));
