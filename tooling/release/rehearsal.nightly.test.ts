@@ -9,7 +9,6 @@ import { checkBinary, saveRecipe } from "./src/binary.ts";
 import { publishCopy, publishPatch } from "./src/publish.ts";
 import { type Registry, startRegistry } from "./src/registry.ts";
 import { run } from "./src/run.ts";
-import { saveOverride } from "./src/webrtc-override.ts";
 import { publishedPackages } from "./src/workspace.ts";
 
 // These limits only end a step that hangs.
@@ -92,12 +91,11 @@ describe("the release", () => {
   });
 
   it.each(managers)(
-    "has WebRTC without React Native, with the override of the guide: %s",
+    "has WebRTC without React Native: %s",
     { timeout: installMs },
     async (manager) => {
       const project = await mkdtemp(join(folder, "webrtc-"));
       await writeFile(join(project, "package.json"), "{}");
-      await saveOverride(project, manager);
       await asUser(`${manager} add mosaik @libp2p/webrtc`, project);
       const installed = (name: string) =>
         globSync(`node_modules/{,.pnpm/*/node_modules/}${name}/package.json`, { cwd: project });
