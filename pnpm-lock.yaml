@@ -10,9 +10,18 @@ overrides:
   '@keyv/test-suite>sqlite3': '-'
   '@keyv/test-suite>vitest': '-'
 
+packageExtensionsChecksum: sha256-g7r7Df23Niz1dFk0VeIQ1qqlPrr2lgcNCc97iY1eU+g=
+
 importers:
 
   .:
+    dependencies:
+      '@mosaik/simulator':
+        specifier: workspace:*
+        version: link:tooling/simulator
+      mosaik:
+        specifier: workspace:*
+        version: link:packages/mosaik
     devDependencies:
       '@arethetypeswrong/core':
         specifier: 0.18.5
@@ -23,9 +32,6 @@ importers:
       '@changesets/cli':
         specifier: 3.0.3
         version: 3.0.3
-      '@mosaik/simulator':
-        specifier: workspace:*
-        version: link:tooling/simulator
       '@types/node':
         specifier: 24.10.1
         version: 24.10.1
@@ -44,9 +50,6 @@ importers:
       knip:
         specifier: 6.44.2
         version: 6.44.2
-      mosaik:
-        specifier: workspace:*
-        version: link:packages/mosaik
       playwright:
         specifier: 1.65.1
         version: 1.65.1

@@ -6,6 +6,16 @@ packages:
   - examples
   - tooling/templates/*
 
+# These dependencies of the root are not in its package.json, because that is also the manifest of whoever installs
+# mosaik from a git URL: npm cannot read `workspace:*`, and would give every user the `node` package.
+packageExtensions:
+  mosaik-monorepo:
+    dependencies:
+      "@mosaik/simulator": workspace:*
+      mosaik: workspace:*
+    optionalDependencies:
+      node: 24.21.0
+
 # `pnpm run x` installs the dependencies first where they are missing or out of date.
 verifyDepsBeforeRun: install
 # Which dependencies may run an install script.

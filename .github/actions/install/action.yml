@@ -2,7 +2,7 @@ name: Install
 description: Installs the dependencies, with the version of Node that everything then runs on.
 inputs:
   node:
-    description: The version of Node. Without one it is that of package.json.
+    description: The version of Node. Without one it is that of pnpm-workspace.yaml.
     default: ""
 runs:
   using: composite

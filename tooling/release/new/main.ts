@@ -1,9 +1,9 @@
 // `pnpm new DIR [--template NAME]` creates a project with `mosaik init`, and installs the packages of this
 // repository into it as they would be published. They are kept in its folder `vendor`, where containers find them.
-import { basename, join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { CommandError, pnpm, run } from "../src/run.ts";
-import { packAll } from "../src/tarball.ts";
+import { CommandError, run } from "../src/run.ts";
+import { installPackages } from "../src/vendor.ts";
 
 async function createProject(folder: string, template: string): Promise<void> {
   // This comes first, so that a wrong template or a folder in use is reported before the build.
@@ -11,13 +11,7 @@ async function createProject(folder: string, template: string): Promise<void> {
   const printed = await run(process.execPath, ["--conditions=mosaik-source", ...init]);
   const { next }: { next: readonly string[] } = JSON.parse(printed); // into a pipe, it prints JSON
 
-  console.log("Building the packages. The first time, this takes a few minutes.");
-  await pnpm(["run", "build", "--filter=./packages/*"]);
-  const tarballs = await packAll(join(folder, "vendor"));
-
-  console.log(`Installing them into ${folder}.`);
-  const files = tarballs.map(({ file }) => `./vendor/${basename(file)}`);
-  await run("npm", ["install", "--no-audit", "--no-fund", ...files], { cwd: folder });
+  await installPackages(folder);
 
   const steps = next.filter((step) => step !== "npm install");
   console.log(`\n${steps.join("\n")}`);

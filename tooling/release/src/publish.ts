@@ -65,7 +65,7 @@ const gitIdentity = {
 };
 
 /** Copies all files that git does not ignore, committed or not, into a new repository without a remote. */
-async function copyWorkingTree(copy: string): Promise<void> {
+export async function copyWorkingTree(copy: string): Promise<void> {
   const listed = await run("git", ["ls-files", "-z", "--cached", "--others", "--exclude-standard"]);
   for (const file of listed.split("\0")) {
     if (file === "" || !existsSync(join(root, file))) continue;
