@@ -31,7 +31,9 @@ export function findBreaks(released: Lines, present: Lines, gates: Gates): strin
       const objection = objectToUsage(key, gate, promised, now);
       if (objection !== undefined) breaks.push(`${key} ${objection}`);
     } else if (now !== undefined)
-      breaks.push(`${key} has changed. ${remedyFor(key, promised)}\n  released: ${text}\n  now:      ${now}`);
+      breaks.push(
+        `${key} has changed. ${remedyFor(key, promised)}\n  released: ${text}\n  now:      ${now}`,
+      );
     else if (parent === undefined || present.has(parent))
       breaks.push(`${key} is gone. ${remedyFor(key, promised)}`);
   }
