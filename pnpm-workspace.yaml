@@ -30,7 +30,6 @@ nodeVersion: 24.21.0
 # Do not switch to (or look up) another pnpm than the one that was started.
 pmOnFail: ignore
 overrides:
-  react-native-webrtc: "-"
   # The suite imports none of these, and our own vitest runs it.
   "@keyv/test-suite>@vitest/coverage-v8": "-"
   "@keyv/test-suite>sqlite3": "-"

@@ -1,5 +1,5 @@
 /**
- * Direct connections to and between browsers. Install `@libp2p/webrtc` as {@link webrtc} describes, and pass
+ * Direct connections to and between browsers. Install `@libp2p/webrtc`, and pass
  * the result of that function to `createNode` at both ends.
  *
  * @module

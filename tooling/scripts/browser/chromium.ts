@@ -53,4 +53,6 @@ export const chromiumFlags = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  // Chrome is going to forbid pages to choose their ICE credentials, which version 1 of WebRTC Direct needs.
+  "--force-fieldtrials=WebRTC-NoSdpMangleUfrag/Enabled/",
 ];

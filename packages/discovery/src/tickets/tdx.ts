@@ -37,14 +37,19 @@ export interface TdxMeasurements {
   readonly rtmr3?: string;
 }
 
-/** The state of a machine's processor and firmware, as Intel rates it. */
+/**
+ * The state of a machine's processor and firmware, as Intel rates it. `TDRelaunchAdvised` means that the
+ * firmware has been updated since the virtual machine started.
+ */
 export type TdxPlatformStatus =
   | "UpToDate"
   | "SWHardeningNeeded"
   | "ConfigurationNeeded"
   | "ConfigurationAndSWHardeningNeeded"
   | "OutOfDate"
-  | "OutOfDateConfigurationNeeded";
+  | "OutOfDateConfigurationNeeded"
+  | "TDRelaunchAdvised"
+  | "TDRelaunchAdvisedConfigurationNeeded";
 
 /**
  * The signed data that Intel publishes about its machines. Fetch it with `getCollateral()` or
@@ -141,9 +146,11 @@ export function tdxVerifier(options: TdxVerifierOptions): EvidenceVerifier {
         now,
         options.root,
       );
-      const unacceptable = status.find((each) => !(statuses as readonly string[]).includes(each));
-      if (unacceptable !== undefined) {
-        const message = `the machine is rated ${unacceptable}, expected ${statuses.join(" or ")}: update its firmware`;
+      if (!(statuses as readonly string[]).includes(status)) {
+        const cure = status.startsWith("TDRelaunchAdvised")
+          ? "restart the virtual machine"
+          : "update its firmware";
+        const message = `the machine is rated ${status}, expected ${statuses.join(" or ")}: ${cure}`;
         throw new MosaikError("VERIFICATION_FAILED", message, {
           detail: "outdated",
           data: { advisories },
@@ -201,9 +208,9 @@ const validity = v.object({
 
 /**
  * Checks all certificate chains up to the root against the revocation lists, and checks the
- * validity periods of all published data. `@phala/dcap-qvl` 0.3 checks neither the signatures nor
- * the validity periods of revocation lists. Returns the earliest time at which any of the checked
- * data expires.
+ * validity periods of all published data. `@phala/dcap-qvl` checks much of this too, but reports
+ * a revoked certificate or expired data only in the text of its error. Returns the earliest time
+ * at which any of the checked data expires.
  */
 async function checkCertificates(
   evidence: Uint8Array,
@@ -288,22 +295,6 @@ function commonNameOf(certificate: Certificate | undefined): string | undefined 
   return names.find(({ type }) => type === "2.5.4.3")?.value.valueBlock.value;
 }
 
-const moduleIdentity = v.object({
-  mrsigner: v.string(),
-  attributes: v.string(),
-  attributesMask: v.string(),
-});
-const moduleLevels = v.array(
-  v.object({ tcb: v.object({ isvsvn: v.number() }), tcbStatus: v.string() }),
-);
-const tdxModules = v.object({
-  tdxModule: moduleIdentity,
-  tdxModuleIdentities: v.optional(
-    v.array(v.object({ ...moduleIdentity.entries, id: v.string(), tcbLevels: moduleLevels })),
-    [],
-  ),
-});
-
 /** Verifies the signatures of a quote, and rates the machine and its TDX module. */
 async function verifyQuote(
   evidence: Uint8Array,
@@ -311,7 +302,7 @@ async function verifyQuote(
   now: number,
   root: Uint8Array | undefined,
 ): Promise<{
-  readonly status: readonly string[];
+  readonly status: string;
   readonly advisories: readonly string[];
   readonly report: TDReport10;
 }> {
@@ -324,39 +315,19 @@ async function verifyQuote(
     const { report: anyReport, status, advisory_ids: advisories } = verified;
     const report = anyReport.asTd10();
     if (report === null) throw new TypeError("the quote is of an SGX enclave, not of TDX");
-    return { status: [status, moduleStatus(report, published)], advisories, report };
+    return { status, advisories, report };
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause);
     throw new MosaikError("VERIFICATION_FAILED", `the quote is refused: ${reason}`, { cause });
   }
 }
 
-/**
- * Rates the TDX module, the part of Intel's firmware that isolates virtual machines, which `@phala/dcap-qvl` 0.3
- * leaves out. Its version is in the first two bytes of the report.
- */
-function moduleStatus(report: TDReport10, { tcb_info: text }: TdxCollateral): string {
-  const { tdxModule, tdxModuleIdentities } = v.parse(tdxModules, JSON.parse(text));
-  const [update = 0, major = 0] = report.teeTcbSvn;
-  const id = `TDX_${encodeHex(Uint8Array.of(major))}`;
-  const listed = tdxModuleIdentities.find((each) => each.id === id);
-  if (major > 0 && listed === undefined) throw new TypeError(`the TDX module ${id} is unknown`);
-  const { mrsigner, attributes, attributesMask } = listed ?? tdxModule;
-  const mask = decodeHex(attributesMask.toLowerCase());
-  const masked = report.seamAttributes.map((byte, index) => byte & (mask[index] ?? 0xff));
-  const isGenuine =
-    equalBytes(report.mrSignerSeam, decodeHex(mrsigner.toLowerCase())) &&
-    equalBytes(masked, decodeHex(attributes.toLowerCase()));
-  if (!isGenuine) throw new TypeError("the TDX module is not one of Intel");
-  if (listed === undefined) return "UpToDate"; // rated with the machine
-  return listed.tcbLevels.find(({ tcb }) => tcb.isvsvn <= update)?.tcbStatus ?? "OutOfDate";
-}
-
 /** Lazily loads the packages that only this verifier needs. */
 async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import("pkijs")]> {
+  let packages: Awaited<ReturnType<typeof load>>;
   try {
     // The comments keep bundlers from failing over optional packages that are not installed.
-    return [
+    packages = [
       await import(/* webpackIgnore: true */ "@phala/dcap-qvl"),
       await import(/* webpackIgnore: true */ "pkijs"),
     ];
@@ -365,4 +336,12 @@ async function load(): Promise<[typeof import("@phala/dcap-qvl"), typeof import(
       "verifying TDX quotes needs packages that are not installed: npm install @phala/dcap-qvl pkijs asn1js";
     throw new TypeError(message, { cause });
   }
+  // Some package managers only warn of an older peer, and version 0.3 would accept an outdated TDX module. The package
+  // does not export its version, so we look for a constant that 0.3 lacks.
+  if (packages[0].constants.BODY_TD_REPORT15_EX_TYPE === undefined) {
+    throw new TypeError(
+      "the installed @phala/dcap-qvl is too old to verify TDX quotes: npm install @phala/dcap-qvl@0.7",
+    );
+  }
+  return packages;
 }

@@ -1,5 +1,6 @@
 import { ed25519 } from "@mosaik/primitives/system";
-import { describe, expect, it } from "vitest";
+import { constants } from "@phala/dcap-qvl";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { type TdxVerifierOptions, tdxVerifier } from "../../src/tickets/tdx.ts";
 import {
   outdatedSample,
@@ -145,6 +146,31 @@ describe("the quote of a simulated machine", () => {
     });
     expect(Number(await verify({ tcbInfo }, { statuses: ["OutOfDate"] }))).toBeGreaterThan(now);
   });
+
+  it.each([
+    [
+      "lacks updates",
+      /(?<="isvsvn":\d+},"tcbDate":"[^"]+","tcbStatus":")UpToDate/g,
+      "OutOfDate",
+      "rated OutOfDate",
+    ],
+    ["has another signer", /(?<="mrsigner":")00/g, "01", "MRSIGNER mismatch"],
+    ["is unknown", /"TDX_01"/g, '"TDX_09"', "No TDX module identity"],
+  ])("is refused when its TDX module %s", { tags: "slow" }, async (_, from, to, reason) => {
+    await expect(verify({ tcbInfo: (text) => text.replaceAll(from, to) })).rejects.toMatchObject({
+      code: "VERIFICATION_FAILED",
+      message: expect.stringContaining(reason),
+    });
+  });
+});
+
+it("a version of @phala/dcap-qvl that does not rate the TDX module is refused", async () => {
+  const { BODY_TD_REPORT15_EX_TYPE } = constants;
+  onTestFinished(() => void Object.assign(constants, { BODY_TD_REPORT15_EX_TYPE }));
+  Object.assign(constants, { BODY_TD_REPORT15_EX_TYPE: undefined });
+  await expect(sampleVerifier().verify(sample.quote, peer, now)).rejects.toThrow(
+    "npm install @phala/dcap-qvl@0.7",
+  );
 });
 
 it("a measurement of another length is a mistake", () => {

@@ -1,6 +1,6 @@
 /**
  * Direct connections between browsers, and between other nodes that cannot be dialled. Pass {@link webrtc} as the
- * `webrtc` option of the transport, and install `@libp2p/webrtc` as {@link webrtc} describes.
+ * `webrtc` option of the transport, and install `@libp2p/webrtc`.
  *
  * @module
  */
@@ -57,9 +57,7 @@ export interface WebRtcCertificate {
  * They then use a relay only for signalling. It also lets a browser reach a process that listens on
  * `/ip4/…/udp/…/webrtc-direct`, which needs no domain name or TLS certificate.
  *
- * You must install the package `@libp2p/webrtc`. It is loaded on first use. It brings React Native with it, unless
- * you first add an override: `"overrides": { "react-native-webrtc": "npm:ms@2" }` in `package.json` for npm and Bun,
- * or `overrides: { react-native-webrtc: "-" }` in `pnpm-workspace.yaml`. Yarn needs none.
+ * You must install the package `@libp2p/webrtc`. It is loaded on first use.
  * @example
  * ```ts
  * // not run: needs a browser, and a relay
@@ -101,8 +99,7 @@ export function webrtc(options: WebRtcOptions = {}): WebRtc {
 
 /**
  * Creates a certificate for `webrtc({ certificate })`. Store it as JSON, **in a file that no other
- * user can read**. It works only in Node.js, and needs the package `@libp2p/webrtc`, which
- * you install as {@link webrtc} describes.
+ * user can read**. It works only in Node.js, and needs the package `@libp2p/webrtc`.
  *
  * @example
  * ```ts
@@ -115,10 +112,7 @@ export function webrtc(options: WebRtcOptions = {}): WebRtc {
 export async function createWebRtcCertificate(): Promise<WebRtcCertificate> {
   const { webRTCDirect } = await import("@libp2p/webrtc");
   const { defaultLogger } = await import("@libp2p/logger");
-  const make = webRTCDirect({
-    certificateLifespan: certificateMs,
-    certificateRenewalThreshold: certificateMs - dayMs, // a later renewal would overflow the timer
-  });
+  const make = webRTCDirect({ certificateLifespan: certificateMs });
   // The transport creates a certificate when it starts, and keeps it in a field that its types do
   // not show. It first looks for a stored certificate.
   const components = { logger: defaultLogger(), datastore: nothingKept };
@@ -130,8 +124,7 @@ export async function createWebRtcCertificate(): Promise<WebRtcCertificate> {
   return certificate;
 }
 
-const dayMs = 86_400_000;
-const certificateMs = 3_650 * dayMs;
+const certificateMs = 3_650 * 86_400_000;
 
 const nothingKept = {
   get: () => Promise.reject(Object.assign(new Error("nothing is kept"), { name: "NotFoundError" })),

@@ -24,7 +24,6 @@ it("each start on a port that is still taken says that the process may have to r
   await using socket = createSocket("udp4");
   await new Promise<void>((resolve) => socket.bind(0, "127.0.0.1", resolve));
   const taken = [`/ip4/127.0.0.1/udp/${socket.address().port}/webrtc-direct`];
-  // The first attempt fails in node-datachannel, and the second in libp2p.
   for (let attempt = 0; attempt < 2; attempt++) {
     const transport = libp2pTransport({ listen: taken, webrtc: webrtc() });
     await expect(createEchoNode({ transport })).rejects.toThrow("restart this process");
@@ -62,7 +61,10 @@ it("a flood of UDP packets has no more handshakes run than may, and the newest o
   await using node = await createEchoNode({ transport });
   const port = Number(/udp\/(\d+)/.exec(node.addresses[0] ?? "")?.[1]);
   const socket = createSocket("udp4");
-  for (let at = 0; at < 20; at++) socket.send(stunRequest(`flood${at}`), port, "127.0.0.1");
+  for (let at = 0; at < 20; at++) {
+    // Both versions of WebRTC Direct count against the same limit.
+    socket.send(stunRequest(at % 2 === 0 ? "v1" : "v2", `flood${at}`), port, "127.0.0.1");
+  }
   await vi.waitUntil(() => handshakes.length === 20, { timeout: 60_000 });
   socket.close();
   expect(handshakes.map(({ aborted }) => aborted)).toEqual(
@@ -71,8 +73,11 @@ it("a flood of UDP packets has no more handshakes run than may, and the newest o
 });
 
 /** The first packet of a browser: a STUN binding request with a made-up name and no proof. */
-function stunRequest(name: string): Uint8Array {
-  const user = encodeUtf8(`${name.padEnd(25, "x")}:${name.padEnd(26, "x")}`);
+function stunRequest(version: "v1" | "v2", name: string): Uint8Array {
+  // libp2p drops a request whose name does not begin with a version. The name's length is a multiple of four.
+  const user = encodeUtf8(
+    `libp2p+webrtc+${version}/${name.padEnd(24, "x")}:${name.padEnd(26, "x")}`,
+  );
   const packet = new DataView(new ArrayBuffer(20 + 4 + user.length + 4 + 20));
   const header = [0x0001, packet.byteLength - 20, 0x2112, 0xa442];
   for (const [at, word] of header.entries()) packet.setUint16(2 * at, word);
