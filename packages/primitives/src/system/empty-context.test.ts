@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, AsyncResource } from "node:async_hooks";
 import { expect, it } from "vitest";
 import { WatchSource } from "../async/watch.ts";
 import { createDetach } from "./empty-context.ts";
@@ -57,5 +57,13 @@ it("timers of the clock and listeners of a watch do not run in the context that 
 });
 
 it("a version of Node whose context cannot be erased is refused at the start", () => {
-  expect(() => createDetach([])).toThrow("cannot give callbacks an empty AsyncLocalStorage");
+  class PrivateResource extends AsyncResource {
+    readonly #inner = new AsyncResource("private");
+    override runInAsyncScope<Value>(run: () => Value): Value {
+      return this.#inner.runInAsyncScope(run);
+    }
+  }
+  expect(() => createDetach(PrivateResource)).toThrow(
+    "cannot give callbacks an empty AsyncLocalStorage",
+  );
 });
