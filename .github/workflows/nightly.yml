@@ -45,7 +45,7 @@ jobs:
           - name: packed values with the oldest Zod 4
             run: pnpm --filter @mosaik/primitives add --save-dev zod@4.0.0 && pnpm fuzz packed-form packed-decoder
           - name: packed values with the newest Zod 4
-            run: pnpm --filter @mosaik/primitives add --save-dev "zod@$(npm view zod@4 version --json | jq -r '.[]' | sort -V | tail -n 1)" && pnpm fuzz packed-form packed-decoder
+            run: pnpm --filter @mosaik/primitives add --save-dev "zod@$(npm view zod@4 version --json | jq -r '.[]' | sort -V | tail -n 1)" && pnpm fuzz packed-form packed-decoder && pnpm exec vitest run zod-fields
           # Applications bring their own versions of these libraries too.
           - name: adapters with the oldest allowed peers
             run: pnpm --filter @mosaik/adapters add --save-dev $(node tooling/scripts/oldest-peers.ts) && pnpm exec vitest run packages/adapters/test/{stores,socket.io,simulation}
@@ -61,3 +61,35 @@ jobs:
           fetch-depth: 0 # the last release is built from its commit
       - uses: ./.github/actions/install
       - run: ${{ matrix.run }}
+
+  # Every other run has a fixed version of Node, but users get the newest release of their line.
+  newest-node:
+    name: the newest Node ${{ matrix.line }}
+    strategy:
+      fail-fast: false
+      matrix:
+        line: [22, 24, 26]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v7
+        with:
+          node-version: ${{ matrix.line }}
+          check-latest: true
+      - id: newest
+        run: |
+          echo "version=$(node --print process.versions.node)" >> "$GITHUB_OUTPUT"
+          echo "path=$(node --print process.execPath)" >> "$GITHUB_OUTPUT"
+      # Node 22 cannot parse our sources. The integration tests run the examples and the templates on it.
+      - uses: ./.github/actions/install
+        with:
+          node: ${{ matrix.line != 22 && steps.newest.outputs.version || '' }}
+      - if: matrix.line == 22
+        run: pnpm test:integration
+        env:
+          MOSAIK_NODE_22: ${{ steps.newest.outputs.path }}
+      - if: matrix.line != 22
+        run: pnpm test && pnpm test:slow && pnpm test:integration

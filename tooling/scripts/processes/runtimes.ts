@@ -35,9 +35,13 @@ export function installRuntime(runtime: Runtime): string {
   return join(folder, "node_modules", runtimes[runtime]);
 }
 
-/** Returns the path of the oldest Node.js that we support. Whatever users copy from us is run with it. */
+/**
+ * Returns the path of the oldest Node.js that we support. Whatever users copy from us is run with it. The nightly
+ * run puts the newest release of that line in its place, by setting `MOSAIK_NODE_22` to the path of its program.
+ */
 export function oldestNode(): string {
-  return installRuntime("node@22.18.0");
+  const { MOSAIK_NODE_22 } = process.env;
+  return MOSAIK_NODE_22 ?? installRuntime("node@22.18.0");
 }
 
 /**
