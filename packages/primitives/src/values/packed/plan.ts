@@ -1,9 +1,16 @@
 // Reads the definition of a Zod 4 schema, and puts together the parts that write and read its values. A type, a class
-// or a check that is not named here or in `checking-schema.ts` leaves the whole schema without a packed form.
+// or a check that is not named here or in `checking-schema.ts` leaves the whole schema without a packed form, and so
+// does a field that `zod-fields.ts` does not list.
 
 import { codecDepthMax, isForbiddenKey } from "../../codec/codec.ts";
 import type { Schema } from "../../error.ts";
-import { checksScalar, isScalar, onlyChecks, type ZodNode } from "../checking-schema.ts";
+import {
+  checksScalar,
+  isScalar,
+  isUnderstood,
+  onlyChecks,
+  type ZodNode,
+} from "../checking-schema.ts";
 import { misfit } from "./buffers.ts";
 import { array, map, record, recordKeyLengthMax, set, tuple } from "./containers.ts";
 import { object } from "./object.ts";
@@ -61,8 +68,8 @@ const restatedClasses =
 
 /** @throws `misfit` if the schema has no packed form. */
 function plan(node: ZodNode, place: Place): Plan {
-  const { def, version } = node._zod;
-  if (version?.major !== 4 || def.coerce || place.depth >= depthMax) throw misfit;
+  const { def } = node._zod;
+  if (!isUnderstood(node) || place.depth >= depthMax) throw misfit;
   const schema = node as ZodSchema; // every schema of Zod is a Standard Schema
   const bounds = restatedClasses.test(node.constructor.name) ? sizeBoundsOf(node) : undefined;
   const isRestated = bounds !== undefined && !(def.type === "record" && def.keyType._zod.values);
@@ -202,7 +209,8 @@ function planObject({ _zod: { def } }: ZodNode, place: Place): Plan {
   const entries = Object.entries(def.shape);
   const hasOtherKeys =
     Reflect.ownKeys(def.shape).length > entries.length ||
-    (def.catchall !== undefined && def.catchall._zod.def.type !== "never");
+    (def.catchall !== undefined &&
+      !(def.catchall._zod.def.type === "never" && isUnderstood(def.catchall)));
   // An object without fields would take no byte.
   if (entries.length === 0 || hasOtherKeys) throw misfit;
   let [text, bytes] = ["", 0];

@@ -1,4 +1,5 @@
 import type { Schema } from "@mosaik/primitives";
+import { hasKnownZodFields } from "@mosaik/primitives/internal";
 import type { Bound } from "../map/operations.ts";
 
 // Data nodes cannot run a schema, but they can enforce its bounds. These are read from the description that each library
@@ -67,6 +68,7 @@ function rulesOf(schema: Schema): Rule[] {
 
 function rulesOfZod4(schema: unknown): Rule[] {
   const definition = zod4DefinitionOf(schema);
+  if (!hasKnownZodFields(definition)) return ["unknown"];
   const { check, checks = [] } = definition;
   // A format, such as `z.int()`, is its own first check.
   const ofFormat = check === undefined ? [] : rulesOfZod4Check(schema);
@@ -104,8 +106,9 @@ function rulesOfZod4Type(definition: Fields): Rule[] {
 }
 
 function rulesOfZod4Check(node: unknown): Rule[] {
-  const { check, when, inclusive, value, format } = zod4DefinitionOf(node);
-  if (when !== undefined) return ["unknown"];
+  const definition = zod4DefinitionOf(node);
+  const { check, when, inclusive, value, format } = definition;
+  if (when !== undefined || !hasKnownZodFields(definition)) return ["unknown"];
   switch (check) {
     case "greater_than":
       return bound(inclusive ? "at least" : "above", value);
