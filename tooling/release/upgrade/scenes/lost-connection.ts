@@ -1,5 +1,4 @@
-// A stream loses its connection, and its producer then closes beside a slow loop and a slow worker. Both ends have
-// messages for that which they may send only to a node that knows them.
+// A stream loses its connection, and its producer then closes beside a slow loop and a slow worker. No item may be lost.
 import { ok, strictEqual } from "node:assert";
 import { setTimeout as sleep } from "node:timers/promises";
 import { defineStream, type Producer } from "mosaik";
@@ -18,13 +17,13 @@ export function title({ one, other }: Cast): string {
   return `a producer of ${one.name} loses its connection to a consumer of ${other.name}, and closes`;
 }
 
-export async function play(stage: Stage, { one, other, earlier }: Cast): Promise<void> {
+export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
   const feed = await stage.start(one);
   const trader = await stage.start(other);
   await trader.run(startReading);
   await feed.run(startProducing);
   await feed.run(sendPart);
-  await trader.run(untilAccountedFor, itemsPerPart);
+  await trader.run(untilRead, itemsPerPart);
 
   const frozen = trader.run(freeze, 9_000);
   await feed.run(untilConsumers, 0);
@@ -36,15 +35,11 @@ export async function play(stage: Stage, { one, other, earlier }: Cast): Promise
   await feed.run(untilConsumers, 2);
   await feed.run(sendPart);
   await feed.run(closeProducer);
-  const { missed, handled } = await trader.run(untilAccountedFor, 3 * itemsPerPart);
-  // The earlier release may keep nothing for a lost consumer, which then gets an exact gap.
-  const allowed = one === earlier ? [0, itemsPerPart] : [0];
-  ok(allowed.includes(missed), `${missed} items are missing`);
-  strictEqual(handled, itemsPerPart);
+  strictEqual(await trader.run(untilRead, 3 * itemsPerPart), itemsPerPart, "the worker's items");
 }
 
 let producer: Producer<z.infer<typeof Row>>;
-const seen = { next: 0, missed: 0, handled: 0 };
+const seen = { next: 0, handled: 0 };
 
 export async function startProducing(context: ProgramContext): Promise<void> {
   producer = context.node.streams.produce(Rows, { onlineWhen: { atLeast: 0 } });
@@ -64,17 +59,13 @@ export function closeProducer(): Promise<void> {
   return producer.close();
 }
 
-/** Reads slowly enough to report its work to a closing producer, and fast enough for a producer that does not ask. */
+/** Reads slowly enough to report its work to a closing producer. */
 export function startReading({ node }: ProgramContext): void {
   const read = async (): Promise<void> => {
     const consumer = node.streams.consume(Rows, { tuning: { windowBytes } });
     for await (const delivery of consumer.deliveries()) {
-      if (delivery.kind === "item") strictEqual(delivery.item.number, seen.next++);
-      else {
-        ok(delivery.count !== undefined, "a gap has no count");
-        seen.next += delivery.count;
-        seen.missed += delivery.count;
-      }
+      ok(delivery.kind === "item", `items are missing from the item ${seen.next} on`);
+      strictEqual(delivery.item.number, seen.next++);
       await sleep(50);
     }
   };
@@ -90,11 +81,8 @@ export function freeze(_: ProgramContext, ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-/** Returns once so many items have arrived, or have been reported in gaps. */
-export async function untilAccountedFor(
-  { signal }: ProgramContext,
-  items: number,
-): Promise<typeof seen> {
+/** Returns once the loop has read so many items. The result is the number of items that the worker has handled. */
+export async function untilRead({ signal }: ProgramContext, items: number): Promise<number> {
   while (seen.next < items) await sleep(50, undefined, { signal });
-  return seen;
+  return seen.handled;
 }

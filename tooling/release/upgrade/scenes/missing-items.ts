@@ -1,5 +1,5 @@
-// From level 2 on, an event counts the items that its recording lacks. Readers and workers decode events themselves, so
-// those of the earlier release must get them without that count.
+// An event counts the items that its recording lacks before it. Readers and workers decode events themselves, so they must
+// read what the data nodes of the other release store.
 import { deepStrictEqual, strictEqual } from "node:assert";
 import { join } from "node:path";
 import { defineEventLog, defineStream, type Producer } from "mosaik";
@@ -9,8 +9,8 @@ import type { Cast, Stage } from "../stage.ts";
 
 /** The log lacks the items that it does not accept. */
 const isAccepted = (item: number): boolean => item % 10 < 7;
-/** Whether the three items before this one are missing. */
-const followsGap = (item: number): boolean => item > 0 && item % 10 === 0;
+/** How many items the log lacks right before this one. */
+const missingBeforeOf = (item: number): number => (item > 0 && item % 10 === 0 ? 3 : 0);
 const keyOf = (item: number): string => `${item % 2}`;
 
 const Feed = defineStream("feed", { schema: z.number(), partitionBy: keyOf });
@@ -21,12 +21,12 @@ const itemsPerStep = 45;
 const failingItem = 20;
 
 export function title({ one, other }: Cast): string {
-  return `a reader and consumer groups of ${one.name} use a recording that lacks items of a producer of ${other.name}`;
+  return `a reader and consumer groups of ${one.name} use a recording that lacks items, on a data node of ${other.name}`;
 }
 
-export async function play(stage: Stage, { one, other, later }: Cast): Promise<void> {
-  await stage.start(later, { dir: join(stage.folder, "data"), founders: 1 });
-  const recorder = await stage.start(later);
+export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
+  await stage.start(other, { dir: join(stage.folder, "data"), founders: 1 });
+  const recorder = await stage.start(one);
   const producer = await stage.start(other);
   const client = await stage.start(one);
 
@@ -37,7 +37,6 @@ export async function play(stage: Stage, { one, other, later }: Cast): Promise<v
   await client.run(startWorker, "late");
   const sent = await producer.run(sendItems);
   await client.run(expectEvents, sent);
-  await recorder.run(expectCounts, sent);
   for (const group of ["early", "late"])
     await stage.eventually(async () => {
       const handled = await client.run(handledBy, group);
@@ -89,19 +88,13 @@ export function handledBy(_: ProgramContext, group: string): number[] {
 export async function expectEvents({ node, signal }: ProgramContext, sent: number): Promise<void> {
   const log = await node.open(Recorded);
   const items: number[] = [];
-  for await (const { id, key, offset, value } of log.read({ signal })) {
+  for await (const { id, key, offset, value, missingBefore } of log.read({ signal })) {
     deepStrictEqual([offset, key, id?.split(":").at(-1)], [items.length, keyOf(value), `${value}`]);
+    strictEqual(missingBefore, missingBeforeOf(value), `the count of the item ${value}`);
     items.push(value);
     if (value === sent - 1) break;
   }
   deepStrictEqual(items, acceptedOf(sent));
-  strictEqual((await log.status()).nextOffset, items.length);
-}
-
-/** Shows that the events do have counts. Only the later release can run it. */
-export async function expectCounts({ node }: ProgramContext, sent: number): Promise<void> {
-  const log = await node.open(Recorded);
-  for await (const { value, missingBefore } of log.read({ follow: false }))
-    strictEqual(missingBefore, followsGap(value) ? 3 : 0, `the count of the item ${value}`);
-  strictEqual((await log.status()).missingItems, sent - acceptedOf(sent).length);
+  const { nextOffset, missingItems } = await log.status();
+  deepStrictEqual([nextOffset, missingItems], [items.length, sent - items.length]);
 }

@@ -33,10 +33,9 @@ export function title({ one, other }: Cast): string {
   return `a view of ${other.name} continues from a checkpoint of ${one.name} and replaces it, on a data node of ${one.name}`;
 }
 
-export async function play(stage: Stage, { one, other, later }: Cast): Promise<void> {
+export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
   const dataNode = await stage.start(one, { dir: join(stage.folder, "data"), founders: 1 });
   const [first, second] = [await stage.start(one), await stage.start(other)];
-  const ofLater = one === later ? first : second;
 
   /** One node folds new events alone. The other starts when they are gone, and is refused until the first has saved them. */
   async function handOver(saver: Actor, loader: Actor): Promise<void> {
@@ -46,7 +45,7 @@ export async function play(stage: Stage, { one, other, later }: Cast): Promise<v
     await dataNode.run(untilExpired);
     await stage.eventually(async () => strictEqual(await loader.run(foldView), "ready"));
     await loader.run(expectRevenue, sales);
-    if (loader === ofLater) await loader.run(expectMigration, sales);
+    await loader.run(expectMigration, sales);
   }
 
   strictEqual(await first.run(foldView), "ready");
@@ -96,7 +95,7 @@ export async function expectRevenue(context: ProgramContext, sales: number): Pro
   await expectFold(context, revenue ?? fail("the view is not folded"), sales, ({ total }) => total);
 }
 
-/** A second version, which only the later release can define, converts the checkpoint that the earlier release has saved. */
+/** A second version converts the checkpoint that the other release has saved. */
 export async function expectMigration(context: ProgramContext, sales: number): Promise<void> {
   const InCents = defineView("revenue", {
     ...rules,
