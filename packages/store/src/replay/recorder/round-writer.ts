@@ -7,9 +7,8 @@ import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import { oneAppend } from "../event-log/event-format.ts";
 import { bytesOfEvent, recordedId } from "../event-log/operations/blocks.ts";
+import type { Recorded, RecordedItems } from "../event-log/operations/level-1.ts";
 import {
-  type Recorded,
-  type RecordedItems,
   type RunOutcome,
   recordEvents,
   recordRound,

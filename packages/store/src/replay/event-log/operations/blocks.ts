@@ -154,7 +154,7 @@ export function decodeBlock(bytes: Uint8Array): Block {
   return { ...start, events };
 }
 
-/** Returns a block in the plain layout, for clients that know no other. It cannot say which items are missing. */
+/** Returns a block in the plain layout, as `log.read` gives it. It cannot say which items are missing. */
 export function asPlainBlock(bytes: Uint8Array): Uint8Array {
   const reader = new ByteReader(bytes);
   layout.float.read(reader);

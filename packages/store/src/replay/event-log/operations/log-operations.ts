@@ -222,7 +222,7 @@ function* asPlainBlocks(blocks: BlockEntries): BlockEntries {
     yield [key, { value: asPlainBlock(value), version, expiresAt }];
 }
 
-/** Reads a page with all blocks in the plain layout. It works at every level, and for the clients of every release. */
+/** Reads a page with all blocks in the plain layout. It works at every level. */
 export const readEvents: ReadOperation<PageRequest, BlockPage> = defineRead({
   name: "log.read",
   needs: "read",

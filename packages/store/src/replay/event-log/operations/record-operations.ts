@@ -20,11 +20,11 @@ import {
   type RecordedEvent,
   type StoredEvent,
 } from "./blocks.ts";
+import { type Recorded, type RecordedItems, recordAtFirstLevel } from "./level-1.ts";
 import { logLimits } from "./limits.ts";
-import { addMissingItems, logKeys, readLogHead } from "./log-layout.ts";
-import { appendEvents, type NewEvent } from "./log-operations.ts";
+import { addMissingItems, readLogHead } from "./log-layout.ts";
+import { appendEvents } from "./log-operations.ts";
 import {
-  firstMarkLayout,
   type ItemRange,
   lacksLayout,
   lacksUpTo,
@@ -240,25 +240,9 @@ export const recordRound: WriteOperation<Round, readonly RunOutcome[]> = defineW
   },
 });
 
-/** Successive items of one run of a producer, with their ids. */
-export interface RecordedItems {
-  /** Names the run. */
-  readonly source: Key;
-  /** The number of the first item in that run. */
-  readonly sequence: number;
-  readonly events: readonly NewEvent[];
-}
-
-/** What {@link recordEvents} has done. */
-export interface Recorded {
-  /** How many items are missing right before its first item, and whether this write has found that gap. */
-  readonly missed: number;
-  readonly isNewGap: boolean;
-}
-
 /**
  * Appends the items of a run that are not recorded yet, and skips any items before them without asking other recorders.
- * It is the only write of recorders at level 1, and of the recorders that know no other level.
+ * Recorders send it while the space is at level 1. The level may have risen by the time it is applied.
  */
 export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite({
   name: "log.record",
@@ -287,26 +271,3 @@ export const recordEvents: WriteOperation<RecordedItems, Recorded> = defineWrite
     return { missed: write.skipped.items, isNewGap: write.skipped.items > 0 };
   },
 });
-
-function recordAtFirstLevel(
-  table: Table,
-  { source, sequence, events }: RecordedItems,
-  context: WriteContext,
-  log: CollectionRef,
-): Recorded {
-  const stored = table.get(logKeys.source + source)?.value;
-  const mark = stored ? layout.decode(firstMarkLayout, stored) : { next: 0, gapEnd: 0, missed: 0 };
-  const gap = sequence > mark.next ? { gapEnd: sequence, missed: sequence - mark.next } : mark;
-  const next = sequence + events.length;
-  const fresh = events.slice(Math.max(0, mark.next - sequence));
-  appendEvents.run(table, fresh, context, log);
-  if (next > mark.next) {
-    const value = layout.encode(firstMarkLayout, { ...gap, next });
-    table.put(logKeys.source + source, value, context.now + logLimits.sourceMs);
-  }
-  // The gap is stored, so that a recorder which repeats a write after an unknown outcome still learns of it.
-  return {
-    missed: gap.gapEnd === sequence ? gap.missed : 0,
-    isNewGap: sequence > mark.next,
-  };
-}

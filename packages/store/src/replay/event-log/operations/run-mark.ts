@@ -14,6 +14,7 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
 import { prefixRange, take } from "../../../engine/table.ts";
 import { counterLayout } from "../../../items/fields.ts";
+import { takeFirstMark } from "./level-1.ts";
 import { logLimits } from "./limits.ts";
 import { logKeys } from "./log-layout.ts";
 
@@ -88,19 +89,12 @@ const runMarkLayout: Layout<RunMark> = layout.struct({
   ),
 });
 
-/** A mark of level 1, whose key names no stream. Its latest gap is that of the `missed` items before the item `gapEnd`. */
-export const firstMarkLayout: Layout<{
-  readonly next: number;
-  readonly gapEnd: number;
-  readonly missed: number;
-}> = layout.struct({ next: counterLayout, gapEnd: counterLayout, missed: counterLayout });
-
 /** Takes the place of the stream in the key of a mark that only `log.record` has written, which names no stream. */
 const unknownStream = "?";
 
 /**
  * Finds the mark of a run, and returns the key under which to store it. A mark whose key names no stream is deleted, so
- * that a run has one mark whichever release records it.
+ * that a run has one mark whichever operation records it.
  *
  * @param run - The encoded name of the run, which is no prefix of another.
  * @param stream - The id of the stream. Without it, any mark of the run will do.
@@ -111,15 +105,17 @@ export function takeMark(table: Table, run: Key, stream?: string): [key: Key, ma
   const key = stream === undefined ? findKey(table, firstKey) : firstKey + stream;
   const own = table.get(key);
   if (own !== undefined) return [key, layout.decode(runMarkLayout, own.value)];
-  const [unnamed, first] = [table.get(unnamedKey), table.get(firstKey)];
+  const unnamed = table.get(unnamedKey);
   if (unnamed !== undefined) {
     table.delete(unnamedKey);
     return [key, layout.decode(runMarkLayout, unnamed.value)];
   }
+  const first = takeFirstMark(table, run);
   if (first === undefined) return [key, { next: 0, missing: 0, writers: [] }];
-  table.delete(firstKey);
-  const { next, missed } = layout.decode(firstMarkLayout, first.value);
-  return [key, { next, begunAtMs: next > missed ? 0 : undefined, missing: 0, writers: [] }];
+  return [
+    key,
+    { next: first.next, begunAtMs: first.hasBegun ? 0 : undefined, missing: 0, writers: [] },
+  ];
 }
 
 function findKey(table: ReadonlyTable, firstKey: Key): Key {
