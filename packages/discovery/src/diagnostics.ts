@@ -7,7 +7,7 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
 const entry = v.object({
   tags: v.array(text),
-  /** The tag that is its role. It is absent if it has none, or if it or the reporting node is of an earlier release. */
+  /** The tag that is its role. It is absent if it has none. */
   role: v.optional(text),
   addresses: v.array(text),
   /** Ids by the kind of offer. */

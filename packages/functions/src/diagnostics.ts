@@ -19,8 +19,8 @@ const served = v.object({
   /** Calls that have run, and how many of them failed with an error that the function does not declare. */
   calls: count,
   failed: count,
-  /** The calls per second that have ended in the last few seconds. Earlier releases do not report it. */
-  recentPerSecond: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
+  /** The calls per second that have ended in the last few seconds. */
+  recentPerSecond: v.pipe(v.number(), v.finite(), v.minValue(0)),
   /** Calls that were refused, and did not run. */
   refused: count,
   /** The total duration of all calls, in milliseconds. */
@@ -64,8 +64,8 @@ export const FunctionsSection = defineSection("functions", {
   value: v.object({
     served: v.record(text, served),
     called: v.record(text, called),
-    /** The totals of the last functions that have left `called` because they were idle. Earlier releases do not report it. */
-    calledEarlier: v.optional(v.record(text, called)),
+    /** The totals of the last functions that have left `called` because they were idle. */
+    calledEarlier: v.record(text, called),
   }),
 });
 

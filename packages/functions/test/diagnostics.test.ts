@@ -73,11 +73,11 @@ test("diagnostics show calls with their outcomes and open no links, and metrics 
     await world.sleep(75_000);
     const idle = await own.read(FunctionsSection);
     expect(idle.called[Half.id]).toBeUndefined();
-    expect(idle.calledEarlier?.[Half.id]?.outcomes).toEqual(outcomes);
+    expect(idle.calledEarlier[Half.id]?.outcomes).toEqual(outcomes);
     await caller.functions.call(Half, 4);
     const resumed = await own.read(FunctionsSection);
     expect(resumed.called[Half.id]?.outcomes).toEqual({ ...outcomes, ok: 2 });
-    expect(resumed.calledEarlier?.[Half.id]).toBeUndefined();
+    expect(resumed.calledEarlier[Half.id]).toBeUndefined();
 
     // The wait keeps the function in use while its link becomes idle.
     caller.functions.when.available(Half, { atLeast: 2 }).catch(() => {});

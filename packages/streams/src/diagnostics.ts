@@ -37,8 +37,8 @@ const produced = v.object({
   /** Id of this run of the producer, and the number of items that it has sent. */
   incarnation: text,
   sequence: count,
-  /** The items per second in the last few seconds. Earlier releases do not report it. */
-  recentPerSecond: v.optional(v.pipe(v.number(), v.finite(), v.minValue(0))),
+  /** The items per second in the last few seconds. */
+  recentPerSecond: v.pipe(v.number(), v.finite(), v.minValue(0)),
   lag: v.object({ policy: text, maxItems: count, maxBytes: count }),
   /** The bandwidth limits, in total and for each consumer. */
   egress: v.optional(
@@ -55,7 +55,7 @@ const produced = v.object({
     text,
     v.object({
       peer: text,
-      /** The `key` of the consumer, unless one of the two nodes runs an earlier release. */
+      /** The `key` of the consumer, unless it is a member of a group. */
       consumerKey: v.optional(text),
       ...figures,
       ...choices,
@@ -73,13 +73,9 @@ const produced = v.object({
   lost: losses,
   /**
    * The part of `lost` that belongs to each of the most recent consumers outside groups. `untold` is the part of it that
-   * the consumer will hear of when it subscribes again. Earlier releases do not report it.
+   * the consumer will hear of when it subscribes again.
    */
-  losses: v.optional(
-    v.array(
-      v.object({ peer: text, consumerKey: v.optional(text), ...losses.entries, untold: count }),
-    ),
-  ),
+  losses: v.array(v.object({ peer: text, consumerKey: text, ...losses.entries, untold: count })),
   /** The calls of `trySend()` that did not send their item. */
   refusedSends: count,
   /** The most recently refused consumers by peer, and the reasons. */
@@ -97,7 +93,7 @@ const produced = v.object({
         required: v.boolean(),
         /** The items that the producer has dropped from the group's queue. */
         lost: count,
-        lostLastHour: v.optional(count),
+        lostLastHour: count,
         /** The items that its workers have passed to `onDeadLetter`. Default: 0. */
         deadLetters: v.optional(count),
         waitingItems: count,
@@ -120,13 +116,13 @@ const consumed = v.object({
   bytes: count,
   gaps: count,
   filtered: count,
-  /** Identifies the consumer to its producers. Earlier releases report neither this nor the next three fields. */
-  key: v.optional(text),
+  /** Identifies the consumer to its producers. */
+  key: text,
   /** The part of `items` that the program has taken. */
-  taken: v.optional(count),
-  gapsLastHour: v.optional(count),
+  taken: count,
+  gapsLastHour: count,
   /** The part of `gaps` that belongs to each producer that the consumer remembers, unless it is 0. */
-  gapsFrom: v.optional(v.record(text, count)),
+  gapsFrom: v.record(text, count),
   /** The part of `gaps` that has arrived, but does not fit the schema. No producer knows of these items. */
   unreadable: losses,
   /** The consumer group that it is a member of. */

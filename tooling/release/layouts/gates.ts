@@ -13,4 +13,28 @@ import type { Gates } from "./compatibility.ts";
  *     "message mosaik/streams > <subscribe> > canPause": { lastRelease: "always sends it" },
  *     "message mosaik/streams > <halt>": { lastRelease: "does not use it" },
  */
-export const gates: Gates = {};
+export const gates: Gates = {
+  "message mosaik/diagnostics > <welcome> > mayActOnRestricted": { lastRelease: "always sends it" },
+  "message mosaik/diagnostics > <welcome> > mayReadRestricted": { lastRelease: "always sends it" },
+  "message mosaik/streams > <subscribe> > consumerId": { lastRelease: "always sends it" },
+  "section functions > value > served > [value] > recentPerSecond": {
+    lastRelease: "always sends it",
+  },
+  "section functions > value > calledEarlier": { lastRelease: "always sends it" },
+  "section keyspace.client > value > flows > [] > space": { lastRelease: "always sends it" },
+  "section keyspace.client > value > recorders": { lastRelease: "always sends it" },
+  "section streams > value > produced > [value] > recentPerSecond": {
+    lastRelease: "always sends it",
+  },
+  "section streams > value > produced > [value] > losses": { lastRelease: "always sends it" },
+  "section streams > value > produced > [value] > losses > [] > consumerKey": {
+    lastRelease: "always sends it",
+  },
+  "section streams > value > produced > [value] > groups > [] > lostLastHour": {
+    lastRelease: "always sends it",
+  },
+  "section streams > value > consumed > [value] > key": { lastRelease: "always sends it" },
+  "section streams > value > consumed > [value] > taken": { lastRelease: "always sends it" },
+  "section streams > value > consumed > [value] > gapsLastHour": { lastRelease: "always sends it" },
+  "section streams > value > consumed > [value] > gapsFrom": { lastRelease: "always sends it" },
+};

@@ -22,6 +22,7 @@ function report(
         subscription: false,
         calls: 0,
         failed: 0,
+        recentPerSecond: 0,
         refused: 0,
         totalMs: 0,
         ...served,
@@ -30,6 +31,7 @@ function report(
     called: {
       f1: { ...identity, pending: 0, outcomes: {}, totalMs: 0, handlers: {}, ...called },
     },
+    calledEarlier: {},
   };
   return { at, kind: "section", peer: "a", name: "functions", delta: { to } };
 }

@@ -116,7 +116,7 @@ function callerOf(peer: Peer, called: CalledFunctionInfo): Caller {
     outcomes,
     avoided,
     ...recent(now, earlier, (then) => {
-      const before = then.called[called.function] ?? then.calledEarlier?.[called.function];
+      const before = then.called[called.function] ?? then.calledEarlier[called.function];
       return before && countsOf(before);
     }),
   };

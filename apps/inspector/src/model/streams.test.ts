@@ -7,6 +7,7 @@ it("a slow group is not said to be disconnected", () => {
   const group = {
     name: "ledger",
     lost: 0,
+    lostLastHour: 0,
     waitingItems: 5,
     waitingBytes: 50,
     unacknowledged: 0,

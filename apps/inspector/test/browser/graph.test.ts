@@ -50,7 +50,7 @@ const produces = (name: string, differs = {}) => ({ [name]: producedStream(name,
 const consumes = (name: string) => ({ [name]: consumedStream(name) });
 
 function readings(waitingItems: number) {
-  const empty = { required: false, lost: 0, waitingBytes: 0, unacknowledged: 0 };
+  const empty = { required: false, lost: 0, lostLastHour: 0, waitingBytes: 0, unacknowledged: 0 };
   const groups = [{ ...empty, name: "archive", waitingItems, members: { [idOf("archiver")]: 0 } }];
   return { produced: produces("readings", { groups }), consumed: {} };
 }
@@ -80,11 +80,20 @@ function exchange(): Fact[] {
   const counts = { running: 0, maxConcurrent: 8, calls: 0, failed: 0, refused: 0 };
   const workers = Array.from({ length: 20 }, (_, at) => {
     const own = shards.filter((_, shard) => shard % 20 === at);
-    const served = report(own, { ...counts, streamed: [], subscription: false });
-    return node(`worker-${at + 1}`, { functions: { served, called: {} } });
+    const served = report(own, {
+      ...counts,
+      recentPerSecond: 0,
+      streamed: [],
+      subscription: false,
+    });
+    return node(`worker-${at + 1}`, { functions: { served, called: {}, calledEarlier: {} } });
   });
   const called = report(shards, { pending: 0, outcomes: {}, handlers: {} });
-  return [began, ...workers.flat(), ...node("gateway", { functions: { served: {}, called } })];
+  return [
+    began,
+    ...workers.flat(),
+    ...node("gateway", { functions: { served: {}, called, calledEarlier: {} } }),
+  ];
 }
 
 it("nothing moves when figures change or nodes are killed, and a killed node links to its problem", async () => {
@@ -234,7 +243,7 @@ it("shows roles and groups, marks a queue whose space cannot commit, and tells l
   const host = "gke-production-europe-west4-default-pool-3fa9c2e0-worker-node-";
   const client = (flow: object) => {
     const flows = [{ name: "orders", kind: "queue", added: 0, taken: 0, workers: 0, ...flow }];
-    return { "keyspace.client": { state: "waiting", reads: 0, writes: 0, flows } };
+    return { "keyspace.client": { state: "waiting", reads: 0, writes: 0, flows, recorders: [] } };
   };
   const withRole = (name: string, role: string): Fact => {
     const tags = ["aws", `name=${name}`, role];

@@ -112,7 +112,9 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           sequence: 1,
           lag: { policy: short, maxItems: 1, maxBytes: 1 },
           consumers: { 1: { peer: other, ...figures, waitingItems: 1, waitingBytes: 1 } },
+          recentPerSecond: 1,
           lost: { total: 0, lastHour: 0 },
+          losses: [],
           refusedSends: 1,
           refused: { [short]: { at: 1, reason: short } },
         },
@@ -129,6 +131,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           subscription: false,
           calls: 1,
           failed: 1,
+          recentPerSecond: 1,
           refused: 1,
           totalMs: 1,
         },
@@ -142,6 +145,7 @@ function factsOf(number: number, text: string, count: number): Fact[] {
           handlers: { [short]: { pending: 1, state: "circuit-open" } },
         },
       },
+      calledEarlier: {},
     }),
     section("keyspace", [
       {

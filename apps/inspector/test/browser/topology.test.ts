@@ -100,12 +100,12 @@ function fleet(nodes: number, programs: number): Fact[] {
     const peer = at.toString(16).padStart(64, "0");
     const program = at % programs;
     const tags = [`program-${program}`, `name=node-${at}`];
-    const flow = { kind: "queue", added: 0, taken: 0, workers: 0 };
+    const flow = { kind: "queue", space: "default", added: 0, taken: 0, workers: 0 };
     const flows = [
       { ...flow, name: `queue-${program}`, workers: 1 },
       { ...flow, name: `queue-${program + 1}`, added: 1 },
     ];
-    const delta = { to: { state: "served", reads: 0, writes: 0, flows } };
+    const delta = { to: { state: "served", reads: 0, writes: 0, flows, recorders: [] } };
     return [
       { at: 1, kind: "entry", peer, entry: { tags, addresses: [], offers: {}, signedAt: 1 } },
       { at: 1, kind: "section", peer, name: "keyspace.client", delta },
@@ -136,9 +136,23 @@ it("shows a table instead of a drawing that nobody could read, until a filter na
 
 it("shows the backlog and the losses of each consumer group of a stream, also without workers", async () => {
   const [source, worker] = ["1".repeat(64), "2".repeat(64)];
-  const empty = { required: false, lost: 0, waitingBytes: 0, unacknowledged: 0, members: {} };
+  const empty = {
+    required: false,
+    lost: 0,
+    lostLastHour: 0,
+    waitingBytes: 0,
+    unacknowledged: 0,
+    members: {},
+  };
   const groups = [
-    { ...empty, name: "archive", waitingItems: 64, lost: 280, members: { [worker]: 1 } },
+    {
+      ...empty,
+      name: "archive",
+      waitingItems: 64,
+      lost: 280,
+      lostLastHour: 280,
+      members: { [worker]: 1 },
+    },
     { ...empty, name: "ledger", waitingItems: 900, required: true },
     { ...empty, name: "search", waitingItems: 0, members: { [worker]: 0 } },
   ];

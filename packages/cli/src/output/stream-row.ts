@@ -37,9 +37,7 @@ export function streamRow(stream: ObservedStream): StreamRow {
     version,
     producers: producers.length,
     consumers: consumers.length,
-    itemsPerSecond: Math.round(
-      sumOf(producers.map((one) => one.recentPerSecond ?? one.itemsPerSecond)) ?? 0,
-    ),
+    itemsPerSecond: Math.round(sumOf(producers.map((one) => one.recentPerSecond)) ?? 0),
     bytesPerSecond: Math.round(sumOf(subscriptions.map((one) => byteRateOf(one, stream))) ?? 0),
     dropped: lossesOf(stream).total,
     waitingItems: longestQueueOf(stream),

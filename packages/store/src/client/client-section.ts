@@ -28,8 +28,8 @@ export interface ClientReport extends Omit<SpaceClientReport, "space"> {
   readonly writes: number;
   /** The queues and event logs that it has added to or taken from, at most 256. */
   readonly flows: readonly ClientFlow[];
-  /** Its running recorders. It is absent on a node of a release that does not report them. */
-  readonly recorders?: readonly ReportedRecorder[] | undefined;
+  /** Its running recorders. */
+  readonly recorders: readonly ReportedRecorder[];
   /** The schedules that it runs and whose last runs have failed, with the number of those runs. It is absent if there are none. */
   readonly failingSchedules?:
     | readonly { readonly name: string; readonly failures: number }[]
@@ -63,8 +63,8 @@ export interface ClientFlow {
   readonly workers: number;
   /** Its further workers that wait to be registered, as during an outage, if there are any. */
   readonly unregistered?: number | undefined;
-  /** The space to which its calls go. It is absent on a node of a release that does not report it. */
-  readonly space?: string | undefined;
+  /** The space to which its calls go. */
+  readonly space: string;
 }
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -105,7 +105,7 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
           folded: v.optional(count),
           workers: count,
           unregistered: v.optional(count),
-          space: v.optional(v.string()),
+          space: v.string(),
         }),
       ),
       v.maxLength(flowsMax),
@@ -114,6 +114,6 @@ export const ClientSection: Section<ClientReport> = defineSection("keyspace.clie
     failingSchedules: v.optional(
       v.pipe(v.array(v.object({ name: v.string(), failures: count })), v.readonly()),
     ),
-    recorders: v.optional(v.pipe(v.array(recorder), v.readonly())),
+    recorders: v.pipe(v.array(recorder), v.readonly()),
   }),
 });

@@ -4,8 +4,10 @@ import type { Placed } from "../engine/spaces/names.ts";
 import type { ClientFlow, ClientReport, ReportedRecorder } from "./client-section.ts";
 
 type UsageCounters = {
-  -readonly [Field in keyof Omit<ClientFlow, "name" | "unregistered">]: ClientFlow[Field];
+  -readonly [Field in keyof Omit<ClientFlow, "name" | "unregistered" | "space">]: ClientFlow[Field];
 } & {
+  /** The space that its definition names, if any. */
+  readonly space: string | undefined;
   /** The workers that have started and not ended, whether or not they are registered. */
   started: number;
 };

@@ -85,7 +85,7 @@ export class ConsumerLosses {
     this.#all.takeBack(-more);
   }
 
-  describe(): NonNullable<ProducedStream["losses"]> {
+  describe(): ProducedStream["losses"] {
     return [...this.#accounts.values()].map(({ peer, consumerKey, lost, untold }) => ({
       peer,
       consumerKey,

@@ -124,7 +124,7 @@ export class DiagnosticsClient implements AsyncDisposable {
   readonly mayReadData: boolean;
   /**
    * What this node could do, when it connected, with the things that the key of a group or the rules of a stream
-   * protect. It is `undefined` if the connection is forwarded, or if the other node's release does not say.
+   * protect. It is `undefined` if the connection is forwarded.
    */
   readonly "~restricted": { readonly mayAct: boolean; readonly mayRead: boolean } | undefined;
   /** The versions of the node's sections, by name. A section is removed when reading it shows that the node has withdrawn it. */
@@ -155,8 +155,7 @@ export class DiagnosticsClient implements AsyncDisposable {
     this.mayAct = welcome.mayAct && peer === link.peer;
     this.mayReadData = welcome.mayReadData;
     const { mayActOnRestricted: mayAct, mayReadRestricted: mayRead } = welcome;
-    const isKnown = peer === link.peer && mayAct !== undefined && mayRead !== undefined;
-    this["~restricted"] = isKnown ? { mayAct, mayRead } : undefined;
+    this["~restricted"] = peer === link.peer ? { mayAct, mayRead } : undefined;
     this.#sections = new Map(welcome.sections.map(({ name, version }) => [name, version]));
     this.sections = this.#sections;
     this.actions = new Map(welcome.actions.map(({ name, version }) => [name, version]));

@@ -65,7 +65,7 @@ const schema = v.variant("kind", [
     isForwarded: v.optional(v.boolean()),
   }),
   v.object({ kind: v.literal("challenge"), nonce: bytes32 }),
-  // A client proves up to two keys. Some releases read only `proof`, so that is for the read key if there is one.
+  // A client proves up to two keys.
   v.object({
     kind: v.literal("enter"),
     proof: v.optional(bytes32),
@@ -75,9 +75,9 @@ const schema = v.variant("kind", [
     kind: v.literal("welcome"),
     mayAct: v.boolean(),
     mayReadData: v.boolean(),
-    // These are about what the key of a group or the rules of a stream protect. Earlier releases send neither.
-    mayActOnRestricted: v.optional(v.boolean()),
-    mayReadRestricted: v.optional(v.boolean()),
+    // These are about what the key of a group or the rules of a stream protect.
+    mayActOnRestricted: v.boolean(),
+    mayReadRestricted: v.boolean(),
     sections: listed,
     actions: listed,
   }),

@@ -32,10 +32,9 @@ describe.skipIf(!hasNamespaces)("on a real network", { timeout: 120_000 }, () =>
 
   it("mDNS crosses a LAN that is not the default route, except for a node on loopback", () => {
     const at = (host: string, name: string): string => `/ip4/${host}/tcp/1/p2p/${name}`;
-    const earlier = at("127.0.0.1", "earlier");
     expect(runIsolated(["-rnpf", "--mount-proc", "--kill-child"], "two-machines.ts")).toEqual({
-      local: [earlier, at("127.0.0.1", "open"), at("192.168.7.2", "open")],
-      open: [earlier, at("127.0.0.1", "local"), at("192.168.7.3", "far")],
+      local: [at("127.0.0.1", "open"), at("192.168.7.2", "open")],
+      open: [at("127.0.0.1", "local"), at("192.168.7.3", "far")],
       far: { found: [at("192.168.7.2", "open")], heard: ["far", "open"] },
     });
   });

@@ -9,7 +9,6 @@ import multicastDns from "multicast-dns";
 import { LanDiscovery } from "../../src/libp2p/addressing/lan.ts";
 
 const network = networkId("lan");
-const service = `_mosaik-${network.slice(0, 32)}._udp.local`;
 
 /** Starts a node, and returns the addresses of others that it has found. */
 function look(name: string, hosts: readonly string[]): Set<string> {
@@ -51,17 +50,9 @@ if (process.argv[2] === "far") {
   await once(far, "message");
   await until(() => "lan" in networkInterfaces() && "wifi" in networkInterfaces());
 
-  // A node of an earlier release answers along the default route, wherever the query came from.
-  const earlier = multicastDns();
-  earlier.on("query", () =>
-    earlier.respond([
-      { type: "PTR", name: service, data: `earlier.${service}` },
-      { type: "TXT", name: `earlier.${service}`, data: "dnsaddr=/ip4/127.0.0.1/tcp/1/p2p/earlier" },
-    ]),
-  );
   const local = look("local", ["127.0.0.1"]);
   const open = look("open", ["192.168.7.2", "127.0.0.1"]);
-  await until(() => open.size >= 3 && local.size >= 3);
+  await until(() => open.size >= 2 && local.size >= 2);
   far.send("report");
   const [report] = await once(far, "message");
   process.stdout.write(

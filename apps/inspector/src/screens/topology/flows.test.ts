@@ -22,8 +22,22 @@ function section(peer: string, name: string, to: object, at = 1_000): Fact {
 }
 
 function client(peer: string, flows: readonly object[], at?: number): Fact {
-  const all = flows.map((flow) => ({ kind: "queue", added: 0, taken: 0, workers: 0, ...flow }));
-  const report = { state: "served", dataNode: "db-1", reads: 0, writes: 0, flows: all };
+  const all = flows.map((flow) => ({
+    kind: "queue",
+    space: "default",
+    added: 0,
+    taken: 0,
+    workers: 0,
+    ...flow,
+  }));
+  const report = {
+    state: "served",
+    dataNode: "db-1",
+    reads: 0,
+    writes: 0,
+    flows: all,
+    recorders: [],
+  };
   return section(peer, "keyspace.client", report, at);
 }
 
@@ -261,7 +275,7 @@ it("two long roles that begin alike are two programs", () => {
 
 it("a worker that does not answer gets no arrow past its consumer group", () => {
   const empty = { required: true, lost: 0, waitingItems: 0, waitingBytes: 0, unacknowledged: 0 };
-  const groups = [{ ...empty, name: "packers", members: { "worker-1": 0 } }];
+  const groups = [{ ...empty, name: "packers", lostLastHour: 0, members: { "worker-1": 0 } }];
   const offers = { "stream.consumer": ["orders"] };
   const consumed = { 1: consumedStream("orders", { group: "packers" }) };
   const view = viewOf(
@@ -294,12 +308,17 @@ function calls(called: string, served: string): Fact[] {
     );
   const counts = { running: 0, maxConcurrent: 8, calls: 0, failed: 0, refused: 0 };
   const calling = report(called, { pending: 0, outcomes: {}, handlers: {} });
-  const serving = report(served, { ...counts, streamed: [], subscription: false });
+  const serving = report(served, {
+    ...counts,
+    recentPerSecond: 0,
+    streamed: [],
+    subscription: false,
+  });
   return [
     node("gateway"),
-    section("gateway", "functions", { served: {}, called: calling }),
+    section("gateway", "functions", { served: {}, called: calling, calledEarlier: {} }),
     node("worker"),
-    section("worker", "functions", { served: serving, called: {} }),
+    section("worker", "functions", { served: serving, called: {}, calledEarlier: {} }),
   ];
 }
 

@@ -16,7 +16,7 @@ import { CliError } from "../../errors.ts";
 import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 
-import { learnedName, peerLabel } from "../../output/peer-label.ts";
+import { peerLabel } from "../../output/peer-label.ts";
 
 /** A group, as reported by its members that allow inspection. */
 export interface GroupView extends ObservedGroup<PeerId> {
@@ -85,9 +85,7 @@ export function instancesOf({ reports }: GroupView): GroupInstance[] {
 }
 
 /** The name of a member in tables. A voter that was replaced is told apart from the node that has its name now. */
-export function memberLabel({ peer, name: reported, isReplaced }: ObservedMember): string {
-  // Members of an earlier release report only the start of a long name.
-  const name = learnedName(peer) ?? reported ?? peerLabel(peer);
+export function memberLabel({ peer, name = peerLabel(peer), isReplaced }: ObservedMember): string {
   return isReplaced ? `${name} (former)` : name;
 }
 

@@ -178,14 +178,13 @@ function addConsumer(
   consumed: ConsumedStream,
 ): void {
   const isHeldUp = Object.values(consumed.refusals).includes("too-slow");
-  // Items arrive in bursts, but earlier releases count nothing else.
   const readPerSecond = flowRate(
-    consumed.taken ?? consumed.items,
+    consumed.taken,
     earlier?.streams,
     (past) => {
       const then = past.consumed[consumerId];
       const isSame = then?.stream === consumed.stream && then.key === consumed.key;
-      return isSame ? (then.taken ?? then.items) : undefined;
+      return isSame ? then.taken : undefined;
     },
     isHeldUp,
   );

@@ -13,7 +13,7 @@ export interface TagsAndRole {
 
 /**
  * Returns a node's role, which is the earliest tag that its program gave and that is not of the form `key=value`, or
- * `node` if there is none. A node of an earlier release announces no role, so the first such tag in its list counts.
+ * `node` if there is none. If the caller has the tags but no catalog entry, the first such tag in the list counts.
  */
 export function roleFrom({ tags, role }: TagsAndRole): string {
   const plain = [...tags].filter(isRoleTag);

@@ -11,7 +11,7 @@
  * | `t` | nothing: whoever adds it may write the next checkpoint, and it expires when another one is due |
  * | `l` | nothing: whoever adds it may write a last checkpoint as its view closes, and then removes it |
  *
- * The samples and the time lie among the chunks, so a release that knows neither still deletes them with their checkpoint.
+ * The samples and the time lie among the chunks, so they are deleted with their checkpoint.
  *
  * @module
  */

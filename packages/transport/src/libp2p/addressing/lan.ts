@@ -118,7 +118,6 @@ export class LanDiscovery {
     const { answers = [], additionals = [] } = response;
     const isOurs = answers.some(({ type, name }) => type === "PTR" && name === this.#service);
     if (!isOurs) return;
-    // Nodes of earlier releases on this machine answer along the default route, even to a query on loopback.
     const isFromHere = isThisMachine(address);
     if (this.#init.isThisMachineOnly && !isFromHere) return;
     const addresses = [...answers, ...additionals].flatMap((record) => {

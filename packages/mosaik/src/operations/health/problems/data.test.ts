@@ -20,7 +20,7 @@ function dataNode(name: string, of: Partial<DataNodeReport> = {}): ObservedNode 
 
 const assess = (...nodes: ObservedNode[]) => assessNetwork({ at: 1_000_000, nodes });
 const offers = { keyspace: ["id"], "keyspace.name": [spaceOffer("default").id] };
-const idle = { reads: 0, writes: 0, flows: [] };
+const idle = { reads: 0, writes: 0, flows: [], recorders: [] };
 const waiting = node("web-1", { dataClient: { ...idle, state: "waiting" } });
 
 test("a network without data nodes has a problem only if a client waits for one", () => {

@@ -1,9 +1,8 @@
 /**
  * How the job of an event, and its assignment, say how many items a recording lacks right before that event.
  *
- * Workers and tools decode job records and mail themselves. Both layouts are positional, so a new field would break the
- * clients of an earlier release. The number therefore takes the place of `scheduledMs`, which is free because no
- * schedule adds an event. An earlier client decodes that field too, and makes no use of it for an event.
+ * The number takes the place of `scheduledMs`, which is free because no schedule adds an event. Stored job records have
+ * it there, and their layout is positional, so it cannot get a field of its own.
  *
  * @module
  */
