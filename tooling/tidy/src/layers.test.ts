@@ -45,11 +45,11 @@ it("every place in a layer exists", () => {
 it.each([
   ["../workflow/a.ts", true],
   ["../worker/a.ts", true],
-  ["../../../replay/event-log/a.ts", true],
+  ["../../replay/event-log/a.ts", true],
   ["../../outbox/a.ts", true],
   ["../../queue-kind.ts", true],
-  ["../../../server/a.ts", true],
-  ["../../../engine/a.ts", false],
+  ["../../server/a.ts", true],
+  ["../../engine/a.ts", false],
 ])("for the queue, %s is forbidden: %s", (specifier, isForbidden) => {
   const file = "packages/store/src/jobs/queue/a.ts";
   const broken = brokenAt(importsPointDown(layers), { [file]: `import "${specifier}";` });
