@@ -63,6 +63,7 @@ export {
 } from "./framing.ts";
 export { afterIdle } from "./idle-timeout.ts";
 export { isInvite } from "./invite.ts";
+export { createLeaderRun } from "./leader-runs.ts";
 export { closeTimeoutOf, NodeLifecycle } from "./lifecycle.ts";
 export { transportMetrics } from "./metrics.ts";
 export { checkNetworkName, composeWiredNode } from "./node.ts";

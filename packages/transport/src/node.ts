@@ -27,6 +27,7 @@ import {
   NodeMeter,
   type OptionNames,
   onAbort,
+  outside,
   processTag,
   readTuning,
   teeMeter,
@@ -415,6 +416,30 @@ export interface NodeHandle {
    */
   beforeClose(hook: CloseHook, options?: { readonly name?: string | undefined }): Disposable;
   /**
+   * Runs a function that belongs to no leadership, and returns what it returns. Use it inside the function of
+   * `node.elect` or `group.lead`, or inside a handler of their work:
+   *
+   * - A worker or a served function that it opens stays open when the leadership ends.
+   * - A command that it sends to the leader's group is accepted in any term.
+   *
+   * That also holds for the promises and timers that it starts. Your own `AsyncLocalStorage` values are kept.
+   *
+   * @throws `TypeError` if the argument is not a function, and whatever the function throws.
+   * @example
+   * ```ts
+   * import { defineQueue } from "mosaik";
+   * import { z } from "zod";
+   *
+   * const mails = await node.open(defineQueue("mails", { schema: z.string() }));
+   *
+   * // The nodes warm up one after the other, and each then works for good.
+   * await node.elect("warm-up", () => {
+   *   node.outside(() => mails.work((address) => console.log("mailing", address)));
+   * });
+   * ```
+   */
+  outside<Result>(run: () => Result): Result;
+  /**
    * Shuts the node down gracefully. All steps share one deadline, `timeoutMs`, which is 25 seconds
    * by default:
    *
@@ -466,6 +491,7 @@ const reservedNames: readonly string[] = [
   "connect",
   "closing",
   "beforeClose",
+  "outside",
   "close",
 ] satisfies readonly (keyof NodeHandle)[];
 
@@ -760,6 +786,10 @@ async function startNode<const M extends ServiceFactories>(
     },
     closing: closing.signal,
     beforeClose: (hook, options) => lifecycle.addHook(hook, options),
+    outside: (run) => {
+      checkType("the argument of outside()", "a function", run, typeof run === "function");
+      return outside(run);
+    },
     close,
     [Symbol.asyncDispose]: () => close(),
     "~termination": new NodeTermination({

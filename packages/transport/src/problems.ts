@@ -45,3 +45,11 @@ export const ChannelsExhausted = defineProblem<{ peer: string }>("connection.ful
   remedy:
     "close the consumers and subscriptions that are no longer needed, or use fewer streams and topics",
 });
+
+/** The function of `lead` or `elect` has only started its work, so this node no longer does that work. */
+export const LeaderReturned = defineProblem<{ subject: string }>("leader.returned", {
+  severity: "error",
+  title: ({ subject }, node) => `On ${node}, ${subject} has returned too early`,
+  remedy:
+    "let the function wait until its signal aborts, or start work that must outlive it in `node.outside()`",
+});
