@@ -1,17 +1,16 @@
 import { MosaikError } from "@mosaik/primitives";
 import {
   backoffMs,
-  detached,
   interrupt,
   isAbortOf,
   onAbort,
   sleep,
   waitAtMost,
-  warnIfLeftOpen,
 } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
+import { createLeaderRun } from "@mosaik/transport/internal";
 import { leadBackoff, leadStopMs } from "../../config.ts";
-import type { Group, GroupLeadership } from "../../groups.ts";
+import type { Group, GroupLeadership, GroupStatus } from "../../groups.ts";
 import { LeadFailures } from "./lead-failures.ts";
 
 interface LeadInit<Value> {
@@ -54,7 +53,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
 
 /** Calls the function until it returns or the present leadership ends. */
 async function leadTerm<Value>(
-  { context, group, run, onFailure }: LeadInit<Value>,
+  { context, group, machineName, run, onFailure }: LeadInit<Value>,
   throws: LeadFailures,
   signal: AbortSignal,
 ): Promise<{ readonly value: Value } | "interrupted"> {
@@ -63,8 +62,10 @@ async function leadTerm<Value>(
   if (!isLeader) return "interrupted";
   const leadership = new AbortController();
   using _aborting = onAbort(signal, (reason) => leadership.abort(reason));
+  const isLost = (now: GroupStatus): boolean =>
+    !now.isLeader || now.term !== term || now.instance !== instance;
   using _watching = group.overview.subscribe((now) => {
-    if (!now.isLeader || now.term !== term || now.instance !== instance) leadership.abort();
+    if (isLost(now)) leadership.abort();
   });
   throws.beginTerm();
   for (let failures = 1; !leadership.signal.aborted; failures++) {
@@ -73,22 +74,23 @@ async function leadTerm<Value>(
       // The cause may be an error of the application, whose rejections must not be ignored.
       interrupt(attempt, new MosaikError("CLOSED", "the leadership has ended", { cause })),
     );
+    const leader = createLeaderRun(context, {
+      title: `the function of lead() of the group ${machineName} (${group.id.slice(0, 8)})`,
+      identity: { id: `group ${group.id} ${instance}`, token: term },
+      controller: attempt,
+      isLost: () => isLost(group.overview.value),
+      stopMs: leadStopMs,
+    });
     let givesWay = false;
     try {
-      const value = await detached(() =>
-        warnIfLeftOpen(context, "the function of lead()", () =>
-          run({ signal: attempt.signal, token: term }),
-        ),
-      );
+      const value = await leader.call(() => run({ signal: attempt.signal, token: term }));
       // A function that returns because the leadership has ended has not finished its work.
       return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
     } catch (error) {
+      if (leader.misuse !== undefined) throw error;
       if (!isAbortOf(attempt.signal, error) && !isAbortOf(signal, error))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
       if (!leadership.signal.aborted) givesWay = throws.record(error) === "give-way";
-    } finally {
-      // What the run has left behind must not overlap with the next run.
-      interrupt(attempt, new MosaikError("CLOSED", "the function has ended"));
     }
     if (!leadership.signal.aborted) onFailure?.();
     if (givesWay) {
