@@ -148,6 +148,13 @@ export class Machine {
     return last?.isAlive ? last : undefined;
   }
 
+  /** The process that is alive, for a workload that relies on there being one. */
+  get runningProcess(): Process {
+    const { name, process } = this;
+    if (process === undefined) throw new Error(`the machine "${name}" does not run`);
+    return process;
+  }
+
   get dataNode(): Node["dataNode"] {
     return this.process?.node.dataNode;
   }

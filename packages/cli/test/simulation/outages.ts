@@ -3,7 +3,6 @@ import { defineFunction, defineMachine, defineMap, GroupKey } from "mosaik";
 import { isChecking } from "mosaik/internal";
 import { type NetworkHealth, type NetworkWatch, watchNetwork } from "mosaik/operations";
 import { z } from "zod";
-import { processOf } from "./process-of.ts";
 
 const lookEveryMs = 500;
 /** How long the verdict may take to follow a crash or a start, in milliseconds. */
@@ -47,7 +46,7 @@ export class OutagesRun implements WorkloadRun {
   }
 
   async act(): Promise<void> {
-    using watch = watchNetwork(processOf(this.#operator).node);
+    using watch = watchNetwork(this.#operator.runningProcess.node);
     await this.#expect(watch, "the start", []);
     const stories = [this.#restartWorker, this.#loseHandler, this.#loseGroup, this.#loseData];
     while (stories.length > 0) {
@@ -102,7 +101,7 @@ export class OutagesRun implements WorkloadRun {
   }
 
   async #loseHandler(watch: NetworkWatch): Promise<void> {
-    const { node } = processOf(this.#operator);
+    const { node } = this.#operator.runningProcess;
     let isCalling = true;
     const calling = (async () => {
       for (; isCalling; await this.#sim.sleep(1_000))
@@ -133,7 +132,7 @@ export class OutagesRun implements WorkloadRun {
   }
 
   async #loseData(watch: NetworkWatch): Promise<void> {
-    const { node } = processOf(this.#operator);
+    const { node } = this.#operator.runningProcess;
     await (await node.open(defineMap("counts", { schema: z.number() }))).set("a", 1);
     const restarts = this.#sim.dataNodes.map((one) => one.restart("killed", 20_000));
     for (const endMs = this.#sim.now + 20_000; this.#sim.now < endMs; ) await this.#look(watch);

@@ -4,7 +4,6 @@ import { healthHandler, type NetworkWatch, watchNetwork } from "mosaik/operation
 import { addImpostor, admitGuests, madeUpSpace } from "./impostor.ts";
 import { OutagesRun } from "./outages.ts";
 import { plantedBugs } from "./planted-bugs.ts";
-import { processOf } from "./process-of.ts";
 import { minute, type Story, stories } from "./stories.ts";
 
 const lookEveryMs = 5_000;
@@ -65,7 +64,7 @@ class VerdictRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
-    const { node } = processOf(this.#operator);
+    const { node } = this.#operator.runningProcess;
     using watch = watchNetwork(node, { everyMs: lookEveryMs });
     await watch.settle();
     await Promise.all(Object.entries(stories).map(([name, story]) => this.#play(name, story)));
@@ -96,7 +95,7 @@ class VerdictRun implements WorkloadRun {
 
   async #play(name: string, { alarm, play }: Story): Promise<void> {
     const sim = this.#sim;
-    const { node, dice } = processOf(this.#application);
+    const { node, dice } = this.#application.runningProcess;
     await sim.sleep(dice.between(0, 10_000));
     if (alarm !== undefined) this.#due.set(alarm.title, sim.now + alarm.withinMs);
     await play({
@@ -133,7 +132,7 @@ class VerdictRun implements WorkloadRun {
       if ((isCalm || isOfWork) && !this.#due.has(title)) sim.violation(`false alarm: ${title}`);
     }
     for (const machine of isCalm ? sim.machines : [this.#application]) {
-      const probes = healthHandler(processOf(machine).node);
+      const probes = healthHandler(machine.runningProcess.node);
       for (const path of ["healthz", "readyz"]) {
         const { ok } = await probes.fetch(new Request(`http://localhost/${path}`));
         if (!ok) sim.violation(`${machine.name} fails /${path}`);

@@ -1,6 +1,6 @@
 import { MosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
-import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { z } from "zod";
 import { defineTopic, type PeerRule, type TicketRule } from "../../../src/index.ts";
 import { judge, type ModelledRule } from "./model.ts";
@@ -53,14 +53,14 @@ class RulesRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
-    const host = processOf(this.#host).node;
+    const host = this.#host.runningProcess.node;
     const uses = Object.entries(paths).flatMap(([path, open]) => {
       const rules = [this.#createRule(path), this.#createRule(path)] as const;
       return this.#guests.map(async (machine, at) => {
         const probes = await open({
           sim,
           host,
-          guest: processOf(machine).node,
+          guest: machine.runningProcess.node,
           name: `${path}-${at}`,
           rules,
         });
@@ -76,7 +76,7 @@ class RulesRun implements WorkloadRun {
   }
 
   async settle(): Promise<void> {
-    const { status } = processOf(this.#host).node;
+    const { status } = this.#host.runningProcess.node;
     const isOver = () => status.value.problems.every(({ name }) => name !== "rule.failing");
     const episodes = [...this.#models.values()].flatMap((model) => model.episodes.flat());
     await this.#sim.sleep(Math.max(0, ...episodes.map(({ to }) => to - this.#sim.now)));
@@ -101,7 +101,7 @@ class RulesRun implements WorkloadRun {
       const { latencyMs, lifetimeMs, episodes } = model;
       const episode = episodes[guest]?.find(({ from, to }) => from <= askedAt && askedAt < to);
       this.#sim.count("questions");
-      await sleep(processOf(this.#host).clock, latencyMs);
+      await sleep(this.#host.runningProcess.clock, latencyMs);
       switch (episode?.mood ?? "yes") {
         case "no":
           return false;
@@ -126,7 +126,7 @@ class RulesRun implements WorkloadRun {
     const machine = this.#guests[guest];
     if (machine === undefined) throw new Error(`there is no guest ${guest}`);
     for (; sim.now < runMs; await sim.sleep(everyMs)) {
-      await using _ = await processOf(machine).node.topics.subscribe(Unrelated, "all");
+      await using _ = await machine.runningProcess.node.topics.subscribe(Unrelated, "all");
       sim.count("new offers");
       await sim.sleep(everyMs);
     }
@@ -153,9 +153,4 @@ class RulesRun implements WorkloadRun {
       if (broken !== undefined) return sim.violation(`${probe.name} ${broken}`);
     }
   }
-}
-
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`${name} has not started`);
-  return process;
 }

@@ -8,7 +8,6 @@ import {
   type Workload,
   type WorkloadRun,
 } from "@mosaik/simulator";
-import type { Node } from "mosaik";
 import { insist } from "../../jobs/simulation/expectations.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 import { type Subject, subjects } from "./subjects.ts";
@@ -161,7 +160,7 @@ class DefinitionsRun implements WorkloadRun {
     const [sim, dice] = [this.#sim, this.#dice];
     for (; sim.isStormy; await sim.sleep(dice.between(100, 800))) {
       const isScript = dice.chance(0.6);
-      const node = nodeOf(isScript ? this.#script : this.#service);
+      const node = (isScript ? this.#script : this.#service).runningProcess.node;
       const stated = isScript
         ? dice.pick([undefined, 1, 2, dice.between(3, itemsMax), Number.POSITIVE_INFINITY])
         : story.bound;
@@ -196,7 +195,9 @@ class DefinitionsRun implements WorkloadRun {
   async #checkKept(story: Story): Promise<number[]> {
     const { subject, model } = story;
     // This definition states nothing, so that looking does not fix a bound that was lowered.
-    const reader = await this.#insist(() => subject.define(undefined).open(nodeOf(this.#service)));
+    const reader = await this.#insist(() =>
+      subject.define(undefined).open(this.#service.runningProcess.node),
+    );
     const kept = await this.#insist(() => reader.read());
     // A restore takes back items and settings alike.
     if (!this.#sim.areSetsIntact) return kept;
@@ -213,7 +214,7 @@ class DefinitionsRun implements WorkloadRun {
   }
 
   #open({ subject, bound }: Story) {
-    return this.#insist(() => subject.define(bound).open(nodeOf(this.#service)));
+    return this.#insist(() => subject.define(bound).open(this.#service.runningProcess.node));
   }
 
   /** A transaction that faults hold up can also run out of time. */
@@ -226,9 +227,4 @@ class DefinitionsRun implements WorkloadRun {
       }
     }
   }
-}
-
-function nodeOf({ name, process }: Machine): Node {
-  if (process === undefined) throw new Error(`the ${name} does not run`);
-  return process.node;
 }

@@ -102,7 +102,7 @@ class ReconnectRun implements WorkloadRun {
     const options = { writeTimeoutMs: 120_000 };
     const client = sim.addMachine({ name: "patient client", isListening: false, options });
     await client.start();
-    const node = nodeOf(client);
+    const node = client.runningProcess.node;
     const counts = await node.open(Counts);
     const increments: Promise<number | string>[] = [];
     const updates: typeof increments = [];
@@ -127,7 +127,9 @@ class ReconnectRun implements WorkloadRun {
 
   async #reset(): Promise<void> {
     const sim = this.#sim;
-    const locks = await Promise.all(this.#clients.map((one) => nodeOf(one).lock(one.name)));
+    const locks = await Promise.all(
+      this.#clients.map((one) => one.runningProcess.node.lock(one.name)),
+    );
     await sim.sleep(this.#dice.between(0, 3_000));
     for (const victim of this.#clients) void sim.inflict("reset", { victim });
     await this.#expectWrites("the reset", limitsMs.reset);
@@ -201,11 +203,6 @@ class ReconnectRun implements WorkloadRun {
   }
 }
 
-function nodeOf({ name, process }: Machine) {
-  if (process === undefined) throw new Error(`${name} does not run`);
-  return process.node;
-}
-
 async function write(client: Machine): Promise<void> {
-  await (await nodeOf(client).open(Counts)).set(client.name, 1);
+  await (await client.runningProcess.node.open(Counts)).set(client.name, 1);
 }

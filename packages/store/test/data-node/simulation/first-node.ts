@@ -102,7 +102,6 @@ class FirstNodeRun implements WorkloadRun {
   }
 }
 
-function ordersOn({ name, process }: Machine) {
-  if (process === undefined) throw new Error(`${name} does not run`);
-  return process.node.open(Orders);
+function ordersOn(machine: Machine) {
+  return machine.runningProcess.node.open(Orders);
 }

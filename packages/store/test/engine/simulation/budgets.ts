@@ -1,6 +1,6 @@
 // Clients append rising numbers to lists without waiting for the answers, while the budget of an entry is so small that
 // most frames are cut short. In the end, each list must hold what its client was told, in the order of the calls.
-import type { Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import type { Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { defineList, isMosaikError } from "mosaik";
 import { z } from "zod";
 import { budgets } from "../../../src/config.ts";
@@ -81,7 +81,7 @@ class BudgetRun implements WorkloadRun {
 
   /** Appends until the storm is over or the process has died. A later process would have an order of its own. */
   async #append(machine: Machine, outcomes: Outcome[]): Promise<void> {
-    const process = processOf(machine);
+    const process = machine.runningProcess;
     const { dice } = process;
     const isAlive = (): boolean => machine.process === process;
     const opening = listOf(machine);
@@ -108,11 +108,6 @@ function outcomeOf(error: unknown): Outcome {
   return isMosaikError(error, "UNKNOWN_OUTCOME") ? "unknown" : "failed";
 }
 
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`${name} is not running`);
-  return process;
-}
-
 function listOf(machine: Machine) {
-  return processOf(machine).node.open(defineList(machine.name, { schema: z.number() }));
+  return machine.runningProcess.node.open(defineList(machine.name, { schema: z.number() }));
 }

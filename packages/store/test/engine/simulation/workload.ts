@@ -101,9 +101,7 @@ class QuotaRun implements WorkloadRun {
   }
 
   get #client(): Node {
-    const { process } = this.#machine;
-    if (process === undefined) throw new Error("the client has not started");
-    return process.node;
+    return this.#machine.runningProcess.node;
   }
 
   #note(what: string, detail = ""): void {

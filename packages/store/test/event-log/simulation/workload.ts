@@ -175,9 +175,7 @@ class Story implements WorkloadRun {
   }
 
   get #process(): Process {
-    const { process } = this.#operator;
-    if (process === undefined) throw new Error("the operator of the event log does not run");
-    return process;
+    return this.#operator.runningProcess;
   }
 
   get #faults(): FaultRecord[] {

@@ -168,6 +168,5 @@ class IsolationRun implements WorkloadRun {
 
 async function started(machine: Machine): Promise<Process> {
   await machine.start();
-  if (machine.process === undefined) throw new Error(`the ${machine.name} does not run`);
-  return machine.process;
+  return machine.runningProcess;
 }

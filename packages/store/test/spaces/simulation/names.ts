@@ -72,7 +72,7 @@ class NamesRun implements WorkloadRun {
 
   async settle(): Promise<void> {
     const sim = this.#sim;
-    const { client } = processOf(this.#operator).node.data;
+    const { client } = this.#operator.runningProcess.node.data;
     for (const space of spaces) await insist(sim, () => cancelMove(client, space));
     await this.#checkOwners();
 
@@ -99,7 +99,7 @@ class NamesRun implements WorkloadRun {
     // No crash may have left a name that nobody can use.
     for (const name of this.#maps.keys()) {
       const [machine, space] = this.#dice.pick(late);
-      const { node } = processOf(machine);
+      const { node } = machine.runningProcess;
       await insist(sim, async () => (await node.open(define(name, space))).set("last", ""));
     }
     await this.#checkOwners();
@@ -168,7 +168,7 @@ class NamesRun implements WorkloadRun {
   }
 
   async #checkOwners(): Promise<void> {
-    const { client } = processOf(this.#operator).node.data;
+    const { client } = this.#operator.runningProcess.node.data;
     for (;;) {
       const { duplicates, failures } = await findDuplicates(client);
       for (const { name, spaces: owners } of duplicates)
@@ -193,16 +193,11 @@ class NamesRun implements WorkloadRun {
   async #inspectDefaultSpace() {
     const leader = this.#sim.leaderOf("default");
     if (leader?.group === undefined) throw new Error("the default space has no leader");
-    const { node } = processOf(leader);
+    const { node } = leader.runningProcess;
     return { inspection: await node.diagnostics.inspect(node.peer), group: leader.group.id };
   }
 }
 
 function define(name: string, space: string) {
   return defineMap(name, { schema: z.string(), space });
-}
-
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`the ${name} does not run`);
-  return process;
 }

@@ -268,7 +268,11 @@ class PromisesRun implements WorkloadRun {
   }
 
   #move(options: MoveOptions) {
-    return moveData(nodeOf(this.#mover).data.client, { ...set, ...this.#route }, options);
+    return moveData(
+      this.#mover.runningProcess.node.data.client,
+      { ...set, ...this.#route },
+      options,
+    );
   }
 
   get #route(): { readonly from: string; readonly to: string } {
@@ -277,7 +281,7 @@ class PromisesRun implements WorkloadRun {
   }
 
   get #node(): Node {
-    return nodeOf(this.#application);
+    return this.#application.runningProcess.node;
   }
 
   /** The space that has the set. It is a violation if that is not exactly one. */
@@ -323,9 +327,4 @@ class PromisesRun implements WorkloadRun {
 
 function aborted(signal: AbortSignal): Promise<unknown> {
   return new Promise((resolve) => signal.addEventListener("abort", resolve));
-}
-
-function nodeOf({ name, process }: Machine): Node {
-  if (process === undefined) throw new Error(`the ${name} does not run`);
-  return process.node;
 }

@@ -1,6 +1,6 @@
 import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { cancelMove, moveData } from "@mosaik/store/internal";
-import { defineList, defineMap, type Node, type SharedList } from "mosaik";
+import { defineList, defineMap, type SharedList } from "mosaik";
 import { z } from "zod";
 import { collect } from "../../jobs/setup.ts";
 import { insist } from "../../jobs/simulation/expectations.ts";
@@ -53,7 +53,7 @@ class RacesRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
-    const replica = await (await nodeOf(this.#client).open(Marks)).replica();
+    const replica = await (await this.#client.runningProcess.node.open(Marks)).replica();
     for (const race of this.#plan) {
       // These writes lead the client to the present space of the list.
       await this.#push();
@@ -69,7 +69,7 @@ class RacesRun implements WorkloadRun {
   }
 
   async settle(): Promise<void> {
-    const line = await nodeOf(this.#operator).open(Line);
+    const line = await this.#operator.runningProcess.node.open(Line);
     const values = await insist(this.#sim, () => collect(line.values()));
     if (values.join() !== [...this.#pushes.keys()].join())
       this.#sim.violation(`${this.#pushes.length} pushes have left the list ${values}`);
@@ -82,7 +82,7 @@ class RacesRun implements WorkloadRun {
 
   /** The frozen set refuses some writes, and the next ones arrive after the call-off. */
   async #callOffBetweenWrites(): Promise<void> {
-    const { client } = nodeOf(this.#operator).data;
+    const { client } = this.#operator.runningProcess.node.data;
     const interruption = new AbortController();
     const { signal } = interruption;
     await moveData(client, this.#nextMove, {
@@ -105,7 +105,7 @@ class RacesRun implements WorkloadRun {
     using _deafness = this.#deafen();
     await this.#push();
     for (let left = moves; left > 0; left--) {
-      await moveData(nodeOf(this.#operator).data.client, this.#nextMove, {});
+      await moveData(this.#operator.runningProcess.node.data.client, this.#nextMove, {});
       this.#moves++;
       await this.#mark();
     }
@@ -125,18 +125,13 @@ class RacesRun implements WorkloadRun {
 
   /** Sends a few writes, and gives them time to arrive. */
   async #push(): Promise<void> {
-    this.#line ??= await nodeOf(this.#client).open(Line);
+    this.#line ??= await this.#client.runningProcess.node.open(Line);
     for (let left = this.#dice.between(1, 3); left > 0; left--)
       this.#pushes.push(this.#line.push(this.#pushes.length));
     await this.#sim.sleep(this.#dice.between(30, 100));
   }
 
   async #mark(): Promise<void> {
-    await (await nodeOf(this.#operator).open(Marks)).set(`move ${this.#moves}`, 0);
+    await (await this.#operator.runningProcess.node.open(Marks)).set(`move ${this.#moves}`, 0);
   }
-}
-
-function nodeOf({ name, process }: Machine): Node {
-  if (process === undefined) throw new Error(`the ${name} does not run`);
-  return process.node;
 }

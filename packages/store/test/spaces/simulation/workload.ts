@@ -175,9 +175,7 @@ class Story implements WorkloadRun {
   }
 
   get #node(): Node {
-    const { process } = this.#observer;
-    if (process === undefined) throw new Error("the observer of the moves does not run");
-    return process.node;
+    return this.#observer.runningProcess.node;
   }
 
   /** Faults can cost a job all the runs that it may lose before any handler has seen it. Moves alone must not. */

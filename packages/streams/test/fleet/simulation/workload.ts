@@ -1,4 +1,4 @@
-import type { Dice, Machine, Process, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
+import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { playBusyNodes } from "./busy-nodes.ts";
 import { playCrowd } from "./crowd.ts";
 import { playFanIn } from "./fan-in.ts";
@@ -42,7 +42,10 @@ class FleetRun implements WorkloadRun {
       await sim.untilCalm();
       const name = `${round.kind}-${index}`;
       sim.trace(`${name} begins`);
-      const [hub, fleet] = [processOf(this.#hub), this.#fleet.map(processOf)];
+      const [hub, fleet] = [
+        this.#hub.runningProcess,
+        this.#fleet.map((machine) => machine.runningProcess),
+      ];
       await play({ sim, dice: this.#dice, name, hub, fleet }, round);
     }
   }
@@ -61,9 +64,4 @@ function play(stage: Stage, round: Plan["rounds"][number]): Promise<void> {
     case "busy-nodes":
       return playBusyNodes(stage, round);
   }
-}
-
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`${name} is down in a calm cluster`);
-  return process;
 }

@@ -88,7 +88,7 @@ class LifetimesRun implements WorkloadRun {
 
   /** A short answer reaches the known consumers. During a fault, its producer may warn instead. */
   async #answer(name: string, fault: FaultName | undefined): Promise<void> {
-    const [sim, dice, hub] = [this.#sim, this.#dice, processOf(this.#hub)];
+    const [sim, dice, hub] = [this.#sim, this.#dice, this.#hub.runningProcess];
     const Answer = defineStream<number>(name);
     const warnings: string[] = [];
     hub.run(() => ({
@@ -98,7 +98,7 @@ class LifetimesRun implements WorkloadRun {
     }));
     const readers = dice
       .some(this.#clients, 0.7)
-      .map(processOf)
+      .map((machine) => machine.runningProcess)
       .map((process) => {
         const consumer = process.node.streams.consume(Answer, { start: "first" });
         return { process, peer: process.node.peer, consumer, items: readAll(consumer) };
@@ -144,7 +144,7 @@ class LifetimesRun implements WorkloadRun {
   /** Consumers ask for a stream while the hub shuts down. */
   async #closeHub(name: string, fault: FaultName | undefined): Promise<void> {
     const Stream = defineStream<number>(name);
-    processOf(this.#hub).node.streams.produce(Stream);
+    this.#hub.runningProcess.node.streams.produce(Stream);
     await this.#sim.sleep(2_000);
     const ended = new AbortController();
     const faults = [this.#strike(fault), this.#strike("restart-client", this.#hub)];
@@ -198,7 +198,7 @@ class LifetimesRun implements WorkloadRun {
   async #expectReport(client: Machine, problem: string, isDue: boolean): Promise<void> {
     const sim = this.#sim;
     await sim.untilCalm();
-    const { status } = processOf(client).node;
+    const { status } = client.runningProcess.node;
     const isRight = () => status.value.problems.some(({ name }) => name === problem) === isDue;
     const claim = `${client.name} ${isDue ? "reports" : "does not report"} ${problem}`;
     await sim.expect(claim, isRight, noticeMsMax);
@@ -212,11 +212,6 @@ class LifetimesRun implements WorkloadRun {
     await this.#sim.sleep(this.#dice.between(0, 100));
     await this.#sim.inflict(fault, { victim });
   }
-}
-
-function processOf({ name, process }: Machine): Process {
-  if (process === undefined) throw new Error(`${name} is down in a calm cluster`);
-  return process;
 }
 
 /** Starts something now and after each restart of a machine, until the result is aborted. */

@@ -110,8 +110,7 @@ class RecordingRun implements WorkloadRun {
   async #readLog(): Promise<void> {
     const sim = this.#sim;
     await this.#reader.start();
-    const { process } = this.#reader;
-    if (process === undefined) throw new Error("the reader has not started");
+    const process = this.#reader.runningProcess;
     const log = await insist(sim, () => process.node.open(Recorded));
     const logged = await collect(log.read({ follow: false }));
     const { missingItems } = await log.status();

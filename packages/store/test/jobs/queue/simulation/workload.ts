@@ -248,9 +248,7 @@ class Story implements WorkloadRun {
   }
 
   get #node() {
-    const { process } = this.#application;
-    if (process === undefined) throw new Error("the application of the queue does not run");
-    return process.node;
+    return this.#application.runningProcess.node;
   }
 
   get #outages(): FaultRecord[] {

@@ -215,9 +215,7 @@ class Story implements WorkloadRun {
   }
 
   get #node() {
-    const { process } = this.#application;
-    if (process === undefined) throw new Error("the application of the workflows does not run");
-    return process.node;
+    return this.#application.runningProcess.node;
   }
 
   #openQueues(): Promise<[orders: Queue<number, number>, labels: Queue<number, number>]> {

@@ -49,8 +49,7 @@ class RetainedViewsRun implements WorkloadRun {
 
   async act(): Promise<void> {
     const sim = this.#sim;
-    const { process } = this.#writer;
-    if (process === undefined) throw new Error("the writer has not started");
+    const process = this.#writer.runningProcess;
     const log = await insist(sim, () => process.node.open(defineReleases(this.#plan).log));
     await this.#append(log);
     const live = async (): Promise<void> => {

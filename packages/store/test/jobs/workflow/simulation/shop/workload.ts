@@ -125,9 +125,7 @@ class Story implements WorkloadRun {
   }
 
   get #node() {
-    const { process } = this.#website;
-    if (process === undefined) throw new Error("the website of the shop does not run");
-    return process.node;
+    return this.#website.runningProcess.node;
   }
 
   #openWebsite(): Website {
