@@ -1,4 +1,4 @@
-// The browser version of `#platform`. It exports the same names as `node/index.ts`, so that a
+// The browser version of `#platform`. It exports the same names as `nodejs/index.ts`, so that a
 // module shared by a page and a server can be bundled for both. Each error says what a page can use
 // instead.
 
