@@ -6,7 +6,7 @@
  */
 
 export { type JobSignal, signalsOf } from "@mosaik/store/internal";
-export { commandVerdict, driftMs, rateHistoryMs, rateSpanMs } from "./operations/config.ts";
+export { commandVerdict, driftMs, rateHistoryMs } from "./operations/config.ts";
 export { type DataAccess, dataAccessOf } from "./operations/data-access.ts";
 export {
   catchUpShare,

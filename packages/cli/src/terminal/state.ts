@@ -7,7 +7,6 @@ import {
   nameFrom,
   type ObservedGroup,
   perSecond,
-  rateSpanMs,
   streamsOf,
 } from "mosaik/internal";
 import type { GroupHealth, NetworkHealth, NodeReport } from "mosaik/operations";
@@ -60,12 +59,6 @@ export interface TopPeerRow {
   readonly uptimeMs: number | undefined;
 }
 
-/** A row of the table of streams. */
-export interface TopStreamRow extends StreamRow {
-  /** False until its producers have been watched for long enough. */
-  readonly hasRate: boolean;
-}
-
 /** A row of the table of groups. */
 export interface TopGroupRow extends GroupHealth {
   readonly term: number;
@@ -77,7 +70,7 @@ export interface TopGroupRow extends GroupHealth {
 /** The rows of all tables. */
 export interface TopRows {
   readonly peers: readonly TopPeerRow[];
-  readonly streams: readonly TopStreamRow[];
+  readonly streams: readonly StreamRow[];
   readonly groups: readonly TopGroupRow[];
   readonly health: NetworkHealth;
 }
@@ -89,24 +82,13 @@ export function rowsOf(
   before: readonly NodeReport[],
 ): TopRows {
   const compared = compareReports(reports, before);
-  const earlier = new Map(before.map((report) => [report.peer, report]));
-  const counted = compared.map((report) =>
-    timeBetween(earlier.get(report.peer), report) >= rateSpanMs
-      ? report
-      : { ...report, earlier: undefined },
-  );
   const groups = groupsOf(reports).flatMap((group) => {
     const assessed = health.groups.find(({ id }) => id === group.id);
     return assessed === undefined ? [] : [groupRow(assessed, group)];
   });
   return {
     peers: compared.map(peerRow),
-    streams: streamsOf(counted).map((stream) => ({
-      ...streamRow(stream),
-      hasRate:
-        stream.producers.length === 0 ||
-        stream.producers.some((one) => one.itemsPerSecond !== undefined),
-    })),
+    streams: streamsOf(compared).map(streamRow),
     groups,
     health,
   };

@@ -35,7 +35,6 @@ const rowsOf = (text: string): TopRows => ({
       producers: 1,
       consumers: 2,
       itemsPerSecond: 30,
-      hasRate: true,
       bytesPerSecond: 0,
       dropped: 0,
       waitingItems: 0,

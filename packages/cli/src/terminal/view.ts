@@ -1,18 +1,12 @@
 import { formatBytes } from "@mosaik/primitives/internal";
 import { countOf, formatDuration, formatMargin, isChecking, weakestOf } from "mosaik/internal";
 import type { NetworkHealth } from "mosaik/operations";
+import type { StreamRow } from "../output/stream-row.ts";
 import type { Line, TextSpan } from "../output/text.ts";
 import { wrapLine } from "../output/wrap.ts";
 import { marginStyle, overviewLines, stateSpan } from "./overview.ts";
 import { type ScreenColumn, screenTable, type TableRoom } from "./screen-table.ts";
-import {
-  type TopGroupRow,
-  type TopPeerRow,
-  type TopRows,
-  type TopState,
-  type TopStreamRow,
-  tabsOf,
-} from "./state.ts";
+import { type TopGroupRow, type TopPeerRow, type TopRows, type TopState, tabsOf } from "./state.ts";
 
 /** A tab that a program adds to the dashboard, with its own content and keys. */
 export interface DashboardPage {
@@ -86,7 +80,7 @@ const peerColumns: readonly Sorted<TopPeerRow>[] = [
   },
 ];
 
-const streamColumns: readonly Sorted<TopStreamRow>[] = [
+const streamColumns: readonly Sorted<StreamRow>[] = [
   {
     title: "STREAM",
     isName: true,
@@ -98,7 +92,7 @@ const streamColumns: readonly Sorted<TopStreamRow>[] = [
   countColumn("CONSUMERS", ({ consumers }) => consumers, 2),
   {
     title: "ITEMS/S",
-    of: ({ itemsPerSecond, hasRate }) => (hasRate ? String(itemsPerSecond) : ""),
+    of: ({ itemsPerSecond }) => String(itemsPerSecond),
     by: ({ itemsPerSecond }) => itemsPerSecond,
     align: "right",
   },
