@@ -7,7 +7,35 @@ import { composeNode, formatInvite } from "@mosaik/transport";
 import { createMemoryNetwork } from "@mosaik/transport/memory";
 import { expect, it } from "vitest";
 import { bootstrapLimits } from "./config.ts";
-import { discovery } from "./index.ts";
+import { type DiscoveryOptions, discovery } from "./index.ts";
+
+/** Returns the members that a test replaces in a transport. It gets the transport's own `dial`. */
+type Alteration = (dial: Transport["dial"]) => Partial<Transport>;
+
+function setUp() {
+  const world = new World({ seed: 1 });
+  const clock = world.clock();
+  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const start = (
+    address: string,
+    seeds: readonly string[],
+    alter?: Alteration,
+    options?: DiscoveryOptions,
+  ) =>
+    world.settle(
+      composeNode({
+        network: "shop",
+        seeds,
+        transport: async (context) => {
+          const transport = await memory.transport({ address })(context);
+          return Object.assign(transport, alter?.(transport.dial.bind(transport)));
+        },
+        services: { discovery: discovery(options) },
+        tuning: { system: { clock, random: world.random(address), ed25519 } },
+      }),
+    );
+  return { world, clock, start };
+}
 
 it("dials a bounded number of nodes at once, however many the LAN claims to have", async () => {
   const world = new World({ seed: 1 });
@@ -93,26 +121,13 @@ it.each([
 });
 
 it("dials a load balancer again on request, although it has led the node to itself", async () => {
-  const world = new World({ seed: 1 });
-  const clock = world.clock();
-  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const { world, start } = setUp();
   let behindBalancer = "/memory/1";
-  const start = (address: string, seeds: readonly string[]) =>
-    composeNode({
-      network: "shop",
-      seeds,
-      transport: async (context) => {
-        const transport = await memory.transport({ address })(context);
-        const dial = transport.dial.bind(transport);
-        return Object.assign(transport, {
-          dial: (target, options) => dial({ ...target, addresses: [behindBalancer] }, options),
-        } satisfies Partial<Transport>);
-      },
-      services: { discovery: discovery() },
-      tuning: { system: { clock, random: world.random(address), ed25519 } },
-    });
-  const node = await world.settle(start("/memory/1", ["/memory/100"]));
-  const other = await world.settle(start("/memory/2", []));
+  const alter: Alteration = (dial) => ({
+    dial: (target, options) => dial({ ...target, addresses: [behindBalancer] }, options),
+  });
+  const node = await start("/memory/1", ["/memory/100"], alter);
+  const other = await start("/memory/2", [], alter);
   await world.run(120_000); // the node gives up on its seed
   behindBalancer = "/memory/2";
   await world.run(60_000);
@@ -127,31 +142,17 @@ it("dials a load balancer again on request, although it has led the node to itse
 it.each(["its seeds", "an invite", "a remembered peer"])(
   "a node does not wait for a silent address of %s",
   async (source) => {
-    const world = new World({ seed: 1 });
-    const clock = world.clock();
-    const memory = createMemoryNetwork({ clock, random: world.random("network") });
+    const { world, start } = setUp();
     const addresses = ["/memory/9", "/memory/1"];
-    const start = (address: string, seeds: string[], known: string[][]) =>
-      composeNode({
-        network: "shop",
-        seeds,
-        transport: async (context) => {
-          const transport = await memory.transport({ address })(context);
-          const dial = transport.dial.bind(transport);
-          return Object.assign(transport, {
-            dial: (target, options) =>
-              target.addresses[0] === "/memory/9" ? new Promise(() => {}) : dial(target, options),
-          } satisfies Partial<Transport>);
-        },
-        services: {
-          discovery: discovery({ addressBook: { load: async () => known, save: async () => {} } }),
-        },
-        tuning: { system: { clock, random: world.random(address), ed25519 } },
-      });
-    const living = await world.settle(start("/memory/1", [], []));
+    const alter: Alteration = (dial) => ({
+      dial: (target, options) =>
+        target.addresses[0] === "/memory/9" ? new Promise(() => {}) : dial(target, options),
+    });
+    const living = await start("/memory/1", [], alter);
     const seeds = source === "its seeds" ? addresses : [];
     const known = source === "a remembered peer" ? [addresses] : [];
-    const node = await world.settle(start("/memory/2", seeds, known));
+    const addressBook = { load: async () => known, save: async () => {} };
+    const node = await start("/memory/2", seeds, alter, { addressBook });
     if (source === "an invite")
       void node.connect(formatInvite({ network: "shop", seeds: addresses }));
     await world.runUntil(() => node.connections.value.has(living.peer), { withinMs: 500 });
@@ -160,33 +161,20 @@ it.each(["its seeds", "an invite", "a remembered peer"])(
 
 /** Lets a seed leave, asks for redials for two minutes, and returns the times between the dials of the second minute. */
 async function redialGapsMs(seedIs: "silent" | "down"): Promise<number[]> {
-  const world = new World({ seed: 1 });
-  const clock = world.clock();
-  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const { world, clock, start } = setUp();
   const dialsAtMs: number[] = [];
   let isSilent = false;
-  const start = (address: string, seeds: readonly string[]) =>
-    composeNode({
-      network: "shop",
-      seeds,
-      transport: async (context) => {
-        const transport = await memory.transport({ address })(context);
-        const dial = transport.dial.bind(transport);
-        return Object.assign(transport, {
-          dial: (target, options) => {
-            if (target.peer === undefined) dialsAtMs.push(clock.monotonic());
-            if (!isSilent) return dial(target, options);
-            return new Promise((_resolve, reject) => {
-              options.signal.addEventListener("abort", () => reject(options.signal.reason));
-            });
-          },
-        } satisfies Partial<Transport>);
-      },
-      services: { discovery: discovery({ catalog: seeds.length > 0 ? "partial" : "full" }) },
-      tuning: { system: { clock, random: world.random(address), ed25519 } },
-    });
-  const seed = await world.settle(start("/memory/1", []));
-  const client = await world.settle(start("/memory/2", ["/memory/1"]));
+  const alter: Alteration = (dial) => ({
+    dial: (target, options) => {
+      if (target.peer === undefined) dialsAtMs.push(clock.monotonic());
+      if (!isSilent) return dial(target, options);
+      return new Promise((_resolve, reject) => {
+        options.signal.addEventListener("abort", () => reject(options.signal.reason));
+      });
+    },
+  });
+  const seed = await start("/memory/1", [], alter);
+  const client = await start("/memory/2", ["/memory/1"], alter, { catalog: "partial" });
   await world.run(5_000);
   await world.settle(seed.close());
   await world.runUntil(() => !client.discovery.catalog.value.peers.has(seed.peer), {
@@ -217,25 +205,12 @@ it("a seed at which nothing listens is dialled in every round of redials", async
 });
 
 it("tells the transport who answers for each seed, also for a name whose peer is known by then", async () => {
-  const world = new World({ seed: 1 });
-  const clock = world.clock();
-  const memory = createMemoryNetwork({ clock, random: world.random("network") });
-  const start = (address: string, seeds: readonly string[], more: Partial<Transport> = {}) =>
-    world.settle(
-      composeNode({
-        network: "shop",
-        seeds,
-        transport: async (context) =>
-          Object.assign(await memory.transport({ address })(context), more),
-        services: { discovery: discovery() },
-        tuning: { system: { clock, random: world.random(address), ed25519 } },
-      }),
-    );
+  const { world, start } = setUp();
   const near = await start("/memory/1", []);
   const far = await start("/memory/2", ["/memory/1"]);
   const name = "/memory/1000";
   const answers: [string, PeerId][] = [];
-  await start("/memory/3", ["/memory/1", name], {
+  await start("/memory/3", ["/memory/1", name], () => ({
     names: {
       isName: (seed) => seed === name,
       resolve: () => world.sleep(1_000).then(() => ["/memory/2"]),
@@ -246,7 +221,7 @@ it("tells the transport who answers for each seed, also for a name whose peer is
       punch: async () => undefined,
       close: () => {},
     }),
-  });
+  }));
   await world.run(5_000);
   expect(answers).toEqual([
     ["/memory/1", near.peer],
@@ -258,9 +233,7 @@ it.each([
   ["seldom while it has peers", ["/memory/1"], 3],
   ["often while it is alone", [], 6],
 ])("a node looks up a name that gets no answer %s", async (_, others, expected) => {
-  const world = new World({ seed: 1 });
-  const clock = world.clock();
-  const memory = createMemoryNetwork({ clock, random: world.random("network") });
+  const { world, start } = setUp();
   const name = "/memory/1000";
   let lookups = 0;
   const resolve = async (): Promise<never> => {
@@ -269,17 +242,8 @@ it.each([
     throw new Error("EAI_AGAIN");
   };
   const names = { isName: (seed: string) => seed === name, resolve };
-  for (const [index, seeds] of [[], [name, ...others]].entries()) {
-    await world.settle(
-      composeNode({
-        network: "names",
-        seeds,
-        transport: async (context) => Object.assign(await memory.transport()(context), { names }),
-        services: { discovery: discovery() },
-        tuning: { system: { clock, random: world.random(`node ${index}`), ed25519 } },
-      }),
-    );
-  }
+  await start("/memory/1", []);
+  await start("/memory/2", [name, ...others], () => ({ names }));
   await world.run(85_000);
   expect(Math.min(lookups, 6)).toBe(expected);
 });
