@@ -5,17 +5,21 @@ import { diagnostics } from "@mosaik/transport";
 import { expect, test } from "vitest";
 import { dataNode } from "../../src/server/data-node/service.ts";
 import { all } from "../clients.ts";
-import { inCluster } from "../cluster.ts";
+import { type Cluster, inCluster } from "../cluster.ts";
 import { append, numbers, untilDone } from "./setup.ts";
+
+/** Starts the only data node, with the diagnostics through which a backup is made. */
+const startServer = (cluster: Cluster) =>
+  cluster.start({
+    discovery: discovery(),
+    groups: groups(),
+    diagnostics: diagnostics(),
+    dataNode: dataNode({ founders: 1 }),
+  });
 
 test("a restore brings back the events, ids, positions and dead letters, and tells a reader that was ahead", () =>
   inCluster(async (cluster) => {
-    const server = await cluster.start({
-      discovery: discovery(),
-      groups: groups(),
-      diagnostics: diagnostics(),
-      dataNode: dataNode({ founders: 1 }),
-    });
+    const server = await startServer(cluster);
     const log = await (await cluster.client()).open(numbers());
     const handled: number[] = [];
     log.work("g", (value) => {
@@ -49,12 +53,7 @@ test("a restore brings back the events, ids, positions and dead letters, and tel
 
 test("an event keeps its idempotency key through retries and a restore, and shares it with no other event or group", () =>
   inCluster(async (cluster) => {
-    const server = await cluster.start({
-      discovery: discovery(),
-      groups: groups(),
-      diagnostics: diagnostics(),
-      dataNode: dataNode({ founders: 1 }),
-    });
+    const server = await startServer(cluster);
     const log = await (await cluster.client()).open(numbers());
     await log.append(10);
     await using tool = await server.diagnostics.inspect(server.peer);
@@ -82,12 +81,7 @@ test("an event keeps its idempotency key through retries and a restore, and shar
 
 test("a group from the latest event that a restore takes away gets all that is appended afterwards", () =>
   inCluster(async (cluster) => {
-    const server = await cluster.start({
-      discovery: discovery(),
-      groups: groups(),
-      diagnostics: diagnostics(),
-      dataNode: dataNode({ founders: 1 }),
-    });
+    const server = await startServer(cluster);
     const log = await (await cluster.client()).open(numbers());
     await log.append(10);
     await using tool = await server.diagnostics.inspect(server.peer);
