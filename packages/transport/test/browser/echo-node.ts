@@ -1,16 +1,11 @@
-import { networkId, silentLogger } from "@mosaik/primitives";
-import { ed25519, systemClock, systemRandom } from "@mosaik/primitives/system";
 import type { Channel } from "@mosaik/transport";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
+import { systemContext } from "../system-context.ts";
 
 // A node in a process of its own that sends back what it is sent. It writes one line: who and where.
-const transport = await libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] })({
-  networkId: networkId("browser"),
-  identity: ed25519.identity(systemRandom.bytes(32)),
-  clock: systemClock,
-  random: systemRandom,
-  log: silentLogger,
-});
+const transport = await libp2pTransport({ listen: ["127.0.0.1:0", "ws://127.0.0.1:0"] })(
+  systemContext("browser"),
+);
 transport.serve("/test/echo/1");
 await transport.start({
   connected: (connection) => connection.admitted?.(),

@@ -1,4 +1,3 @@
-import { networkId, silentLogger } from "@mosaik/primitives";
 import { equalBytes } from "@mosaik/primitives/internal";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
@@ -7,6 +6,7 @@ import { libp2pTransport } from "@mosaik/transport/libp2p";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { commands } from "vitest/browser";
 import { RecordingListener } from "../conformance/fixture.ts";
+import { systemContext } from "../system-context.ts";
 
 const signal = new AbortController().signal;
 const protocol = "/test/echo/1";
@@ -25,13 +25,7 @@ afterEach(async () => {
 });
 
 async function start(): Promise<Transport> {
-  const transport = await libp2pTransport()({
-    networkId: networkId("browser"),
-    identity: ed25519.identity(systemRandom.bytes(32)),
-    clock,
-    random: systemRandom,
-    log: silentLogger,
-  });
+  const transport = await libp2pTransport()(systemContext("browser"));
   transports.push(transport);
   await transport.start({ connected: () => {}, opened: () => {}, discovered: () => {} });
   return transport;

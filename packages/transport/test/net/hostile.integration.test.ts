@@ -1,12 +1,13 @@
-import { type Clock, encodeId, networkId, seededRandom, silentLogger } from "@mosaik/primitives";
+import { type Clock, encodeId, networkId, seededRandom } from "@mosaik/primitives";
 import { concatBytes } from "@mosaik/primitives/internal";
-import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
+import { systemClock as clock } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ControlProtocol } from "../../src/connections/control-protocol.ts";
 import { frame, frameKinds } from "../../src/framing.ts";
 import type { Channel, Connection, Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
+import { systemContext } from "../system-context.ts";
 import { createEchoNode, type EchoNode, EchoProtocol } from "./echo.ts";
 
 const signal = new AbortController().signal;
@@ -41,13 +42,9 @@ beforeEach(async () => {
 async function startAttacker(
   connected: (connection: Connection) => void = () => {},
 ): Promise<Transport> {
-  const started = await libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] })({
-    networkId: networkId("echo"),
-    identity: ed25519.identity(systemRandom.bytes(32)),
-    clock,
-    random: systemRandom,
-    log: silentLogger,
-  });
+  const started = await libp2pTransport({ listen: ["/ip4/127.0.0.1/tcp/0"] })(
+    systemContext("echo"),
+  );
   await started.start({ connected, opened: () => {}, discovered: () => {} });
   return started;
 }

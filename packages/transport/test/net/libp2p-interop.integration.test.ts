@@ -2,15 +2,15 @@ import { noise } from "@libp2p/noise";
 import { tcp } from "@libp2p/tcp";
 import { tls } from "@libp2p/tls";
 import { yamux } from "@libp2p/yamux";
-import { networkId, silentLogger } from "@mosaik/primitives";
 import { concatBytes, equalBytes } from "@mosaik/primitives/internal";
-import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
+import { systemClock as clock, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p, type Libp2p, type Libp2pInit } from "libp2p";
 import { afterEach, describe, expect, it } from "vitest";
 import type { Channel, Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
+import { systemContext } from "../system-context.ts";
 
 const closing: (() => Promise<void>)[] = [];
 
@@ -41,13 +41,7 @@ async function startPlain(
 }
 
 async function startOurs(): Promise<Transport> {
-  const ours = await libp2pTransport({ listen: ["127.0.0.1:0"] })({
-    networkId: networkId("interop"),
-    identity: ed25519.identity(systemRandom.bytes(32)),
-    clock,
-    random: systemRandom,
-    log: silentLogger,
-  });
+  const ours = await libp2pTransport({ listen: ["127.0.0.1:0"] })(systemContext("interop"));
   closing.push(() => ours.close());
   ours.serve("/echo/1");
   await ours.start({

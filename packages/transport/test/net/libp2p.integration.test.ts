@@ -1,11 +1,11 @@
 import { connect, type Socket } from "node:net";
-import { networkId, silentLogger } from "@mosaik/primitives";
 import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import type { Channel, Connection, Transport } from "../../src/index.ts";
 import { type Libp2pTransportOptions, libp2pTransport } from "../../src/libp2p/index.ts";
 import { receivedBeforeAdmissionMax } from "../../src/libp2p/options.ts";
+import { systemContext } from "../system-context.ts";
 
 const signal = new AbortController().signal;
 const protocol = "/test/1";
@@ -22,13 +22,9 @@ interface Node {
 }
 
 async function create(options: Libp2pTransportOptions = {}): Promise<Node> {
-  const transport = await libp2pTransport({ listen: ["127.0.0.1:0"], ...options })({
-    networkId: networkId("net"),
-    identity: ed25519.identity(systemRandom.bytes(32)),
-    clock,
-    random: systemRandom,
-    log: silentLogger,
-  });
+  const transport = await libp2pTransport({ listen: ["127.0.0.1:0"], ...options })(
+    systemContext("net"),
+  );
   closing.push(() => transport.close());
   transport.serve(protocol);
   return { transport, connected: [], opened: [] };

@@ -8,9 +8,8 @@ import { tcp } from "@libp2p/tcp";
 import { tls } from "@libp2p/tls";
 import { generateCertificate } from "@libp2p/tls/utils";
 import { yamux } from "@libp2p/yamux";
-import { networkId, silentLogger } from "@mosaik/primitives";
 import { concatBytes, encodeUtf8, equalBytes } from "@mosaik/primitives/internal";
-import { systemClock as clock, ed25519, systemRandom } from "@mosaik/primitives/system";
+import { systemClock as clock, systemRandom } from "@mosaik/primitives/system";
 import { waitFor } from "@mosaik/testing";
 import { AsnConvert, OctetString } from "@peculiar/asn1-schema";
 import { Certificate, Extension } from "@peculiar/asn1-x509";
@@ -19,17 +18,12 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import type { Transport } from "../../src/index.ts";
 import { libp2pTransport } from "../../src/libp2p/index.ts";
 import { readSocket } from "../../src/libp2p/yamux/muxer.ts";
+import { systemContext } from "../system-context.ts";
 
 let node: Transport;
 
 async function startTransport(listen: readonly string[]): Promise<Transport> {
-  const transport = await libp2pTransport({ listen })({
-    networkId: networkId("tls"),
-    identity: ed25519.identity(systemRandom.bytes(32)),
-    clock,
-    random: systemRandom,
-    log: silentLogger,
-  });
+  const transport = await libp2pTransport({ listen })(systemContext("tls"));
   await transport.start({ connected: () => {}, opened: () => {}, discovered: () => {} });
   return transport;
 }
