@@ -6,7 +6,7 @@
  */
 
 export { compareVersions } from "./catalog/entry.ts";
-export { idleNameMs } from "./config.ts";
+export { idleNameMs, offerNoteBytes } from "./config.ts";
 export {
   type CatalogEntry,
   CatalogEntrySection,

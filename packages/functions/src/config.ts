@@ -249,3 +249,9 @@ export const seedCheckMs = 250;
 
 /** How long a call waits before it asks a handler again that offers its function but said `not-found`, in milliseconds. */
 export const askAgainMs = 1_000;
+
+/**
+ * How long calls keep waiting at a leader after its successor has become known, beyond one round trip, in milliseconds.
+ * News of the successor takes another path, and can overtake the old leader's word that it finishes its calls.
+ */
+export const successorGraceMs = 200;

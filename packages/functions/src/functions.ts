@@ -164,6 +164,9 @@ export class Functions {
    * Serves a function on this node, and runs `handler` for each call. Any number of nodes can serve
    * the same function.
    *
+   * If the function of `group.lead` or `node.elect` calls this, the served function closes with that
+   * leadership, and callers leave it as soon as they know that a later leader serves the function.
+   *
    * @param handler - Receives the validated input and a {@link CallContext}, and returns the
    * output.
    * @returns The served function. Close it to stop serving.
@@ -208,6 +211,7 @@ export class Functions {
     const served = new FunctionServer(this.#environment, definition, run, options, (closing) => {
       aborting?.[Symbol.dispose]();
       this.#served.delete(id);
+      if (served.keepsItsCalls) for (const link of this.#links) link.finish(id);
       this.#closingFunctions.add(closing);
       void closing.then(() => this.#closingFunctions.delete(closing));
     });
@@ -238,8 +242,8 @@ export class Functions {
   readonly call: CallFunction;
 
   /**
-   * Calls a function on every node that currently serves it, including this node. Resolves when all
-   * of them have answered or failed, at the deadline at the latest.
+   * Calls a function on every node that currently serves it, including this node, but not on a leader
+   * whose successor serves it. Resolves when all of them have answered or failed, at the deadline at the latest.
    *
    * @returns One result for each handler, with its output or its error. A handler's failure does
    * not make the promise reject.

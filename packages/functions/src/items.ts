@@ -77,6 +77,7 @@ export class ItemSender {
   readonly #stopped = Promise.withResolvers<void>();
   /** Chained in the constructor, so that the source is closed in the asynchronous context in which it is read. */
   readonly #closed = this.#stopped.promise.then(() => this.#close());
+  readonly #sent: Promise<void>;
 
   /**
    * `send` sends an item and returns its encoded size. `end` is called once when the source has
@@ -93,13 +94,18 @@ export class ItemSender {
     // The part of the window that the other end has not granted yet counts as outstanding.
     this.#credit.spend(itemsWindowBytes - credit);
     this.#send = send;
-    this.#sendAll().then(
+    this.#sent = this.#sendAll().then(
       () => end(),
       (error: unknown) => {
         void this.stop(); // `send` may have thrown it
         end({ error });
       },
     );
+  }
+
+  /** Resolves when the source has ended or has been closed. */
+  get ended(): Promise<void> {
+    return this.#sent.then(() => (this.#isStopped ? this.#closed : undefined));
   }
 
   /**

@@ -13,7 +13,12 @@ const bytes = (min: number, max: number) =>
   );
 
 /** First message from caller to handler: the caller's signed catalog entry, which `allow` needs. */
-const Hello = v.object({ kind: v.literal("hello"), entry: bytes(1, 32 * 1024) });
+const Hello = v.object({
+  kind: v.literal("hello"),
+  entry: bytes(1, 32 * 1024),
+  // COMPAT(489184b8b): it does not send this, and closes the link at a `finishing` message.
+  readsFinishing: v.optional(v.literal(true)),
+});
 
 const formName = v.pipe(v.string(), v.maxLength(64));
 
@@ -45,6 +50,12 @@ const Reads = v.object({ kind: v.literal("reads"), function: bytes(32, 32), form
  */
 const Leaving = v.object({ kind: v.literal("leaving") });
 
+/**
+ * From handler to caller: a leader has stopped serving this function as planned, and finishes the calls that it has. They
+ * stay here, even if a later leader offers the function.
+ */
+const Finishing = v.object({ kind: v.literal("finishing"), function: bytes(32, 32) });
+
 const time = v.pipe(v.number(), v.finite());
 
 /** From caller to handler: asks for its clock. `askedAt` is the caller's own monotonic time, in milliseconds. */
@@ -56,7 +67,15 @@ const ReadClock = v.object({ kind: v.literal("read-clock"), askedAt: time });
  */
 const Clock = v.object({ kind: v.literal("clock"), now: time, askedAt: v.optional(time) });
 
-const FunctionMessage = v.variant("kind", [Hello, Use, Reads, Leaving, ReadClock, Clock]);
+const FunctionMessage = v.variant("kind", [
+  Hello,
+  Use,
+  Reads,
+  Leaving,
+  Finishing,
+  ReadClock,
+  Clock,
+]);
 
 /** A message between a caller and a handler. Calls and answers travel beside them, as data frames. */
 export type FunctionMessage = v.InferOutput<typeof FunctionMessage>;

@@ -16,6 +16,9 @@ import type { Gates } from "./compatibility.ts";
 export const gates: Gates = {
   "message mosaik/diagnostics > <welcome> > mayActOnRestricted": { lastRelease: "always sends it" },
   "message mosaik/diagnostics > <welcome> > mayReadRestricted": { lastRelease: "always sends it" },
+  "message mosaik/functions > <finishing>": {
+    announcedBy: "message mosaik/functions > <hello> > readsFinishing",
+  },
   "message mosaik/streams > <subscribe> > consumerId": { lastRelease: "always sends it" },
   "section functions > value > served > [value] > recentPerSecond": {
     lastRelease: "always sends it",

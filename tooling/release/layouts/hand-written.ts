@@ -36,6 +36,7 @@ export const encodingFiles: Readonly<Record<string, readonly string[]>> = {
     "adapters/src/gateway/request-records.ts",
     "cli/src/commands/data/backup-file.ts",
     "discovery/src/catalog/entry.ts",
+    "discovery/src/catalog/offer-notes.ts",
     "functions/src/frames.ts",
     "groups/src/machine/named-call.ts",
     "groups/src/machine/plain-state/encode.ts",

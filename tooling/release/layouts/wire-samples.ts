@@ -3,6 +3,7 @@
 import { z } from "zod";
 import { encodeServerMessage } from "../../../packages/adapters/src/socket.io/wire.ts";
 import { encodeEntryIds } from "../../../packages/discovery/src/catalog/entry.ts";
+import { encodeNotes } from "../../../packages/discovery/src/catalog/offer-notes.ts";
 import { encodeCallFrame } from "../../../packages/functions/src/frames.ts";
 import { encodeFrame } from "../../../packages/groups/src/peers/frames.ts";
 import { rangeDigest } from "../../../packages/groups/src/raft/log.ts";
@@ -127,6 +128,7 @@ export function wireSamples(sources: Sources): [string, Shape][] {
     frame: only(frame(frameKinds.data, bytes), encodeClose(258, "why")),
     coordinate: only(encodeCoordinate({ position: [1, 2], height: 4, adjustment: 5, error: 6 })),
     "catalog entry ids": only(encodeEntryIds([{ peer: id as never, version }])),
+    "notes of offers": only(encodeNotes([[id, digest("note").slice(0, 48)]])),
     "catalog entry tuples": {
       text: JSON.stringify(tuples, (_, value) =>
         value instanceof Uint8Array ? hex(value) : value,

@@ -180,8 +180,8 @@ export class CatalogState {
   }
 
   /** Records a peer's answer about the offers that do not fit into its entry. */
-  setAnswer(peer: PeerId, { kind, asked, offered }: OfferAnswer): void {
-    this.#snapshot = this.#snapshot.answered(peer, kind, asked, offered);
+  setAnswer(peer: PeerId, { kind, asked, offered, notes }: OfferAnswer): void {
+    this.#snapshot = this.#snapshot.answered(peer, kind, asked, offered, notes);
   }
 
   /** Sets the local peer's signed entry, which is what other nodes receive. */

@@ -1,6 +1,7 @@
 import type { Digest, PeerId } from "@mosaik/primitives";
 import type { Catalog, PeerEntry } from "../discovery.ts";
 import { ImmutableMap } from "./immutable-map.ts";
+import type { OfferNotes } from "./offer-notes.ts";
 
 /** Called when somebody looks up the peers that offer an id. */
 export type LookListener = (kind: string, id: Digest) => void;
@@ -16,6 +17,8 @@ export class CatalogSnapshot implements Catalog {
    * the peers.
    */
   readonly #answers: ImmutableMap<string, readonly PeerId[]>;
+  /** The notes in those answers, by `noteKey`. */
+  readonly #notes: ImmutableMap<string, string>;
   readonly #looked: LookListener;
 
   private constructor(
@@ -23,12 +26,14 @@ export class CatalogSnapshot implements Catalog {
     peers: ImmutableMap<PeerId, PeerEntry>,
     offers: ImmutableMap<string, readonly PeerId[]>,
     answers: ImmutableMap<string, readonly PeerId[]>,
+    notes: ImmutableMap<string, string>,
     looked: LookListener,
   ) {
     this.me = me;
     this.peers = peers;
     this.#offers = offers;
     this.#answers = answers;
+    this.#notes = notes;
     this.#looked = looked;
   }
 
@@ -38,7 +43,7 @@ export class CatalogSnapshot implements Catalog {
    */
   static of(me: PeerEntry, looked: LookListener = () => {}): CatalogSnapshot {
     const none = ImmutableMap.empty<string, readonly PeerId[]>();
-    return new CatalogSnapshot(me, ImmutableMap.empty(), none, none, looked);
+    return new CatalogSnapshot(me, ImmutableMap.empty(), none, none, ImmutableMap.empty(), looked);
   }
 
   offering(kind: string, id: Digest): readonly PeerEntry[] {
@@ -50,6 +55,10 @@ export class CatalogSnapshot implements Catalog {
     return peers.flatMap((peer) => this.peers.get(peer) ?? []);
   }
 
+  noteOf({ peer, notes }: PeerEntry, kind: string, id: Digest): string | undefined {
+    return notes?.get(kind)?.get(id) ?? this.#notes.get(noteKey(peer, kind, id));
+  }
+
   /**
    * Returns a copy with a peer's answer about which of the requested ids it offers. The result is a
    * new snapshot even if the peer offers none of them.
@@ -59,21 +68,33 @@ export class CatalogSnapshot implements Catalog {
     kind: string,
     asked: readonly Digest[],
     offered: ReadonlySet<Digest>,
+    offeredNotes?: OfferNotes,
   ): CatalogSnapshot {
     let answers = this.#answers;
+    let notes = this.#notes;
     for (const id of asked) {
+      const note = offeredNotes?.get(id);
+      if (note === undefined) notes = notes.without(noteKey(peer, kind, id));
+      else notes = notes.with(noteKey(peer, kind, id), note);
       const key = offerKey(kind, id);
       const known = answers.get(key) ?? [];
       if (known.includes(peer) === offered.has(id)) continue;
       if (offered.has(id)) answers = answers.with(key, inserted(known, peer));
       else answers = withdrawn(answers, key, peer);
     }
-    return new CatalogSnapshot(this.me, this.peers, this.#offers, answers, this.#looked);
+    return new CatalogSnapshot(this.me, this.peers, this.#offers, answers, notes, this.#looked);
   }
 
   /** Returns a copy with another entry for the local peer. The result is always a new snapshot. */
   withMe(me: PeerEntry): CatalogSnapshot {
-    return new CatalogSnapshot(me, this.peers, this.#offers, this.#answers, this.#looked);
+    return new CatalogSnapshot(
+      me,
+      this.peers,
+      this.#offers,
+      this.#answers,
+      this.#notes,
+      this.#looked,
+    );
   }
 
   /** Returns a copy with this entry, which replaces any earlier entry of the peer. */
@@ -87,7 +108,7 @@ export class CatalogSnapshot implements Catalog {
       if (!before.has(key)) offers = offers.with(key, inserted(offers.get(key) ?? [], peer));
     }
     const peers = this.peers.with(peer, entry);
-    return new CatalogSnapshot(this.me, peers, offers, this.#answers, this.#looked);
+    return new CatalogSnapshot(this.me, peers, offers, this.#answers, this.#notes, this.#looked);
   }
 
   /** Returns a copy without a peer. */
@@ -95,12 +116,16 @@ export class CatalogSnapshot implements Catalog {
     let offers = this.#offers;
     for (const key of offerKeys(this.peers.get(peer))) offers = withdrawn(offers, key, peer);
     const peers = this.peers.without(peer);
-    return new CatalogSnapshot(this.me, peers, offers, this.#answers, this.#looked);
+    return new CatalogSnapshot(this.me, peers, offers, this.#answers, this.#notes, this.#looked);
   }
 }
 
 function offerKey(kind: string, id: Digest): string {
   return `${id} ${kind}`;
+}
+
+function noteKey(peer: PeerId, kind: string, id: Digest): string {
+  return `${offerKey(kind, id)} ${peer}`;
 }
 
 function offerKeys(entry: PeerEntry | undefined): Set<string> {

@@ -2,7 +2,7 @@
 
 import { type Digest, digest } from "@mosaik/primitives";
 import { expect, onTestFinished, test } from "vitest";
-import { entryLimits, offerQueryLimits } from "../../src/config.ts";
+import { entryLimits, offerNoteBytes, offerQueryLimits } from "../../src/config.ts";
 import { Cluster, type ClusterNode, entryOf } from "../cluster.ts";
 
 const kind = "stream.producer";
@@ -194,4 +194,26 @@ test("the last answers stand while a node asks about everything, but not for an 
   await notifiedOf(() => a.discovery.offer(kind, stream(150)));
   expect([...open]).toEqual([150]);
   await cluster.close();
+});
+
+test("the notes of offers arrive even if they fit neither into the entry nor into one answer", async () => {
+  const cluster = new Cluster({ seed: 71 });
+  const [a, b] = (await cluster.startAll(["a", "b"])) as [ClusterNode, ClusterNode];
+  await cluster.converge({ withinMs: 2_000 });
+  const all = Array.from({ length: 500 }, (_, at) => stream(at));
+  const noteFor = (id: Digest): string => id.slice(-2 * offerNoteBytes);
+  const offers = all.map((id) => a.discovery.offerWithNote(kind, id, noteFor(id)));
+  const notes = () => {
+    const catalog = b.discovery.catalog.value;
+    const entry = entryOf(b, a);
+    return all.map((id) => entry && catalog.noteOf(entry, kind, id));
+  };
+  await cluster.world.runUntil(() => entryOf(b, a)?.more !== undefined, { withinMs: 1_000 });
+  for (const id of all) offerers(b, id);
+  await cluster.world.runUntil(() => !b.discovery.isAsking(kind, stream(499)), { withinMs: 1_000 });
+  expect(notes()).toEqual(all.map(noteFor));
+
+  for (const offer of offers) offer[Symbol.dispose]();
+  await cluster.world.runUntil(() => entryOf(b, a)?.more === undefined, { withinMs: 1_000 });
+  expect(new Set(notes())).toEqual(new Set([undefined]));
 });

@@ -11,6 +11,7 @@ import {
 } from "../config.ts";
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
 import type { CallRefusal } from "../frames.ts";
+import { outranks, type Rank } from "../ranks.ts";
 import { chooseByKey, chooseByLoad, type HandlerLoad } from "./choice.ts";
 import type { HandlerLink } from "./handler-link.ts";
 
@@ -28,6 +29,8 @@ export type HandlerRefusal =
   | LastingRefusal
   /** The caller's `peers` rule rejects the handler. */
   | "not-wanted"
+  /** The handler is a former leader, and a later leader serves the function. */
+  | "replaced"
   /** There is no connection to the handler yet, or it was lost. */
   | "unreachable";
 
@@ -54,15 +57,24 @@ export type Refusals = ReadonlyMap<
 /** One node that serves a function, as a caller knows it. */
 export class KnownHandler implements HandlerLoad {
   readonly entry: PeerEntry;
+  /** The rank of its offer, if a leadership owns the served function. */
+  readonly rank: Rank | undefined;
   readonly link: HandlerLink;
   readonly circuit: CircuitBreaker;
   /** The `shardBy` key of its last call, if that call has failed, with a circuit for that key alone. */
   failedKey: { readonly key: string; readonly circuit: CircuitBreaker } | undefined;
   readonly #function: FunctionId;
 
-  constructor(id: FunctionId, entry: PeerEntry, link: HandlerLink, circuit: CircuitBreaker) {
+  constructor(
+    id: FunctionId,
+    entry: PeerEntry,
+    rank: Rank | undefined,
+    link: HandlerLink,
+    circuit: CircuitBreaker,
+  ) {
     this.#function = id;
     this.entry = entry;
+    this.rank = rank;
     this.link = link;
     this.circuit = circuit;
   }
@@ -106,6 +118,8 @@ export class KnownHandlers {
   readonly #linkTo: (peer: PeerId) => HandlerLink;
   #catalog: Catalog | undefined;
   #all: readonly KnownHandler[] = [];
+  /** The handlers that are leaders. There are several during a failover, or if each leads something else. */
+  #leaders: readonly KnownHandler[] = [];
   /** The handlers that have an open link. */
   #open: readonly KnownHandler[] = [];
   #isStale = true;
@@ -145,7 +159,8 @@ export class KnownHandlers {
     const { clock, random } = this.#environment.context;
     if (refused === undefined && isAny(filter)) {
       const handler = chooseByLoad(random, this.#open);
-      if (handler !== undefined && !handler.circuit.isOpen) return handler;
+      const isUsable = handler !== undefined && !handler.circuit.isOpen;
+      if (isUsable && !this.#hasSuccessor(handler, filter, refused)) return handler;
     }
     const reasons = this.refusals(filter, refused);
     const able = this.#all.filter(({ peer }) => !reasons.has(peer));
@@ -241,6 +256,37 @@ export class KnownHandlers {
     return this.#environment.context.gate.stillAllows(this.#info(current, link), from);
   }
 
+  /**
+   * True if the handler of a running call is a former leader. If so, it opens the link to the successor, which the call
+   * may soon need.
+   */
+  isReplaced(handler: KnownHandler, filter: HandlerFilter, refused: Refusals | undefined): boolean {
+    // A node that leads again may have got the call in its new term.
+    const current = this.all.find(({ peer }) => peer === handler.peer) ?? handler;
+    try {
+      if (!this.#hasSuccessor(current, filter, refused)) return false;
+    } catch {
+      return false; // The `peers` rule has thrown about another node, which must not cost a call its answer.
+    }
+    this.#refresh();
+    return true;
+  }
+
+  /** True if a node that the call could go to offers the function with a later token of the same leadership. */
+  #hasSuccessor(
+    { rank }: KnownHandler,
+    { from }: HandlerFilter,
+    refused: Refusals | undefined,
+  ): boolean {
+    if (rank === undefined) return false;
+    return this.#leaders.some((other) => {
+      if (!outranks(other.rank, rank)) return false;
+      // Its offer has ended, although the catalog still has it.
+      if (standingRefusal(other, refused) === "not-found") return false;
+      return this.#isAllowed(other, from);
+    });
+  }
+
   /** Lets a rule renew its answers about the handlers with open links, so that the next call need not wait for it. */
   keepInUse(rule: PeerRule): void {
     const { gate } = this.#environment.context;
@@ -259,19 +305,20 @@ export class KnownHandlers {
   }
 
   #refusalOf(
-    { peer, entry, link }: KnownHandler,
-    { from, only }: HandlerFilter,
+    handler: KnownHandler,
+    filter: HandlerFilter,
     refused: Refusals | undefined,
   ): HandlerRefusal | undefined {
-    if (only !== undefined && peer !== only) return "not-wanted";
-    const earlier = refused?.get(peer);
-    // A handler that has begun to serve the function again has a new catalog entry.
-    if (earlier !== undefined && (earlier.reason !== "not-found" || earlier.entry === entry)) {
-      return earlier.reason;
-    }
-    if (from === undefined) return undefined;
-    const { gate } = this.#environment.context;
-    return gate.allows(this.#info(entry, link), from, openOrNew(link)) ? undefined : "not-wanted";
+    if (filter.only !== undefined && handler.peer !== filter.only) return "not-wanted";
+    const earlier = standingRefusal(handler, refused);
+    if (earlier !== undefined) return earlier;
+    if (!this.#isAllowed(handler, filter.from)) return "not-wanted";
+    return this.#hasSuccessor(handler, filter, refused) ? "replaced" : undefined;
+  }
+
+  #isAllowed({ entry, link }: KnownHandler, from: HandlerFilter["from"]): boolean {
+    if (from === undefined) return true;
+    return this.#environment.context.gate.allows(this.#info(entry, link), from, openOrNew(link));
   }
 
   /**
@@ -316,6 +363,7 @@ export class KnownHandlers {
     const catalog = this.#environment.discovery.catalog.value;
     if (catalog === this.#catalog) return;
     this.#all = this.#handlersIn(catalog);
+    this.#leaders = this.#all.filter(({ rank }) => rank !== undefined);
     this.#catalog = catalog;
     this.#isStale = true;
   }
@@ -340,11 +388,12 @@ export class KnownHandlers {
       : handlerEntries(catalog, id);
     return entries.map((entry) => {
       const before = known.get(entry.peer);
-      if (before?.entry === entry) return before;
+      const rank = catalog.noteOf(entry, handlerOffer, id);
+      if (before?.entry === entry && before.rank === rank) return before;
       const isSameRun = before?.entry.version.epoch === entry.version.epoch;
       if (!isSameRun) before?.link.retryNow();
       const circuit = isSameRun ? before.circuit : new CircuitBreaker(this.#environment.circuit);
-      const handler = new KnownHandler(id, entry, this.#linkTo(entry.peer), circuit);
+      const handler = new KnownHandler(id, entry, rank, this.#linkTo(entry.peer), circuit);
       if (isSameRun) handler.failedKey = before.failedKey;
       return handler;
     });
@@ -374,13 +423,23 @@ function chooseOwner(key: string, able: readonly KnownHandler[]): KnownHandler |
   return chooseOwner(key, others);
 }
 
+/** The reason for which a handler has refused a call, unless it has begun to serve the function again. */
+function standingRefusal(
+  { peer, entry }: KnownHandler,
+  refused: Refusals | undefined,
+): LastingRefusal | undefined {
+  const earlier = refused?.get(peer);
+  // A handler that has begun to serve the function again has a new catalog entry.
+  return earlier?.reason === "not-found" && earlier.entry !== entry ? undefined : earlier?.reason;
+}
+
 function isAny({ from, prefer, key, only }: HandlerFilter): boolean {
   return from === undefined && prefer === undefined && key === undefined && only === undefined;
 }
 
 /** True if a handler decided against the call, so that waiting would not help. */
 function isFinal(reason: HandlerRefusal): boolean {
-  return reason !== "not-wanted" && reason !== "not-found";
+  return reason !== "not-wanted" && reason !== "not-found" && reason !== "replaced";
 }
 
 function isOpen({ link }: KnownHandler): boolean {

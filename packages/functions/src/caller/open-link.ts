@@ -1,4 +1,4 @@
-import { decodeId, encodeId, type TraceContext } from "@mosaik/primitives";
+import { decodeId, encodeId, type Timer, type TraceContext } from "@mosaik/primitives";
 import { isPacked } from "@mosaik/primitives/internal";
 import type { CloseReason, LinkListener } from "@mosaik/transport";
 import {
@@ -8,6 +8,7 @@ import {
   functionsPerLinkMax,
   idleLinkMs,
   silenceMaxMs,
+  successorGraceMs,
 } from "../config.ts";
 import type { FunctionId, FunctionIdentity } from "../define-function.ts";
 import { type FunctionForms, inputKey } from "../forms.ts";
@@ -54,6 +55,8 @@ interface StartedCall {
   readonly function: FunctionId;
   /** True once the handler has begun to send items, or has asked for them. */
   isStreaming: boolean;
+  /** True once the handler has said that it finishes the call in a planned hand-over. */
+  isFinishing: boolean;
 }
 
 /** The owner of an {@link OpenLink}. */
@@ -92,6 +95,10 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   #askedAt: number;
   /** The last time at which the link was known to have a call. */
   #usedAt: number;
+  /** When the latest request for the clock was sent that the handler has answered. */
+  #answeredAskedAt = Number.NEGATIVE_INFINITY;
+  /** How often frames have arrived. */
+  #arrivals = 0;
   #lastCall = 0;
   /** True once the handler has said that its node is closing. */
   #isHandlerLeaving = false;
@@ -142,7 +149,8 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   /** Starts listening, and introduces this node. */
   greet(): void {
     this.#link.listen(this);
-    this.#link.send({ kind: "hello", entry: this.#environment.discovery.signedEntry });
+    const entry = this.#environment.discovery.signedEntry;
+    this.#link.send({ kind: "hello", entry, readsFinishing: true });
   }
 
   /** True if the handler has said that it reads this input in its packed form. */
@@ -169,10 +177,37 @@ export class OpenLink implements LinkListener<FunctionMessage> {
       frame: this.#writer.push(frame, this.#calls.size),
       function: definition.id,
       isStreaming: false,
+      isFinishing: false,
     });
     this.#usedAt = now;
     this.#refreshClock(now);
     return number;
+  }
+
+  /** True if the handler has said that it finishes a call, because it is handing over as planned or its node is closing. */
+  isFinishing(number: number): boolean {
+    return this.#isHandlerLeaving || this.#calls.get(number)?.isFinishing === true;
+  }
+
+  /**
+   * Calls `then` once everything that the handler has sent so far has arrived, or the handler has fallen silent. It
+   * waits for at least a round trip and `successorGraceMs`.
+   */
+  whenCaughtUp(then: () => void): Pick<Timer, "cancel"> {
+    const { clock } = this.#environment.context;
+    const now = clock.monotonic();
+    // The answer queues behind whatever the handler has sent. One request serves all calls of this moment.
+    if (now - this.#askedAt >= 1) this.#askForClock(now);
+    const askedAt = this.#askedAt;
+    let timer: Timer;
+    const wait = (arrivals: number): void => {
+      timer = clock.after(successorGraceMs + this.#link.rttMs, () => {
+        if (this.#answeredAskedAt >= askedAt || this.#arrivals === arrivals) then();
+        else wait(this.#arrivals);
+      });
+    };
+    wait(this.#arrivals);
+    return { cancel: () => timer.cancel() };
   }
 
   /** Passes what arrives about a call to another receiver from now on. */
@@ -216,6 +251,11 @@ export class OpenLink implements LinkListener<FunctionMessage> {
         this.#packedInputs.add(inputKey(decodeId<FunctionId>(message.function), message.form));
       return;
     }
+    if (message.kind === "finishing") {
+      const id = decodeId<FunctionId>(message.function);
+      for (const call of this.#calls.values()) if (call.function === id) call.isFinishing = true;
+      return;
+    }
     if (message.kind !== "leaving") return this.#link.close("protocol-violation");
     this.#state = "leaving";
     this.#isHandlerLeaving = true;
@@ -224,6 +264,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   }
 
   data(frames: Uint8Array, count: number): void {
+    this.#arrivals++;
     this.#owner.answered();
     if (readCallFrames(frames, count, (frame) => this.#receive(frame))) this.#closeIfLeft();
     else this.#link.close("protocol-violation");
@@ -264,6 +305,7 @@ export class OpenLink implements LinkListener<FunctionMessage> {
   #readClock(theirs: number, askedAt: number | undefined): void {
     const now = this.#environment.context.clock.monotonic();
     this.#handlerClock.read(theirs, now, askedAt);
+    if (askedAt !== undefined) this.#answeredAskedAt = askedAt;
     if (this.#state !== "greeting") return;
     // A first reading that may have waited in the socket, while this process was blocked, would take that time
     // from every call. One more round trip usually gives a better reading.

@@ -47,6 +47,8 @@ export interface CallerContext {
   monotonic(): number;
   /** Calls `attempt()` when a handler may have become available. */
   wait(call: PendingCall): void;
+  /** Calls `followLeader()` whenever a later leader may have become known, until the call is settled. */
+  watchLeaders(call: PendingCall): void;
   /** Called for each attempt of a call whose input has a packed form. */
   attempted(call: PendingCall, readsPacked: boolean): void;
   /** Called when a handler has failed too often and is avoided for a while. */
@@ -108,6 +110,10 @@ export class PendingCall implements OutgoingCall {
   #wasMisjudged = false;
   /** The last handler whose link was lost while it had the call. The call may have run there. */
   #lost: PeerId | undefined;
+  /** True if that handler was given up because a later leader had replaced it. */
+  #wasReplaced = false;
+  /** Runs from the news of a later leader until it is clear whether the handler of an attempt finishes the call. */
+  #doubt: { readonly attempt: CallAttempt; readonly timer: Pick<Timer, "cancel"> } | undefined;
   /** How many handlers have died or fallen silent while they had the call. */
   #casualties = 0;
   /** Runs while the call waits before it is repeated. */
@@ -191,6 +197,43 @@ export class PendingCall implements OutgoingCall {
     if (forms.input !== undefined) this.#context.attempted(this, link.readsPacked(forms));
     const number = link.start(this, this.request, this.#span?.context, now);
     this.#current = { handler: choice, link, number, startedAt: now };
+    if (choice.rank !== undefined) this.#context.watchLeaders(this);
+  }
+
+  /** Gives up the attempts at former leaders as if their connections were lost, unless they hand over as planned. */
+  followLeader(): void {
+    for (const attempt of this.#silent ?? []) {
+      if (!this.#isReplaced(attempt)) continue;
+      this.#dropSilent(attempt);
+      this.attempt();
+    }
+    const attempt = this.#current;
+    if (attempt === undefined || this.#doubt?.attempt === attempt) return;
+    if (!this.#isReplaced(attempt)) return;
+    this.#doubt?.timer.cancel();
+    const timer = attempt.link.whenCaughtUp(() => {
+      this.#doubt = undefined;
+      if (this.#current === attempt && this.#isReplaced(attempt)) this.#leaveFormerLeader(attempt);
+      else this.followLeader();
+    });
+    this.#doubt = { attempt, timer };
+  }
+
+  #isReplaced({ handler, link, number }: CallAttempt): boolean {
+    if (handler.rank === undefined || link.isFinishing(number)) return false;
+    return this.handlers.isReplaced(handler, this.request, this.#refused);
+  }
+
+  #leaveFormerLeader({ handler }: CallAttempt): void {
+    const isUnsent = this.#withdraw();
+    this.#current = undefined;
+    if (!isUnsent) {
+      this.#lost = handler.peer;
+      this.#wasReplaced = true;
+      if (!this.#canRepeat) return this.#fail(this.#lostError());
+      this.#casualties++; // its input may have blocked the leader, and must not depose one leader after the other
+    }
+    this.attempt();
   }
 
   /**
@@ -342,6 +385,7 @@ export class PendingCall implements OutgoingCall {
     if (attempt === undefined || !this.#canRepeat) return;
     this.#current = undefined;
     this.#lost = attempt.handler.peer;
+    this.#wasReplaced = false;
     this.#casualties++;
     this.#countFailure(attempt.handler);
     this.#silent ??= new Set();
@@ -391,6 +435,7 @@ export class PendingCall implements OutgoingCall {
     if (loss === "closed") this.#countClose(handler);
     else this.#countFailure(handler);
     this.#lost = handler.peer;
+    this.#wasReplaced = false;
     if (!this.#canRepeat) return this.#fail(this.#lostError());
     if (loss === "broken" && ++this.#casualties < casualtiesMax) this.#attemptLater();
     else this.attempt();
@@ -527,6 +572,7 @@ export class PendingCall implements OutgoingCall {
     this.#pause?.cancel();
     this.#askAgain?.cancel();
     this.#lasting?.cancel();
+    this.#doubt?.timer.cancel();
     void this.#input?.stop();
     if (this.#silent !== undefined) for (const attempt of this.#silent) this.#dropSilent(attempt);
     const { definition, value, only } = this.request;
@@ -577,7 +623,9 @@ export class PendingCall implements OutgoingCall {
   }
 
   #lostError(): MosaikError {
-    const why = "the connection to its handler was lost";
+    const why = this.#wasReplaced
+      ? "a later leader has replaced its handler"
+      : "the connection to its handler was lost";
     if (this.isSubscription) return this.#subscriptionEnded("lost", why);
     return this.#unknownOutcome("lost", why);
   }

@@ -38,6 +38,7 @@ export class CallerLink implements LinkListener<FunctionMessage> {
    */
   #latestDeadline = Number.NEGATIVE_INFINITY;
   #clockToldAt = Number.NEGATIVE_INFINITY;
+  #readsFinishing = false;
 
   constructor(node: ServingNode, link: FunctionLink, onClose: () => void) {
     this.link = link;
@@ -79,9 +80,17 @@ export class CallerLink implements LinkListener<FunctionMessage> {
     this.link.send({ kind: "leaving" });
   }
 
+  /** Tells the caller that its running calls of a function finish here, although another leader takes over. */
+  finish(id: FunctionId): void {
+    if (this.#readsFinishing && [...this.#running.values()].some(({ used }) => used.id === id))
+      this.link.send({ kind: "finishing", function: encodeId(id) });
+  }
+
   message(message: FunctionMessage): void {
-    if (message.kind === "hello" && this.#slots.size === 0) this.#greet(message.entry);
-    else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
+    if (message.kind === "hello" && this.#slots.size === 0) {
+      this.#readsFinishing = message.readsFinishing === true;
+      this.#greet(message.entry);
+    } else if (message.kind === "read-clock") this.#tellClock(message.askedAt);
     else if (message.kind === "use") {
       const { slot, codec, inputForm, outputForm } = message;
       const id = decodeId<FunctionId>(message.function);

@@ -7,7 +7,12 @@ import {
   type Timer,
   type TraceContext,
 } from "@mosaik/primitives";
-import { catchStreamErrors, interrupt, type PackedForm } from "@mosaik/primitives/internal";
+import {
+  catchStreamErrors,
+  interrupt,
+  type LeaderScope,
+  type PackedForm,
+} from "@mosaik/primitives/internal";
 import {
   type Caller,
   type CallFunction,
@@ -70,6 +75,8 @@ export class RunningCall implements CallContext {
   /** The trace context of the caller, and the span of the handler once it runs on a node with telemetry. */
   readonly trace: TraceContext | undefined;
   span: Span | undefined;
+  /** Its part of the leadership that owns the served function, if there is one. */
+  leaderScope: LeaderScope | undefined;
   /** What the handler threw, or why its output cannot be sent. */
   failure: unknown;
   readonly startedAt: number;

@@ -11,12 +11,15 @@ import {
   type SpanDescription,
 } from "@mosaik/primitives";
 import {
+  adoptWork,
   checkInteger,
+  currentLeadership,
   detached,
   inspectable,
   isPacked,
   isPromise,
   type OptionNames,
+  type OwnedWork,
   RecentRate,
   TokenBucket,
   waitAtMost,
@@ -49,6 +52,7 @@ import { isDeclaredError } from "../errors.ts";
 import { type FunctionForms, formsOf } from "../forms.ts";
 import type { CallFailure, CallRefusal, HandlerFrame } from "../frames.ts";
 import { discardItems, ItemReceiver, ItemSender, itemSchemaOf } from "../items.ts";
+import { rankOf } from "../ranks.ts";
 import { callSpan, endServerSpan, peerAttribute } from "../spans.ts";
 import { whenStreamHasLasted } from "../stream-success.ts";
 import { HandlerHealth } from "./handler-health.ts";
@@ -147,6 +151,8 @@ export class FunctionServer implements ServedFunction {
   /** The number of problems that were not logged since the last log line. */
   #omitted = 0;
   readonly #offer: Disposable;
+  /** Set if a leader has opened it. */
+  readonly #owned: OwnedWork | undefined;
   readonly #onClose: (closing: Promise<void>) => void;
   /** The calls that run, each with the function that sends its answer. */
   readonly #running = new Map<RunningCall, Send>();
@@ -158,6 +164,8 @@ export class FunctionServer implements ServedFunction {
   /** Set while something waits for the last call to end. */
   #idle: PromiseWithResolvers<void> | undefined;
   #isDraining = false;
+  /** Resolves when a closing node has stopped waiting for the running calls. */
+  #drained: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   /** `onClose` is called when the function is closed: calls that come later are refused. */
@@ -206,12 +214,24 @@ export class FunctionServer implements ServedFunction {
       log: { error: (message, facts = {}) => this.#report(message, facts) },
     };
     this.#span = callSpan("server", definition.name);
-    this.#offer = environment.discovery.offer(handlerOffer, definition.id);
+    const leader = currentLeadership()?.leader;
+    const rank = leader && rankOf(leader.identity);
+    this.#offer = environment.discovery.offerWithNote(handlerOffer, definition.id, rank);
     // These come last, so that nothing is left behind if there is no room for the offer.
     this.#reviews = environment.context.gate.onReview(() => this.#endRefused());
     this.#health = new HandlerHealth(environment, definition);
     this.#meter = environment.context.meter.scope();
     this.#metrics = metersOf(this.#meter, definition.name);
+    this.#owned = adoptWork({
+      name: `the served function "${definition.name}"`,
+      signal: options.signal,
+      close: () => this.close(),
+    });
+  }
+
+  /** True if it belongs to a leader that has not lost the lead, so that a successor must not take its calls away. */
+  get keepsItsCalls(): boolean {
+    return this.#owned !== undefined && this.#owned.leader.state !== "lost";
   }
 
   get running(): number {
@@ -239,7 +259,7 @@ export class FunctionServer implements ServedFunction {
    * calls. A subscription has nothing to finish, so it closes instead.
    */
   async drain(withinMs: number): Promise<void> {
-    const { closeTimeoutMs, withdrawn, context } = this.#environment;
+    const { withdrawn, context } = this.#environment;
     const { subscription } = this.definition;
     if (subscription && !context.lifecycle.isTerminating) return this.close();
     this.#isDraining = true;
@@ -250,6 +270,13 @@ export class FunctionServer implements ServedFunction {
         if (this.#mayEnd(call)) this.#endSubscription(call, send, "closed");
       return;
     }
+    this.#drained = this.#finishCalls(withinMs);
+    await this.#drained;
+  }
+
+  /** Like `#finish`, but gives streaming calls without a deadline only `closeTimeoutMs`. */
+  async #finishCalls(withinMs: number): Promise<void> {
+    const { closeTimeoutMs, context } = this.#environment;
     const endsAtMs = context.clock.monotonic() + withinMs;
     const leftMs = (): number => Math.max(0, endsAtMs - context.clock.monotonic());
     // A streaming call without a deadline may never end, and would make every shutdown take its whole time.
@@ -270,6 +297,8 @@ export class FunctionServer implements ServedFunction {
    */
   run(call: RunningCall, value: Uint8Array, send: Send): CallRefusal | Promise<void> | undefined {
     if (this.#closing !== undefined) return this.#refuse("not-found");
+    // A leadership that has ended may close its work only a moment later.
+    if (this.#owned && this.#owned.leader.state !== "leading") return this.#refuse("not-found");
     if (this.#isDraining && call.peer !== this.#environment.context.peer) {
       return this.#refuse("not-found");
     }
@@ -323,14 +352,32 @@ export class FunctionServer implements ServedFunction {
   }
 
   #invoke(call: RunningCall, input: unknown, send: Send): void {
-    const fail = (error: unknown): void => this.#end(call, send, this.#error(call, error));
+    if (this.#owned === undefined) return this.#runHandler(call, input, send);
+    call.leaderScope = this.#owned.beginHandler();
+    call.leaderScope.run(() => this.#runHandler(call, input, send));
+  }
+
+  #runHandler(call: RunningCall, input: unknown, send: Send): void {
+    const fail = (error: unknown): void => {
+      this.#end(call, send, this.#error(call, error));
+      call.leaderScope?.end();
+    };
     try {
       const output = this.#handler(input, call);
-      if (isPromise(output)) output.then((result) => this.#answer(call, result, send), fail);
-      else this.#answer(call, output, send);
+      if (isPromise(output)) output.then((result) => this.#returned(call, result, send), fail);
+      else this.#returned(call, output, send);
     } catch (error) {
       fail(error);
     }
+  }
+
+  #returned(call: RunningCall, output: unknown, send: Send): void {
+    this.#answer(call, output, send);
+    const { leaderScope, output: sender } = call;
+    if (leaderScope === undefined) return;
+    // A generator is a running handler until it has ended, even if its call has ended before.
+    if (sender === undefined) leaderScope.end();
+    else void sender.ended.then(() => leaderScope.end());
   }
 
   /** The state of the function for diagnostics. */
@@ -352,7 +399,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   async #close(): Promise<void> {
-    const { closeTimeoutMs, context } = this.#environment;
+    this.#owned?.closing();
     this.#offer[Symbol.dispose]();
     this.#health[Symbol.dispose]();
     if (this.definition.subscription) {
@@ -360,9 +407,21 @@ export class FunctionServer implements ServedFunction {
     }
     // The calls that a closing node has aborted have already had their grace period.
     const isOver = this.#isDraining && [...this.#running.keys()].every((call) => call.isAborted);
-    if (!isOver) await this.#finish(context.lifecycle.limitMs(closeTimeoutMs));
+    if (!isOver) await this.#finishBeforeClose();
     this.#reviews[Symbol.dispose]();
     this.#meter[Symbol.dispose]();
+    this.#owned?.closed();
+  }
+
+  #finishBeforeClose(): Promise<void> {
+    const { closeTimeoutMs, context } = this.#environment;
+    const owned = this.#owned;
+    if (owned?.leader.state !== "handing-over")
+      return this.#finish(context.lifecycle.limitMs(closeTimeoutMs));
+    // The end of a leadership does not shorten the time that a closing node has given to these calls.
+    if (this.#drained !== undefined && !owned.work.signal?.aborted) return this.#drained;
+    const withinMs = Math.max(closeTimeoutMs, owned.leader.stopMs);
+    return this.#finishCalls(context.lifecycle.limitMs(withinMs));
   }
 
   /** Tells the caller first, because a handler that has not returned its items yet may ignore its signal. */

@@ -295,6 +295,7 @@ export class View {
       peers,
       me: this.entry,
       offering: (kind, id) => [...peers.values()].filter(({ offers }) => offers.get(kind)?.has(id)),
+      noteOf: ({ notes }, kind, id) => notes?.get(kind)?.get(id),
     };
   }
 }

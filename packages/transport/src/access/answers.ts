@@ -450,6 +450,7 @@ function differsOnlyInOffers(question: Question, last: Question): boolean {
     ...whole,
     offers: undefined,
     more: undefined, // the offers that do not fit into the entry
+    notes: undefined, // what a service has attached to its offers
     // Every change has a new time and sequence number. A new epoch is more than that, such as a restart.
     at: undefined,
     version: whole.version?.epoch,
