@@ -335,7 +335,10 @@ export const failingLeader = { throws: 3, forMs: 30_000, resetAfterMs: 300_000 }
 /** How long a reluctant leader waits after a failed hand-over, in milliseconds, because each attempt stops writes. */
 export const reluctantRetryMs = 30_000;
 
-/** How long a closing node waits for the function of `lead` to end, in milliseconds. */
+/**
+ * How long a planned hand-over waits for a function of `lead` and its handlers to end, in milliseconds. A new leader
+ * waits as long for an earlier run before it gives way.
+ */
 export const leadStopMs = 5_000;
 
 /** First and longest pause between attempts to open a storage that failed, ms. */

@@ -250,6 +250,7 @@ export interface GroupAlarm {
     | "low-space"
     | "slow-disk"
     | "hung-disk"
+    | "hung-lead"
     | "starved"
     | "snapshots"
     | "data-loss";
@@ -425,8 +426,8 @@ export interface QueryResult<Answer> {
 /** What {@link Group.lead} passes to its function. */
 export interface GroupLeadership {
   /**
-   * Aborts when this leadership ends, when `lead` is stopped, and after the function has ended. A command to this group
-   * that has this signal enters the log in this term, or never.
+   * Aborts when this leadership ends or a planned hand-over begins, when `lead` is stopped, and after the function has
+   * ended. Commands to this group need no signal: without it, the function can still finish its work in a hand-over.
    */
   readonly signal: AbortSignal;
   /** The leader's term. To use it as a fencing token, have your resource refuse a token below the highest it has seen. */
@@ -481,7 +482,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * @throws `NOT_ALLOWED` if `allow.write` refuses this node.
    * @throws `STORAGE_FAILED` or `HALTED` if the member has stopped. The command may have been
    * applied.
-   * @throws `CLOSED` if the handle was closed before the command was sent.
+   * @throws `CLOSED` if the handle was closed before the command was sent, or if the command comes from
+   * {@link Group.lead} and that leadership has ended. The command was not applied.
    * @example
    * ```ts
    * const total = await group.execute("add", 3);
@@ -582,8 +584,11 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Calls `run` whenever `when.isLeader()` begins to hold, and aborts its signal when that leadership ends. The runs of
    * one call never overlap. Runs on two members may overlap, so pass `token` to whatever must refuse a former leader.
    *
+   * The workers and served functions that `run` opens close when its signal aborts. The commands that it and their
+   * handlers send to this group enter the log in its term, or never. Code in `node.outside()` is exempt from both.
+   *
    * If `run` throws, the error is logged, and it is called again after a pause that grows from 0.1 to 10 seconds. If it
-   * returns, `lead` resolves with its result. A return after the leadership has ended
+   * returns, `lead` resolves with its result. A return after the leadership has ended, or during a transfer,
    * does not count, so `run` is called again the next time.
    *
    * Once `run` has thrown three times over at least 30 seconds in one term, the node reports `handler.failing` and hands
@@ -591,11 +596,14 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * with the detail `rollout` do not count.
    *
    * A throw therefore means "this member cannot lead". Catch the errors that every member would get, such as a partner's
-   * outage, or the leadership keeps moving. Give requests a timeout, because a run that hangs never hands over.
+   * outage, or the leadership keeps moving. Give requests a timeout, because a run that hangs does not hand over.
+   * If it still hangs five seconds after its member has become the leader again, that member gives way.
    *
-   * Aborting `signal`, or closing the handle or the node, aborts the run, and `lead` settles once the run has ended.
-   * A closing node waits up to five seconds for that.
+   * A planned hand-over aborts the run's signal, waits up to five seconds for the run and its handlers, and then passes
+   * the leadership on. Aborting `signal`, or closing the handle or the node, aborts the run too, and `lead` settles once
+   * the run has ended.
    *
+   * @throws `TypeError` if `run` returns before its signal aborts, while work that it opened without that signal is open.
    * @throws `CLOSED` or the reason of `signal` if it is stopped and `run` does not return, or `INCOMPATIBLE` if the
    * machine cannot continue the group's state. If you ignore the promise, these do not count as unhandled rejections.
    * @example
@@ -638,10 +646,13 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
    * Makes another voter the leader, and resolves when it leads. Commands wait meanwhile, usually for a few round trips,
    * and for about one election timeout if the voter does not take over.
    *
+   * The leader first stops its functions of {@link Group.lead}, and waits up to five seconds for them, which does not count
+   * towards the timeout. It does not wait for a function that makes this call. If the transfer fails, they start again.
+   *
    * @param to - The peer id of a normal voter. Without it, this member hands over to the next connected normal voter in
    * a fixed order, so that each gets its turn. That does nothing if this member does not lead.
    * @throws `UNAVAILABLE` if the target is known to be unreachable or there is no next voter, `REJECTED` if the target is
-   * reluctant or has no vote, or `NOT_FOUND` if it is not a member. These come at once, and stop no writes.
+   * reluctant or has no vote, or `NOT_FOUND` if it is not a member. These come at once, and stop no writes or functions.
    * @throws `TIMEOUT` if it does not lead after four election timeouts (10 seconds by default, and at least 5).
    * @throws `NOT_ALLOWED` if this node may not write, `HALTED`, `STORAGE_FAILED`, `CLOSED`, or the reason of `signal`.
    * @example
@@ -674,8 +685,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
     options?: { readonly signal?: AbortSignal },
   ): Promise<void>;
   /**
-   * Removes this node from the group for good, and closes all of its handles. A leader first hands
-   * over to another voter. To end a group, let all of its members leave, in turns or at once.
+   * Removes this node from the group for good, and closes all of its handles. A leader first stops its functions
+   * of `lead` and hands over to another voter. To end a group, let all of its members leave, in turns or at once.
    *
    * @throws `NO_QUORUM` if the group would lose its majority, or did not confirm the removal in
    * time. The member then keeps running and keeps its files, and you can retry.
@@ -695,7 +706,8 @@ export interface Group<Machine extends MachineDefinition = MachineDefinition>
     readonly deleteFiles?: boolean;
   }): Promise<void>;
   /**
-   * Closes the handle. Calling it again does nothing.
+   * Closes the handle. Calling it again does nothing. If its functions of `lead` are running, it tells them to stop, and
+   * keeps working for up to five seconds until they have ended.
    *
    * When its last handle is closed, the member hands over leadership, gives up its vote if the
    * others can do without it, and stops. A member without durable storage also leaves the group.

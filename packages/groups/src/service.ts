@@ -312,6 +312,7 @@ class GroupsService implements Groups {
           predecessor,
           joinsOnly,
           listener,
+          work: membership.work,
           placed,
           isolatedUntil,
           limits,

@@ -1,5 +1,5 @@
 import type { MosaikError, Timer } from "@mosaik/primitives";
-import { backoffMs, OncePerTurn } from "@mosaik/primitives/internal";
+import { backoffMs, OncePerTurn, onAbort } from "@mosaik/primitives/internal";
 import { sharedFrameCommandsMax, submitBytesMax } from "../config.ts";
 import { commandFrameSize, encodeCommandFrames, sessionKey } from "../peers/frames.ts";
 import type { AnyReplica } from "../replica/apply-queue.ts";
@@ -35,6 +35,9 @@ export interface PendingCommand<Result> {
  * No command leaves once its signal has aborted. If it was sent before, an empty frame takes its
  * place in each repetition. Whichever of the two reaches the log first uses up their number, so
  * later commands need not wait, and are never followed by the aborted command.
+ *
+ * Nor does a command leave once its fence has aborted. A frame is then repeated without its fenced
+ * commands, and the number of outcomes tells which of its two forms has reached the log.
  */
 export class ClientSession<Result> implements Sender<Result> {
   readonly #init: SenderInit<Result>;
@@ -60,6 +63,8 @@ export class ClientSession<Result> implements Sender<Result> {
   #throttled = { untilMs: Number.NEGATIVE_INFINITY, sharedMax: 0 };
   #reviewTimer: Timer | undefined;
   #closed: MosaikError | undefined;
+  /** The latest fence. A member has one leadership at a time, so the earlier fences have aborted. */
+  #fence: { readonly signal: AbortSignal; readonly listening: Disposable } | undefined;
 
   constructor(init: SenderInit<Result>) {
     this.#nextFlush = new OncePerTurn(init.clock, () => {
@@ -79,14 +84,17 @@ export class ClientSession<Result> implements Sender<Result> {
   /**
    * Sends commands in one log entry. Once the signal has aborted, the callbacks mean nothing.
    *
-   * @throws `OVERLOADED`, or the reason why the session is closed.
+   * @param fence - once it has aborted, the call fails with its reason, unless it may have been applied.
+   * @throws `OVERLOADED`, the reason of the fence, or the reason why the session is closed.
    */
   send(
     commands: readonly Uint8Array[],
     callbacks: PendingCommand<Result>,
     signal?: AbortSignal,
+    fence?: AbortSignal,
   ): void {
     if (this.#closed) throw this.#closed;
+    if (fence !== undefined) this.#follow(fence);
     const { clock, timeoutMs, position, isOpen } = this.#init;
     const calledMs = clock.monotonic();
     const isAdded = this.#queue.add({
@@ -97,11 +105,19 @@ export class ClientSession<Result> implements Sender<Result> {
       calledMs,
       windowMs: this.#window.time(calledMs, isOpen()),
       signal,
+      fence,
       callbacks,
     });
     if (!isAdded) throw this.#refusal(tooManyPending("execute()"));
     this.#reviewTimer ??= this.#reviewWithin(timeoutMs);
     this.#nextFlush.schedule();
+  }
+
+  #follow(fence: AbortSignal): void {
+    fence.throwIfAborted();
+    if (this.#fence?.signal === fence) return;
+    const drop = (): void => fail(this.#queue.dropFenced(fence), () => fence.reason);
+    this.#fence = { signal: fence, listening: onAbort(fence, drop) };
   }
 
   /** Resends all pending commands, because the leader or the route to it has changed. */
@@ -136,6 +152,7 @@ export class ClientSession<Result> implements Sender<Result> {
     this.#closed = error;
     this.#resendTimer?.timer.cancel();
     this.#reviewTimer?.cancel();
+    this.#fence?.listening[Symbol.dispose]();
     // CLOSED tells the caller that nothing was applied, but the group may still commit a command that was sent.
     const inFlight = this.#queue.settle(Number.POSITIVE_INFINITY);
     fail(inFlight, () => (error.code === "CLOSED" ? closedInFlight(error) : error));
@@ -157,7 +174,12 @@ export class ClientSession<Result> implements Sender<Result> {
     this.#confirmed = pending.sequence;
     this.#window.confirm(this.#window.time(nowMs, isOpen()), pending.calls.length);
     let start = 0;
-    for (const { callbacks, commands, calledMs } of this.#queue.settle(pending.sequence)) {
+    const lacksFenced = outcomes.length < pending.commands.length;
+    for (const { callbacks, commands, calledMs, fence } of this.#queue.settle(pending.sequence)) {
+      if (lacksFenced && fence?.aborted) {
+        callbacks.failed(fence.reason);
+        continue;
+      }
       recordDuration(nowMs - calledMs);
       callbacks.accepted(position);
       const end = start + commands.length;
@@ -186,12 +208,12 @@ export class ClientSession<Result> implements Sender<Result> {
       if (pending.length === 0) break;
       const session = this.#key;
       const entries = encodeCommandFrames(
-        pending.map(({ sequence, sentAfterPosition, commands, signal }) => ({
+        pending.map((frame) => ({
           session,
-          sequence,
+          sequence: frame.sequence,
           settled,
-          sentAfterPosition,
-          commands: signal?.aborted ? [] : commands,
+          sentAfterPosition: frame.sentAfterPosition,
+          commands: commandsToSend(frame),
         })),
       );
       const route = this.#route;
@@ -203,7 +225,7 @@ export class ClientSession<Result> implements Sender<Result> {
           return this.#scheduleResend();
         }
         for (const [at, { calls }] of pending.entries())
-          for (const { callbacks } of calls) callbacks.accepted(index + at);
+          for (const call of calls) if (!isFencedOff(call)) call.callbacks.accepted(index + at);
       });
     }
     this.#isHoldingBack = isOpen() && this.#queue.oldestUnsent !== undefined;
@@ -319,6 +341,16 @@ export class ClientSession<Result> implements Sender<Result> {
     this.#key = sessionKey(this.#init.peer, this.#init.random);
     this.#init.renamed(this, before);
   }
+}
+
+function isFencedOff({ fence }: QueuedCall<unknown>): boolean {
+  return fence?.aborted === true;
+}
+
+function commandsToSend({ signal, calls, commands }: SentFrame<unknown>): readonly Uint8Array[] {
+  if (signal?.aborted) return [];
+  if (!calls.some(isFencedOff)) return commands;
+  return calls.flatMap((call) => (isFencedOff(call) ? [] : call.commands));
 }
 
 function fail<Result>(

@@ -19,11 +19,14 @@ export interface QueuedCall<Callbacks> {
   /** It is equal for the calls of one turn of the event loop. */
   readonly turn: number;
   readonly signal: AbortSignal | undefined;
+  /** Aborts when the leadership that has made the call ends. */
+  readonly fence?: AbortSignal | undefined;
   readonly callbacks: Callbacks;
 }
 
 /** The calls that share a log entry. The frame has the times and the signal of the first, and the commands of all. */
-export interface SentFrame<Callbacks> extends Omit<QueuedCall<Callbacks>, "turn" | "callbacks"> {
+export interface SentFrame<Callbacks>
+  extends Omit<QueuedCall<Callbacks>, "turn" | "fence" | "callbacks"> {
   readonly sequence: number;
   readonly calls: readonly QueuedCall<Callbacks>[];
 }
@@ -136,6 +139,13 @@ export class CommandQueue<Callbacks> {
       calls.push(next);
     }
     return calls;
+  }
+
+  /** Removes all unsent calls that have this fence, and returns them. */
+  dropFenced(fence: AbortSignal): QueuedCall<Callbacks>[] {
+    const calls = this.dropUnsent();
+    for (const call of calls) if (call.fence !== fence) this.add(call);
+    return calls.filter((call) => call.fence === fence);
   }
 
   /** Moves the oldest unsent call into a new frame, with the calls that can share it. */

@@ -29,6 +29,8 @@ export interface LeaderClientInit {
   readonly status: () => Pick<RaftStatus, "instance" | "leader" | "term">;
   /** True if a member is an observer: its requests are forwarded to the leader. */
   readonly isObserver: (member: MemberId) => boolean;
+  /** Begins a transfer, if this member leads. `delayed` is called if its functions have to stop first. */
+  readonly handOver: (to: MemberId, delayed: () => void) => void;
 }
 
 /**
@@ -45,6 +47,9 @@ export class LeaderClient {
   /** Incremented with each new bond with the leader, and its value when the leader was last set. */
   #epoch = 0;
   #leaderEpoch = 0;
+  /** The observers whose requests for a transfer were forwarded on the present route. */
+  readonly #transferAskers = new Set<MemberId>();
+  #delayedTransfers = 0;
 
   constructor(init: LeaderClientInit) {
     this.#init = init;
@@ -73,6 +78,7 @@ export class LeaderClient {
     this.#leader = to;
     this.#term = term;
     this.#leaderEpoch = epoch;
+    this.#transferAskers.clear();
     for (const [id, { asked }] of this.#requests)
       if (asked !== undefined) this.#requests.delete(id);
     return true;
@@ -95,9 +101,33 @@ export class LeaderClient {
 
   /** Asks the leader to transfer leadership. */
   transfer(to: MemberId): void {
-    const { me, post, send } = this.#init;
-    if (this.#leader === me) post({ kind: "transfer", to });
+    const { me, send, handOver } = this.#init;
+    if (this.#leader === me) handOver(to, () => this.#transferDelayed());
     else if (this.#leader !== undefined) send(this.#leader, { kind: "transfer", to });
+  }
+
+  /** Counts the leader's answers that a transfer waits for its functions to stop. */
+  get delayedTransfers(): number {
+    return this.#delayedTransfers;
+  }
+
+  #transferDelayed(): void {
+    this.#delayedTransfers++;
+    for (const observer of this.#transferAskers) this.#answerDelayed(observer);
+    this.#transferAskers.clear();
+  }
+
+  #answerDelayed(asker: MemberId): void {
+    // COMPAT(489184b8b): it closes a link at a new kind of frame, but ignores a request to transfer to itself.
+    this.#init.send(asker, { kind: "transfer", to: asker });
+  }
+
+  #receivedTransfer(from: MemberId, to: MemberId): void {
+    const { me, isObserver, handOver } = this.#init;
+    if (to === me && from === this.#leader) return this.#transferDelayed();
+    if (!isObserver(from)) return handOver(to, () => this.#answerDelayed(from));
+    this.#transferAskers.add(from);
+    this.transfer(to);
   }
 
   /** Asks the leader to change settings of the group. */
@@ -121,8 +151,7 @@ export class LeaderClient {
         send(from, { kind: "read-answer", id, index: index ?? 0, ok: index !== undefined });
       this.#read({ member: from, term }, answered);
     } else if (frame.kind === "transfer") {
-      if (isObserver(from)) this.transfer(frame.to);
-      else post({ kind: "transfer", to: frame.to });
+      this.#receivedTransfer(from, frame.to);
     } else if (frame.kind === "configure") {
       if (isObserver(from)) this.configure(frame.settings);
       else post({ kind: "configure", settings: frame.settings });

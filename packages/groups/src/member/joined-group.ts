@@ -5,7 +5,7 @@ import {
   MosaikError,
   WatchSource,
 } from "@mosaik/primitives";
-import { backoffMs, encodeHex, waitAtMost } from "@mosaik/primitives/internal";
+import { backoffMs, encodeHex, type LeaderScope, waitAtMost } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { closeWaitMs, fullDiskRetryMs, reopenBackoff, settleWaitMs } from "../config.ts";
 import type { GroupMember, GroupStatus, Participation } from "../groups.ts";
@@ -22,6 +22,7 @@ import { openStoredMachine, type StoredMachine } from "../replica/stored-state.t
 import type { GroupLog, LogStorage } from "../storage/port.ts";
 import type { Hash } from "../storage/records.ts";
 import type { GroupNode } from "./group-node.ts";
+import { LeaderWork } from "./handle/leader-work.ts";
 import { SharedQueries } from "./handle/shared-queries.ts";
 import type { MemberListener } from "./member-init.ts";
 import type { Predecessor } from "./membership/departure.ts";
@@ -67,6 +68,8 @@ interface OpenedStorage {
 
 /** What happens before and after the member stops. The group cannot be joined again until both are done. */
 interface ClosingSteps {
+  /** The function or handler of the leader that has asked for the end, if one has. */
+  readonly asker?: LeaderScope | undefined;
   readonly before?: (member: AnyMember) => Promise<void>;
   readonly after?: () => Promise<void>;
 }
@@ -107,6 +110,7 @@ export interface JoinedGroupInit {
  */
 export class JoinedGroup {
   readonly queries: SharedQueries = new SharedQueries();
+  readonly work: LeaderWork;
   readonly storage: LogStorage;
   readonly participation: Participation;
   readonly machineName: string;
@@ -150,6 +154,12 @@ export class JoinedGroup {
     this.readiness = init.readiness;
     this.#problems = new GroupProblems(init.context, init.group, init.machineName, !this.#hasState);
     this.#meter = groupMeter(init.context.meter, init.group);
+    this.work = new LeaderWork({
+      context: init.context,
+      group: init.group,
+      member: () => this.#present,
+      retired: () => this.#stopLeading(),
+    });
     this.opened = this.#open(undefined);
     this.opened.catch(() => {}); // callers of `join` handle it
   }
@@ -218,9 +228,7 @@ export class JoinedGroup {
     this.#ending ??= this.#end({
       before: async (member) => {
         await this.#settle(member);
-        // Only an application changes the rules of its machine without noticing.
-        if (member.machine.keepsResults && !member.definition.isBuiltIn)
-          await this.#catchUp(member);
+        if (needsCatchUp(member)) await this.#catchUp(member);
         if (this.participation !== "observer") await this.#handOver(member);
       },
     });
@@ -234,7 +242,8 @@ export class JoinedGroup {
    */
   async leave({ deleteFiles }: { readonly deleteFiles: boolean }): Promise<void> {
     this.#deletesFiles ||= deleteFiles;
-    this.#leaving ??= this.#leave().finally(() => {
+    if (this.#leaving !== undefined) this.work.caller?.excuse();
+    this.#leaving ??= this.#leave(this.work.caller).finally(() => {
       this.#leaving = undefined;
       this.#deletesFiles = false;
     });
@@ -427,6 +436,8 @@ export class JoinedGroup {
       await this.opened.catch(() => {});
       this.#ends.resolve();
       this.#lifetime.close();
+      const stopped = this.work.stopped(steps.asker);
+      if (stopped !== undefined) await stopped;
       await this.#moving;
       const member = this.#present;
       if (member === undefined) return;
@@ -434,6 +445,7 @@ export class JoinedGroup {
       await member.close(new MosaikError("CLOSED", "the group is closed"));
       await steps.after?.();
     } finally {
+      this.work.close();
       this.#problems.close();
       this.#meter[Symbol.dispose]();
       if (this.#deletesFiles) removeMetrics(this.#init.context.meter, this.#init.group);
@@ -468,6 +480,18 @@ export class JoinedGroup {
     await waitAtMost(clock, lifecycle.limitMs(member.limits.heartbeatMs), promise);
   }
 
+  /** Gives up the leadership of a closing node, whose member keeps serving its handlers. */
+  async #stopLeading(): Promise<void> {
+    const member = this.#present;
+    if (member === undefined || member.failure || !this.#hasState || this.isEnding) return;
+    // Members do not wait for each other once they have announced that they close.
+    if (needsCatchUp(member)) await this.#catchUp(member);
+    if (this.isEnding) return;
+    // From now on it hands over whenever it leads, and no leader chooses it as a successor.
+    member.departure.announceClose();
+    await this.#awaitSuccessor(member);
+  }
+
   /** Gives up leadership and the vote if other members can take them. */
   async #handOver(member: AnyMember): Promise<void> {
     const electionMs = member.limits.maxElectionMs;
@@ -482,12 +506,21 @@ export class JoinedGroup {
     const withinMs = lifecycle.limitMs(electionMs + closeWaitMs);
     if (canLeave())
       await member.departure.leave(durable ? "retired" : "removed", withinMs, isPossible);
-    const leads = member.status.value.leader === member.id;
-    const hasSuccessor = member.departure.staying.some(({ voting }) => voting);
-    if (leads && hasSuccessor) await member.departure.handOver(lifecycle.limitMs(electionMs));
+    await this.#awaitSuccessor(member);
   }
 
-  async #leave(): Promise<void> {
+  async #awaitSuccessor(member: AnyMember): Promise<void> {
+    const withinMs = this.#init.context.lifecycle.limitMs(member.limits.maxElectionMs);
+    const leads = member.status.value.leader === member.id;
+    const hasSuccessor = member.departure.staying.some(({ voting }) => voting);
+    if (leads && hasSuccessor) await member.departure.handOver(withinMs);
+  }
+
+  async #leave(asker: LeaderScope | undefined): Promise<void> {
+    // A member that has nobody to hand over to stops its functions only once it has left.
+    const hasOthers = (this.#present?.departure.staying.length ?? 0) > 0;
+    using pause = hasOthers ? this.work.pause(asker) : undefined;
+    if (pause?.stopped !== undefined) await pause.stopped;
     await this.#moving;
     const member = this.#present;
     if (member === undefined || this.isEnding) return this.ended;
@@ -500,6 +533,7 @@ export class JoinedGroup {
     // A member that has never reached its group may have the only copy of the state in an archive.
     const wasMember = this.#hasState && member.status.value.instance !== noInstance;
     this.#ending = this.#end({
+      asker,
       after: async () => {
         if (!this.#deletesFiles) return;
         this.#deletion = this.#deleteFiles(wasMember ? [damagedLabel, formerLabel] : []);
@@ -683,6 +717,11 @@ export class JoinedGroup {
       }
     }
   }
+}
+
+/** Only an application changes the rules of its machine without noticing. */
+function needsCatchUp({ machine, definition }: AnyMember): boolean {
+  return machine.keepsResults && !definition.isBuiltIn;
 }
 
 /** Says which level of a log this release does not know, if there is one (R20). */

@@ -5,6 +5,7 @@ import type { GroupIdentity } from "../group-key.ts";
 import type { GroupPolicy } from "../machine/machine-definition.ts";
 import type { MemberId } from "../raft/membership.ts";
 import type { StoredMachine } from "../replica/stored-state.ts";
+import type { LeaderWork } from "./handle/leader-work.ts";
 import type { Predecessor } from "./membership/departure.ts";
 import type { Conflict } from "./membership/instances.ts";
 import type { RaftNodeInit } from "./raft-driver.ts";
@@ -23,6 +24,7 @@ export interface MemberInit extends RaftNodeInit {
   /** Ranks the members that an observer can have bonds with. By default, any member will do. */
   readonly preferred?: PreferredPeers;
   readonly predecessor: Predecessor | undefined;
+  readonly work: LeaderWork;
   /** The open files of a persistent machine. */
   readonly stored: StoredMachine | undefined;
 }

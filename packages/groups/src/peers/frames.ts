@@ -104,7 +104,10 @@ export type Frame =
   | { readonly kind: "left"; readonly instance: InstanceId }
   /** Tells an observer that all members leave for good, and that the sender has given up its state. */
   | { readonly kind: "ended"; readonly instance: InstanceId }
-  /** Asks the leader to transfer leadership. */
+  /**
+   * Asks the leader to transfer leadership. If `to` is the receiver, it is the answer that the transfer begins once the
+   * leader's functions have stopped.
+   */
   | { readonly kind: "transfer"; readonly to: MemberId }
   /** Asks the leader to change settings of the group. */
   | { readonly kind: "configure"; readonly settings: Partial<GroupSettings> };

@@ -1,5 +1,5 @@
 import { discovery } from "@mosaik/discovery";
-import { diagnostics } from "@mosaik/transport";
+import { diagnostics, type ServiceContext } from "@mosaik/transport";
 import {
   runnerFor,
   SimulatedNetwork,
@@ -21,7 +21,16 @@ import {
 } from "../../src/storage/memory/index.ts";
 import { testKey } from "../cluster.ts";
 
-const services = () => ({ discovery: discovery(), groups: groups(), diagnostics: diagnostics() });
+const services = () => ({
+  discovery: discovery(),
+  groups: groups(),
+  diagnostics: diagnostics(),
+  /** Lets a test add work that a closing node waits for. */
+  application: {
+    dependencies: [],
+    create: ({ lifecycle }: ServiceContext) => ({ lifecycle, close: async () => {} }),
+  },
+});
 
 type HostOptions = Pick<
   JoinOptions,
@@ -90,7 +99,7 @@ export class Host {
 
 type Three<Item> = [Item, Item, Item];
 
-class HostNetwork extends SimulatedNetwork {
+export class HostNetwork extends SimulatedNetwork {
   /** The only member of a group. */
   readonly host: Host = new Host(this);
   /** The founders of a group of three. */

@@ -20,6 +20,7 @@ it("each leadership has a run with its term, which begins when the run before it
       await cleanedUp.promise;
     });
     const { term } = first.status.value;
+    await network.until(() => runs.length === 1);
     await first.transferLeadership(peerOfMember(second));
     expect(await second.lead(({ token }) => token)).toBeGreaterThan(term);
     await aborted(at(runs, 0).signal);

@@ -62,9 +62,9 @@ async function answer(ask: Ask) {
     case "read":
       return (await group.query("at", ask.key, { consistency: "strong" })).value;
     case "lead":
-      return group.lead(async ({ signal, token }): Promise<never> => {
+      return group.lead(async ({ token }): Promise<never> => {
         const change: Change = { operation: token, key: 0, kind: "write", expected: 0, value: 0 };
-        for (;;) await group.feed("change", change, { signal });
+        for (;;) await group.feed("change", change);
       });
     case "book":
       return (await group.query("book", undefined, { consistency: "strong" })).value;

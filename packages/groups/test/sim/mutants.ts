@@ -216,8 +216,8 @@ export const mutants: readonly Mutant[] = [
       },
       { from: "sequence > session.last + 1 || sequence - settled", to: "sequence - settled" },
       {
-        from: "pending.map(({ sequence, sentAfterPosition, commands, signal }) => ({",
-        to: "pending.toReversed().map(({ sequence, sentAfterPosition, commands, signal }) => ({",
+        from: "pending.map((frame) => ({",
+        to: "pending.toReversed().map((frame) => ({",
       },
     ],
     swarm: withFaults("isolate-leader"),

@@ -101,6 +101,9 @@ export class GroupHandle implements UntypedGroup {
    */
   #shown: Member;
   #closing: Promise<void> | undefined;
+  /** A closing handle keeps working until its functions of `lead` have ended. */
+  #isClosed = false;
+  readonly #stopLeading = new AbortController();
   /** The commands that wait until the member knows the version of its group, in the order of their calls. */
   readonly #held: { readonly send: () => void; readonly failed: (error: unknown) => void }[] = [];
   /** What stops the running calls of `lead`, `watch` and `transferLeadership`. */
@@ -199,7 +202,7 @@ export class GroupHandle implements UntypedGroup {
 
   readBarrier(): Promise<void> | undefined {
     const member = this.#member;
-    if (this.#closing === undefined && member.mayReadAtOnce) return undefined;
+    if (!this.#isClosed && member.mayReadAtOnce) return undefined;
     return new Promise((resolve, failed) => {
       this.#checkOpen();
       if (member.machine.blockedBy) throw member.machine.blockedBy;
@@ -285,11 +288,16 @@ export class GroupHandle implements UntypedGroup {
     const done = lead({
       context,
       group: this,
+      work: this.#init.group.work,
       machineName: this.#init.definition.name,
       run,
       onFailure: this.#init.onLeadFailure,
       signal: options.signal,
-      link: (stop) => this.#link(stop, options.signal),
+      link: (stop) => {
+        const closing = onAbort(this.#stopLeading.signal, (reason) => stop.abort(reason));
+        onAbort(stop.signal, () => closing[Symbol.dispose]());
+        return this.#link(stop, options.signal);
+      },
     });
     done.catch(ignore); // most callers never wait for it, and closing must not end their process
     return done;
@@ -301,7 +309,7 @@ export class GroupHandle implements UntypedGroup {
     const aborting = onAbort(signal, (reason) => stop.abort(reason));
     const ending = this.#init.group.onEnding(this.#unlessTerminated(close));
     this.#running.add(close);
-    if (this.#closing !== undefined) close();
+    if (this.#isClosed) close();
     // A watch that is aborted between two reads is never resumed, so the abort itself must let go.
     onAbort(stop.signal, () => {
       aborting[Symbol.dispose]();
@@ -319,12 +327,17 @@ export class GroupHandle implements UntypedGroup {
     await this.#concealingTermination(options.signal, async () => {
       this.#checkMayWrite();
       const stop = new AbortController();
-      using _linked = this.#link(stop, options.signal);
+      const { work } = this.#init.group;
+      using _linked = this.#link(stop, undefined);
+      using _aborting = onAbort(options.signal, (reason) => {
+        // The transfer itself aborts the signal of a leader's function.
+        if (!isMosaikError(reason) || reason.cause !== work.pauseCause) stop.abort(reason);
+      });
       stop.signal.throwIfAborted();
+      const caller = { signal: stop.signal, asker: work.caller };
+      using _asking = caller.asker && work.addTransfer(caller.asker);
       const { succession } = this.#member;
-      await (to === undefined
-        ? succession.giveWay(stop.signal)
-        : succession.transferTo(to, stop.signal));
+      await (to === undefined ? succession.giveWay(caller) : succession.transferTo(to, caller));
     });
   }
 
@@ -381,18 +394,27 @@ export class GroupHandle implements UntypedGroup {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#end();
-    for (const stop of this.#running) stop();
-    return this.#closing;
+    const { work } = this.#init.group;
+    const stopped = work.stopped(work.caller, this);
+    if (this.#closing !== undefined) return this.#closing;
+    // The listeners of the signals that this aborts may call `close()` too.
+    const { promise, resolve } = Promise.withResolvers<void>();
+    this.#closing = promise;
+    resolve(this.#end(stopped));
+    return promise;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #end(): Promise<void> {
+  async #end(stopped: Promise<unknown> | undefined): Promise<void> {
     this.#aborting?.[Symbol.dispose]();
+    this.#stopLeading.abort(closed());
+    if (stopped !== undefined) await stopped;
+    this.#isClosed = true;
     this.#member.requests.commands.end(this.#session, closed());
+    for (const stop of this.#running) stop();
     await this.#init.release();
     this.#replacing[Symbol.dispose]();
     this.#unfollow();
@@ -457,7 +479,7 @@ export class GroupHandle implements UntypedGroup {
   #upgrade(): void {
     const { id, overview } = this.#member;
     const { replica } = this.#member.machine;
-    if (replica.versions === undefined || this.#closing) return;
+    if (replica.versions === undefined || this.#isClosed) return;
     if (this.#member.version.shouldBegin && !this.#isBeginning) void this.#begin();
     const command = this.#machineUpgrade.next(replica.versions, id, overview.value);
     if (command !== undefined) void this.#executeUpgrade(command);
@@ -499,7 +521,13 @@ export class GroupHandle implements UntypedGroup {
       checkOptions(method, options, waitOptions);
       signal?.throwIfAborted();
       if (this.#init.group.isTerminated) return;
-      const failed = this.#unlessTerminated(reject);
+      const { work } = this.#init.group;
+      const fence = work.fenceOf(work.caller);
+      const failed = this.#unlessTerminated((error: unknown) => {
+        if (!signal?.aborted) fence?.noteFailure(error);
+        reject(error);
+      });
+      if (fence?.signal.aborted) return failed(fence.signal.reason);
       this.#checkMayWrite();
       checkType("a batch", "an array of commands", commands, Array.isArray(commands));
       if (commands.length === 0 || commands.length > batchCommandsMax) {
@@ -511,7 +539,7 @@ export class GroupHandle implements UntypedGroup {
         const { definition } = this.#member;
         const presentVersion = this.#member.version.present;
         for (const { name } of calls) checkName(definition, "command", name, presentVersion);
-        this.#session.send(this.#encode(prepared), awaits(resolve, failed), signal);
+        this.#session.send(this.#encode(prepared), awaits(resolve, failed), signal, fence?.signal);
       };
       if (this.#held.length === 0 && this.#member.version.isKnown) return send();
       if (this.#held.length >= commandsMax) throw tooManyPending(method);
@@ -528,7 +556,7 @@ export class GroupHandle implements UntypedGroup {
   #checkSize(encoded: readonly Uint8Array[]): void {
     const bytes = commandFrameSize(encoded);
     if (bytes <= this.#init.commandBytesMax) return;
-    const message = `the commands have ${bytes} bytes, at most ${this.#init.commandBytesMax} are allowed`;
+    const message = `the commands have ${bytes} bytes, at most ${this.#init.commandBytesMax} are allowed; for more, see the recipe "Commit a large block in parts" in docs/guides/group-data.md`;
     throw new MosaikError("TOO_LARGE", message, { data: { bytes } });
   }
 
@@ -577,7 +605,7 @@ export class GroupHandle implements UntypedGroup {
   }
 
   #checkOpen(): void {
-    if (this.#closing !== undefined) throw closed();
+    if (this.#isClosed) throw closed();
     const { failure } = this.#member;
     if (failure !== undefined) throw failure;
   }

@@ -7,12 +7,13 @@ import {
   type Timer,
   type Watch,
 } from "@mosaik/primitives";
-import { Deadline } from "@mosaik/primitives/internal";
+import { abortable, Deadline, type LeaderScope, onAbort } from "@mosaik/primitives/internal";
 import type { LeaderClient } from "../../client/leader-client.ts";
-import { reluctantRetryMs, requestTimeoutMsOf } from "../../config.ts";
+import { leadStopMs, reluctantRetryMs, requestTimeoutMsOf } from "../../config.ts";
 import { type GroupMember, type GroupStatus, hasStopped } from "../../groups.ts";
 import type { PeerLinks } from "../../peers/peer-links.ts";
 import { compareTurns, type MemberId, type MemberKind, peerOf } from "../../raft/membership.ts";
+import type { LeaderWork } from "../handle/leader-work.ts";
 import type { RaftDriver } from "../raft-driver.ts";
 
 interface SuccessionInit {
@@ -25,8 +26,15 @@ interface SuccessionInit {
   readonly bonds: PeerLinks;
   readonly leaderClient: LeaderClient;
   readonly status: Watch<GroupStatus>;
+  readonly work: LeaderWork;
   /** The error that has stopped the member. */
   readonly failure: () => MosaikError | undefined;
+}
+
+interface TransferCaller {
+  readonly signal?: AbortSignal;
+  /** The function or handler of the leader that asks for the transfer, if one does. */
+  readonly asker?: LeaderScope | undefined;
 }
 
 /**
@@ -36,11 +44,14 @@ interface SuccessionInit {
  * 2. Voters take turns in a fixed order (R26), so two failing members cannot keep the lead from a third.
  * 3. A transfer tries each target once in a term, because a request that fails stops writes for an election timeout.
  * 4. A reluctant leader hands over once a normal voter has caught up.
+ * 5. Whoever asks, the leader first checks the target, and then stops its functions of `lead`.
  */
 export class Succession {
   readonly #init: SuccessionInit;
   #timer: Timer | undefined;
   #isClosed = false;
+  /** True while a request waits for the functions to stop. */
+  #isStopping = false;
 
   constructor(init: SuccessionInit) {
     this.#init = init;
@@ -83,7 +94,7 @@ export class Succession {
   }
 
   /** Makes a peer the leader. It throws the errors of `Group.transferLeadership`. */
-  async transferTo(peer: PeerId, signal: AbortSignal): Promise<void> {
+  async transferTo(peer: PeerId, caller: TransferCaller): Promise<void> {
     const { members } = this.#init.status.value;
     if (members.length === 0) {
       const message = "this node has not reached its group yet: wait for `when.online()`";
@@ -96,11 +107,11 @@ export class Succession {
       throw new MosaikError("NOT_FOUND", `${peer} is not a member of the group, so it cannot lead`);
     const refusal = this.refusalOf(target);
     if (refusal !== undefined) throw refusal;
-    await this.#transfer([target], (leader) => peerOf(leader) === peer, signal);
+    await this.#transfer([target], (leader) => peerOf(leader) === peer, caller);
   }
 
   /** Hands over to the next voter, if this member leads. It throws the errors of `Group.transferLeadership`. */
-  async giveWay(signal: AbortSignal): Promise<void> {
+  async giveWay(caller: TransferCaller): Promise<void> {
     const { id, driver } = this.#init;
     if (driver.leader !== id) return;
     const { candidates } = this;
@@ -108,19 +119,51 @@ export class Succession {
       const message = "this member keeps leading, because no other normal voter is connected";
       throw new MosaikError("UNAVAILABLE", message);
     }
-    await this.#transfer(candidates, (leader) => leader !== id, signal);
+    await this.#transfer(candidates, (leader) => leader !== id, caller);
+  }
+
+  /**
+   * Handles a request for a transfer, if this member leads. It never rejects.
+   *
+   * @param delayed - is called if the transfer waits for functions to stop.
+   */
+  async handOver(to: MemberId, delayed: () => void): Promise<void> {
+    const { clock, driver, bonds, status, work } = this.#init;
+    if (!work.isUsed) return driver.post({ kind: "transfer", to });
+    const target = status.value.members.find(({ id }) => id === to);
+    if (target === undefined || driver.fitnessOf(to) === "unable") return;
+    if (bonds.isReluctant(target.peer)) return;
+    if (this.#isStopping) return delayed();
+    const { term, limits } = driver.status;
+    using pause = work.pause();
+    if (pause.stopped !== undefined) {
+      delayed();
+      this.#isStopping = true;
+      await pause.stopped;
+      this.#isStopping = false;
+      if (driver.status.term !== term || driver.fitnessOf(to) === "unable") return;
+    }
+    driver.post({ kind: "transfer", to });
+    // Raft gives the target an election timeout. The margin keeps the functions from starting between two targets.
+    using attempt = new Deadline(clock, limits.minElectionMs + 2 * limits.heartbeatMs);
+    const isOver = (now: GroupStatus): boolean => now.role !== "leader" || now.term !== term;
+    await condition(status, isOver, { signal: attempt.signal }).catch(() => {}); // whoever asked reports a failure
   }
 
   /** Tries the targets in their order, until a wanted member leads. */
   async #transfer(
     targets: readonly GroupMember[],
     isWanted: (leader: MemberId) => boolean,
-    signal?: AbortSignal,
+    { signal, asker }: TransferCaller = {},
   ): Promise<void> {
-    const { id: me, clock, driver, leaderClient, status, failure } = this.#init;
+    const { id: me, clock, driver, leaderClient, status, work, failure } = this.#init;
     const { limits } = driver.status;
     const isDone = ({ leader, isLeader }: GroupStatus): boolean =>
       leader !== undefined && isWanted(leader) && (leader !== me || isLeader);
+    if (isDone(status.value)) return;
+    // The leader waits for its own functions here, so that each target still gets all of its time.
+    using pause = driver.leader === me ? work.pause(asker) : undefined;
+    if (pause?.stopped !== undefined) await abortable(pause.stopped, signal);
     if (isDone(status.value)) return;
     let askedTerm: number | undefined;
     let untried: GroupMember[] = [];
@@ -136,13 +179,21 @@ export class Succession {
     const timeoutMs = requestTimeoutMsOf(limits);
     const names = targets.map(({ peer }) => peer).join(" or ");
     const message = `${names} has not taken over the leadership within ${timeoutMs} ms: check that it is connected and has caught up`;
-    const reason = () => new MosaikError("TIMEOUT", message);
-    using deadline = new Deadline(clock, timeoutMs, { signal, reason });
+    const deadline = new AbortController();
+    using _aborting = onAbort(signal, (reason) => deadline.abort(reason));
+    const expire = (): void => deadline.abort(new MosaikError("TIMEOUT", message));
+    const { delayedTransfers } = leaderClient;
+    let expiry = clock.after(timeoutMs, () => {
+      if (leaderClient.delayedTransfers === delayedTransfers) expire();
+      else expiry = clock.after(leadStopMs, expire);
+    });
     try {
       ask();
+      pause?.[Symbol.dispose](); // each request pauses the functions for as long as its attempt lasts
       await condition(status, (now) => isDone(now) || hasStopped(now), { signal: deadline.signal });
     } finally {
       timer?.cancel();
+      expiry.cancel();
     }
     if (hasStopped(status.value))
       throw failure() ?? new MosaikError("CLOSED", "the member has stopped");

@@ -3,9 +3,9 @@ import type { PlantedBug } from "@mosaik/simulator";
 /** Bugs that the model of a sequencer must find. */
 export const plantedBugs: readonly PlantedBug<unknown>[] = [
   {
-    name: "resent-abort",
+    name: "resent-past-fence",
     bug: "a former leader sends the commands of its run to its successor",
-    patches: [{ from: "signal?.aborted ? [] : commands", to: "commands" }],
+    patches: [{ from: "if (!calls.some(isFencedOff)) return commands;", to: "return commands;" }],
     violation: /has entered the log in term/,
     seed: 1,
   },

@@ -1,5 +1,5 @@
 import { defineMachine, type Group, GroupKey, groups } from "@mosaik/groups";
-import { isMosaikError } from "@mosaik/primitives";
+import { isMosaikError, type MosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type {
   Dice,
@@ -28,11 +28,14 @@ type ChainGroup = Group<typeof Chain>;
 
 interface SealCall {
   readonly process: Process;
-  /** The term of the run whose signal it has. */
+  /** The term of the run that has sent it. */
   readonly token: number | undefined;
   /** The height that it has returned, or that it is known not to have been applied. */
   outcome?: number | "refused";
 }
+
+/** The errors that say that a command was not applied. */
+const refusals = ["NO_QUORUM", "OVERLOADED", "CLOSED"] as const;
 
 const faults: readonly FaultName[] = [
   "pause",
@@ -49,7 +52,7 @@ const faults: readonly FaultName[] = [
  * Three members build a chain, from their runs of `lead` and beside them. When the storm is over, the group may be
  * overloaded. Then a member that has been away catches up over a slow link while web servers start.
  *
- * 1. A command with the signal of a run is in the log with the run's term, or not at all.
+ * 1. A command of a run, with or without its signal, is in the log with the run's term, or not at all.
  * 2. The commands of a process are applied at most once and in their order, whichever of them are aborted.
  * 3. A command gets its own result. One that was refused, or aborted before it could be sent, is never applied.
  * 4. A new observer that is online has all that was acknowledged some seconds before it started.
@@ -174,9 +177,11 @@ class Sequencer implements WorkloadRun {
     const { clock, dice } = process;
     const chain = await join(process);
     this.#chains.set(process, chain);
-    void chain.lead(async (run) => {
-      for (; ; await sleep(clock, 200, run.signal))
-        if (this.#sim.isStormy) void this.#seal(process, chain, run);
+    void chain.lead(async ({ signal, token }) => {
+      for (; ; await sleep(clock, 200, signal)) {
+        if (!this.#sim.isStormy) continue;
+        void this.#seal(process, chain, { token, ...(dice.chance(0.5) && { signal }) });
+      }
     });
     for (; !process.isClosing; await sleep(clock, dice.between(100, 1_000))) {
       for (let left = this.#sim.isStormy ? dice.between(1, 4) : 0; left > 0; left--) {
@@ -205,9 +210,9 @@ class Sequencer implements WorkloadRun {
       else call.outcome = await chain.execute("seal", block, options);
     } catch (error) {
       if (error === options.signal?.reason) this.#sim.count(token ? "abortedByLead" : "aborted");
-      else if (isMosaikError(error, "NO_QUORUM") || isMosaikError(error, "OVERLOADED")) {
+      else if (refusals.some((code) => isMosaikError(error, code))) {
         call.outcome = "refused";
-        this.#sim.count(error.code);
+        this.#sim.count((error as MosaikError).code); // checked above
       } else if (process.isAlive) tolerate(error);
     }
   }

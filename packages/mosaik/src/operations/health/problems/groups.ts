@@ -266,6 +266,13 @@ function alarms(snapshot: NetworkSnapshot): FoundProblem[] {
         remedy: "repair or replace its disk, and stop no other member until then",
       });
     }
+    if (kind === "hung-lead") {
+      return found({
+        ...common,
+        title: `${name} cannot do the work of a leader of ${group.name}`,
+        remedy: "restart the node, and give the requests of that function its signal or a timeout",
+      });
+    }
     const diskRemedy = diskRemedies.get(kind);
     return found({
       ...common,

@@ -1,0 +1,182 @@
+import { type GroupId, MosaikError, type Watch, WatchSource } from "@mosaik/primitives";
+import {
+  currentLeadership,
+  invariant,
+  type LeaderRun,
+  type LeaderScope,
+  onAbort,
+  waitAtMost,
+} from "@mosaik/primitives/internal";
+import type { ServiceContext } from "@mosaik/transport";
+import { leadStopMs } from "../../config.ts";
+import type { GroupStatus } from "../../groups.ts";
+import { TermFence } from "./term-fence.ts";
+
+interface LeaderWorkInit {
+  readonly context: Pick<ServiceContext, "clock" | "log" | "lifecycle">;
+  readonly group: GroupId;
+  /** The present member, if there is one. */
+  readonly member: () =>
+    | { readonly overview: Watch<GroupStatus>; showHungLead(isHung: boolean): void }
+    | undefined;
+  /** Gives up the lead. It is called when the functions of a closing node have stopped. */
+  readonly retired: () => Promise<void>;
+}
+
+/** Keeps the functions of `lead` from running until it is disposed of. */
+export interface WorkPause extends Disposable {
+  /** Resolves when the functions and their handlers have ended or have had their time. It is `undefined` if none runs. */
+  readonly stopped: Promise<unknown> | undefined;
+}
+
+/** A run that a hand-over waits for. */
+interface AwaitedRun {
+  readonly handle: object;
+  readonly over: Promise<unknown>;
+}
+
+/** The work that the calls of `lead` do for one group on this node, through all handles. A hand-over stops it first. */
+export class LeaderWork {
+  /** The cause with which the signal of a function aborts in a pause. */
+  readonly pauseCause: Error = new Error("the leader is handing over");
+  readonly #init: LeaderWorkInit;
+  readonly #isPaused = new WatchSource(false);
+  readonly #retiring = new AbortController();
+  readonly #runs = new Set<AwaitedRun>();
+  readonly #fences = new WeakSet<TermFence>();
+  #fence: TermFence | undefined;
+  /** The functions and handlers that wait for a transfer, once for each of their calls. */
+  readonly #transfers = new Set<{ readonly asker: LeaderScope }>();
+  #calls = 0;
+  readonly #pauses = new Set<object>();
+  #hungRuns = 0;
+  /** It outlives the calls, because a program may stop them just before it closes its node. */
+  #registration: Disposable | undefined;
+  #retirement: Promise<void> | undefined;
+
+  constructor(init: LeaderWorkInit) {
+    this.#init = init;
+  }
+
+  /** True once `lead` has been called. */
+  get isUsed(): boolean {
+    return this.#registration !== undefined;
+  }
+
+  get isPaused(): Watch<boolean> {
+    return this.#isPaused;
+  }
+
+  /** Aborts when a closing node stops the functions. */
+  get retiring(): AbortSignal {
+    return this.#retiring.signal;
+  }
+
+  /** The function or handler of this group's leader that has led to the calling code, if it is still running. */
+  get caller(): LeaderScope | undefined {
+    const scope = this.isUsed ? currentLeadership() : undefined;
+    return this.fenceOf(scope) && scope;
+  }
+
+  /** The fence of a function or handler, if that belongs to this group. */
+  fenceOf(scope: LeaderScope | undefined): TermFence | undefined {
+    const fence = scope?.leader.fence;
+    return fence instanceof TermFence && this.#fences.has(fence) ? fence : undefined;
+  }
+
+  /** The fence of the present term, in which this member must lead. */
+  presentFence(): TermFence {
+    if (this.#fence?.signal.aborted === false) return this.#fence;
+    const { context, group } = this.#init;
+    const status = this.#init.member()?.overview;
+    invariant(status?.value.isLeader === true, "only a leader has a fence");
+    this.#fence = new TermFence(group, status, context.log);
+    this.#fences.add(this.#fence);
+    return this.#fence;
+  }
+
+  /** Registers a call of `lead`, until the result is disposed of. */
+  addCall(): Disposable {
+    const { lifecycle } = this.#init.context;
+    this.#registration ??= lifecycle.addWork((withinMs) => this.#retire(withinMs));
+    this.#calls++;
+    return {
+      [Symbol.dispose]: () => {
+        // A call with the signal `node.closing` ends a whole step of the shutdown before the other work.
+        if (--this.#calls > 0 || !lifecycle.isClosing) return;
+        this.#retire(leadStopMs).catch(() => {}); // the registered work reports it
+      },
+    };
+  }
+
+  /** Makes hand-overs wait for a run, until it has ended or its time after the abort of `signal` is up. */
+  addRun(handle: object, leader: LeaderRun, signal: AbortSignal): void {
+    const { promise, resolve } = Promise.withResolvers<unknown>();
+    const run: AwaitedRun = { handle, over: promise.then(() => this.#runs.delete(run)) };
+    this.#runs.add(run);
+    onAbort(signal, () => resolve(waitAtMost(this.#init.context.clock, leadStopMs, leader.ended)));
+  }
+
+  /**
+   * Waits for the runs that have been told to stop. Returns `undefined` if there are none.
+   *
+   * @param asker - is not waited for, because it may be waiting for the hand-over itself.
+   * @param handle - limits the wait to the runs of this handle.
+   */
+  stopped(asker: LeaderScope | undefined, handle?: object): Promise<unknown> | undefined {
+    const runs = [...this.#runs].filter((run) => handle === undefined || run.handle === handle);
+    if (runs.length === 0) return undefined;
+    asker?.excuse();
+    return Promise.all(runs.map(({ over }) => over));
+  }
+
+  /** Tells the functions to stop. They start again after the last pause, if this member still leads. */
+  pause(asker?: LeaderScope): WorkPause {
+    const pause = {};
+    this.#pauses.add(pause);
+    this.#isPaused.set(true);
+    return {
+      stopped: this.stopped(asker),
+      [Symbol.dispose]: () => {
+        this.#pauses.delete(pause);
+        this.#isPaused.set(this.#pauses.size > 0);
+      },
+    };
+  }
+
+  /** Notes that a function or handler waits for a transfer, until the result is disposed of. */
+  addTransfer(asker: LeaderScope): Disposable {
+    const transfer = { asker };
+    this.#transfers.add(transfer);
+    return { [Symbol.dispose]: () => void this.#transfers.delete(transfer) };
+  }
+
+  awaitsTransfer(leader: LeaderRun): boolean {
+    return [...this.#transfers].some(({ asker }) => asker.leader === leader);
+  }
+
+  /** Raises the member's alarm about a run that hangs. It ends when all such results have been disposed of. */
+  reportHungRun(): Disposable {
+    this.#hungRuns++;
+    this.#init.member()?.showHungLead(true);
+    return {
+      [Symbol.dispose]: () => {
+        if (--this.#hungRuns === 0) this.#init.member()?.showHungLead(false);
+      },
+    };
+  }
+
+  close(): void {
+    this.#registration?.[Symbol.dispose]();
+  }
+
+  /** A closing node gives up the lead as soon as the functions have ended, since its other handlers may take much longer. */
+  async #retire(withinMs: number): Promise<void> {
+    this.#retiring.abort(new MosaikError("CLOSED", "the node is closing"));
+    const stopped = this.stopped(undefined);
+    if (stopped) await waitAtMost(this.#init.context.clock, withinMs, stopped);
+    this.#runs.clear(); // no later step of the shutdown has time for them
+    this.#retirement ??= this.#init.retired();
+    await this.#retirement;
+  }
+}

@@ -1,0 +1,114 @@
+import { adoptWork, onAbort, outside } from "@mosaik/primitives/internal";
+import { expect, it } from "vitest";
+import { type HostNetwork, read, withHosts } from "./hosts.ts";
+import { Notes, type NotesGroup, startTrio } from "./notes.ts";
+
+const aborted = (signal: AbortSignal) => new Promise((resolve) => onAbort(signal, resolve));
+const texts = async (member: NotesGroup) => (await read(member)).map(({ text }) => text);
+const outcomeOf = (sent: Promise<unknown>) => sent.catch((error: unknown) => error);
+const refusal = { code: "CLOSED", message: expect.stringContaining("node.outside()") };
+
+/** Runs some code in a function of `lead` once the returned function is called. */
+async function inLead<Result>(
+  network: HostNetwork,
+  member: NotesGroup,
+  code: () => Promise<Result>,
+): Promise<() => Promise<Result>> {
+  const [begin, result] = [Promise.withResolvers<void>(), Promise.withResolvers<Result>()];
+  void member.lead(async () => result.resolve(await begin.promise.then(code)));
+  await network.sleep(1);
+  return () => {
+    begin.resolve();
+    return result.promise;
+  };
+}
+
+it.each(["execute", "feed"] as const)(
+  "%s() of a former leader's function is refused, unless it is sent outside",
+  (method) =>
+    withHosts(async (network) => {
+      const { leader, next } = await startTrio(network);
+      const go = await inLead(network, leader, async () => {
+        await outside(() => leader.execute("add", "receipt"));
+        return outcomeOf(leader[method]("add", "stale"));
+      });
+      await leader.transferLeadership();
+      expect(await go()).toMatchObject(refusal);
+      expect(await texts(next)).toEqual(["receipt"]);
+    }),
+);
+
+it("a former leader repeats a shared entry without its fenced commands", () =>
+  withHosts(async (network) => {
+    const { leader, leaderHost, next } = await startTrio(network);
+    const plain = (text: string) => outside(() => leader.execute("add", text));
+    const go = await inLead(network, leader, () =>
+      Promise.all([plain("before"), outcomeOf(leader.execute("add", "stale")), plain("after")]),
+    );
+    const { node } = leaderHost;
+    network.pause(node);
+    await next.when.leaderChanged();
+    await next.execute("add", "successor");
+
+    // The former leader appends the entry before it hears of its successor.
+    const stalls = network.hosts.map((host) => network.memory.stall(node.peer, host.node.peer));
+    network.resume(node);
+    const { lastPosition } = leader.status.value;
+    const outcomes = go();
+    await network.until(() => leader.status.value.lastPosition > lastPosition);
+    for (const stall of stalls) stall[Symbol.dispose]();
+    expect(await outcomes).toMatchObject([2, refusal, 3]);
+    expect(await texts(next)).toEqual(["successor", "before", "after"]);
+  }));
+
+it("a command that entered the log in its term gets its result after the leadership has ended", () =>
+  withHosts(async (network) => {
+    const { leader, leaderHost, next } = await startTrio(network);
+    const go = await inLead(network, leader, () => leader.execute("add", "in time"));
+    const { lastPosition } = next.status.value;
+    const result = go();
+    while (next.status.value.lastPosition === lastPosition) await network.sleep(1);
+    network.pause(leaderHost.node);
+    await next.when.leaderChanged();
+    network.resume(leaderHost.node);
+    expect(await result).toBe(1);
+  }));
+
+it("a handler stays fenced until it ends, and a timer that outlives the function does not", () =>
+  withHosts(async (network) => {
+    const { leader, next } = await startTrio(network);
+    const late = Promise.withResolvers<void>();
+    const send = (text: string) => outcomeOf(late.promise.then(() => leader.execute("add", text)));
+    const outcomes: unknown[] = [];
+    void leader.lead(async ({ signal }) => {
+      const owned = adoptWork({ name: "the worker", signal, close() {} });
+      const handled = owned?.runHandler(() => send("handler"));
+      outcomes.push(handled, send("timer"));
+      await aborted(signal);
+    });
+    await network.until(() => outcomes.length > 0);
+    await leader.transferLeadership();
+    late.resolve();
+    expect(await Promise.all(outcomes)).toMatchObject([refusal, 1]);
+    expect(await texts(next)).toEqual(["timer"]);
+  }));
+
+it("fenced commands share a log entry with each other and with other commands", () =>
+  withHosts(async ({ host }) => {
+    const member = await host.start(Notes);
+    await member.lead(() => {
+      const send = () => member.execute("add", "note");
+      return Promise.all(Array.from({ length: 16 }, (_, n) => (n % 4 ? send() : outside(send))));
+    });
+    const positions = (await read(member)).map(({ position }) => position);
+    expect([positions.length, new Set(positions).size]).toEqual([16, 1]);
+  }));
+
+it("a command that is too large names the recipe for large blocks", () =>
+  withHosts(async ({ host }) => {
+    const member = await host.start(Notes);
+    await expect(member.execute("add", "x".repeat(600_000))).rejects.toMatchObject({
+      code: "TOO_LARGE",
+      message: expect.stringContaining('"Commit a large block in parts"'),
+    });
+  }));
