@@ -42,7 +42,7 @@ async function keepBooks(node: Node, shard: number, lock: Leadership): Promise<v
   const ended = Promise.withResolvers<unknown>();
   addAbortListener(lock.signal, ended.resolve);
   let saved: Promise<unknown> = Promise.resolve();
-  const served = node.functions.serve(placeIn(shard), async (order) => {
+  async function place(order: Order): Promise<number> {
     const number = addToBook(order);
     const save = () =>
       node.transaction((tx) => tx.open(Orders).set([shard, order.market, number], order), { lock });
@@ -50,6 +50,7 @@ async function keepBooks(node: Node, shard: number, lock: Leadership): Promise<v
     saved.catch(ended.reject);
     await saved;
     return number;
-  });
-  await ended.promise.finally(() => served.close());
+  }
+  node.functions.serve(placeIn(shard), place, { signal: lock.signal });
+  await ended.promise;
 }

@@ -38,9 +38,12 @@ export class Handles {
   readonly #driver: Driver;
   readonly #life: Life;
   readonly #extensions: Extensions;
+  readonly #fail: (error: Error) => void;
   readonly #proxies = new WeakMap<object, object>();
 
-  constructor(driver: Driver, life: Life, extensions: Extensions) {
+  /** @param fail - fails the test. */
+  constructor(driver: Driver, life: Life, extensions: Extensions, fail: (error: Error) => void) {
+    this.#fail = fail;
     this.#extensions = extensions;
     this.#driver = driver;
     this.#life = life;
@@ -51,6 +54,8 @@ export class Handles {
     const value: unknown = Reflect.get(owner, key);
     const isBuiltIn = key in (typeof owner === "function" ? Function.prototype : Object.prototype);
     if (isBuiltIn || dataKeys.includes(key)) return value;
+    // Its function is a part of the calling code, and no callback that time has to wait for.
+    if (path === "node" && key === "outside") return value;
     const name = `${path}.${typeof key === "symbol" ? key.description : key}`;
     if (typeof value === "function") return this.#method(owner, key, value as Method, name);
     return isHandle(value) || isInstance(value) ? this.#proxy(value, name) : value;
@@ -58,6 +63,10 @@ export class Handles {
 
   /** Lets the driver know when the application awaits a promise. */
   awaitable<Value>(what: string, kind: CallKind, result: Promise<Value>): Promise<Value> {
+    return this.#awaitable(what, kind, result);
+  }
+
+  #awaitable<Value>(what: string, kind: CallKind, result: Promise<Value>): AwaitablePromise<Value> {
     const promise = new AwaitablePromise<Value>((resolve, reject) => result.then(resolve, reject));
     promise.onAwait = this.#driver.call(what, kind, this.#life, result);
     return promise;
@@ -124,9 +133,13 @@ export class Handles {
     };
     if (!isRealPromise(result)) return returned(result);
     if (steps.test(path)) return this.#step(what, result);
-    const promise = this.awaitable(what, kind, result.then(returned));
-    // As on a real node, an election that the node's close ends is no unhandled rejection.
-    if (elections.includes(key)) promise.catch(() => {});
+    const promise = this.#awaitable(what, kind, result.then(returned));
+    if (elections.includes(key)) {
+      // As on a real node, an election that the node's close ends is no unhandled rejection. Misuse must not go unseen.
+      promise.catchIfIgnored((error) => {
+        if (error instanceof TypeError) this.#fail(error);
+      });
+    }
     return promise;
   }
 
@@ -197,9 +210,17 @@ export class Handles {
  */
 class AwaitablePromise<Value> extends Promise<Value> {
   #onAwait: (() => void) | undefined;
+  #isIgnored = true;
 
   set onAwait(listener: () => void) {
     this.#onAwait = listener;
+  }
+
+  /** Handles a rejection, and calls a function if nobody else has awaited this promise or chained to it by then. */
+  catchIfIgnored(rejected: (reason: unknown) => void): void {
+    void super.then(undefined, (reason) => {
+      if (this.#isIgnored) rejected(reason);
+    });
   }
 
   // biome-ignore lint/suspicious/noThenProperty: it is a promise
@@ -207,6 +228,7 @@ class AwaitablePromise<Value> extends Promise<Value> {
     fulfilled?: ((value: Value) => Fulfilled | PromiseLike<Fulfilled>) | null,
     rejected?: ((reason: unknown) => Rejected | PromiseLike<Rejected>) | null,
   ): Promise<Fulfilled | Rejected> {
+    this.#isIgnored = false;
     if (fulfilled && rejected) this.#onAwait?.();
     const derived = super.then(fulfilled, rejected);
     // `then` creates its result with the class of the promise.

@@ -27,6 +27,8 @@ export interface Surroundings {
   readonly log: Logger;
   readonly stateChecks: StateChecks;
   readonly viewChecks: ViewChecks;
+  /** Fails the test in a way that the application cannot catch. */
+  readonly fail: (error: Error) => void;
   /** True until a data node is given a space other than the default. */
   servesEverySpace: boolean;
 }
@@ -135,7 +137,10 @@ export class Machine {
       adapt: (services) => this.#simulated(services, clock, extensions),
       gateWiring: simulatedGate(driver, life, clock),
     });
-    this.#run = { process, handles: new Handles(driver, process, extensions) };
+    this.#run = {
+      process,
+      handles: new Handles(driver, process, extensions, this.#surroundings.fail),
+    };
   }
 
   /** Runs the application's `setup`. */

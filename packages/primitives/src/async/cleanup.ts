@@ -1,6 +1,5 @@
 import type { Logger } from "../telemetry/log.ts";
 import { detached } from "./detached.ts";
-import { countAsOpen } from "./left-open.ts";
 
 /**
  * A stack of cleanup steps. They run once, in reverse order, and each is awaited before the next. A
@@ -140,20 +139,18 @@ export function onAbort(
 
 /**
  * Begins to close a resource when a signal aborts, or immediately if it has already aborted. Nobody
- * awaits that, so a failure is logged. Dispose of the result when the resource closes. Until then,
- * the resource counts as open for `warnIfLeftOpen`.
+ * awaits that, so a failure is logged. Dispose of the result when the resource closes.
  */
 export function closeOnAbort(
   signal: AbortSignal | undefined,
   resource: { close(): Promise<void> },
   log: Pick<Logger, "error">,
 ): Disposable {
-  const listening = onAbort(signal, () => {
+  return onAbort(signal, () => {
     detached(async () => resource.close()).catch((error: unknown) =>
       log.error("close() has failed after its signal had aborted", { error }),
     );
   });
-  return countAsOpen(signal, listening);
 }
 
 /** Waits for a promise, but resolves early if the signal aborts. */

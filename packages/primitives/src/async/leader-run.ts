@@ -41,8 +41,12 @@ export interface AdoptedWork {
   readonly name: string;
   /** The `signal` option that it was opened with. */
   readonly signal: AbortSignal | undefined;
-  /** Makes it take nothing new. It is never called before {@link adoptWork} has returned. */
-  close(): unknown;
+  /**
+   * Makes it take nothing new. It is never called before {@link adoptWork} has returned.
+   *
+   * @param stopMs - how long the hand-over waits for its running handlers, which should get at least that time.
+   */
+  close(stopMs: number): unknown;
 }
 
 const scopes = /* @__PURE__ */ new AmbientScope<LeaderScope>();
@@ -169,6 +173,11 @@ export class LeaderRun {
     return scope;
   }
 
+  /** Waits for a scope again. */
+  awaitAgain(scope: LeaderScope): void {
+    if (scope.isRunning) this.#awaited.add(scope);
+  }
+
   /** Stops waiting for a scope. */
   excuse(scope: LeaderScope): void {
     this.#awaited.delete(scope);
@@ -179,7 +188,7 @@ export class LeaderRun {
   release(owned: OwnedWork, phase: "closing" | "closed"): void {
     this.#open.delete(owned);
     if (phase === "closing") return;
-    // The work has given up on these handlers. That of a workflow which has gone to sleep never ends.
+    // The work has given up on these handlers, which may never end.
     for (const scope of this.#awaited) if (scope.owned === owned) this.excuse(scope);
   }
 
@@ -193,10 +202,11 @@ export class LeaderRun {
 
   #closeWork(): void {
     const { log, lifecycle, title } = this.#init;
+    const stopMs = this.#state === "lost" ? 0 : this.stopMs;
     for (const owned of this.#open) {
       const { work } = owned;
       this.#open.delete(owned);
-      detached(async () => work.close()).catch((error: unknown) =>
+      detached(async () => work.close(stopMs)).catch((error: unknown) =>
         log.error(`${work.name} has failed to close`, { error }),
       );
       // A signal that follows that of the function may abort after this listener has run.
@@ -276,9 +286,14 @@ export class LeaderScope {
     return scopes.run(this, part);
   }
 
-  /** Keeps a hand-over from waiting for this call, which is itself waiting for the hand-over. It stays in the leadership. */
+  /** Keeps a hand-over from waiting for this call, which sleeps or waits for the hand-over. It stays in the leadership. */
   excuse(): void {
     this.leader.excuse(this);
+  }
+
+  /** Undoes {@link excuse}. */
+  awaitAgain(): void {
+    this.leader.awaitAgain(this);
   }
 
   end(): void {

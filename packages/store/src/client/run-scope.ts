@@ -1,4 +1,10 @@
-import { type AsyncVariable, createAsyncVariable } from "@mosaik/primitives/internal";
+import {
+  type AsyncVariable,
+  createAsyncVariable,
+  currentLeadership,
+  type LeaderScope,
+  type OwnedWork,
+} from "@mosaik/primitives/internal";
 
 /**
  * What a run of a job shares with the code that its handler calls, such as `node.lock` and `worker.close`. Sockets and
@@ -9,7 +15,15 @@ export class RunScope {
   worker: object | undefined;
   /** Is called once, when the handler next releases a lock. */
   onUnlock: (() => void) | undefined;
+  /** Set if a leadership owns the worker. */
+  readonly owned: OwnedWork | undefined;
+  /** The call of the handler, as that leadership knows it. */
+  handlerScope: LeaderScope | undefined;
   #locks: string[] | undefined;
+
+  constructor(owned: OwnedWork | undefined) {
+    this.owned = owned;
+  }
 
   /** The name of a lock that the handler holds or is waiting for, outside its steps. */
   get lock(): string | undefined {
@@ -42,7 +56,15 @@ let callers: AsyncVariable<RunCaller> | undefined;
 /** Calls a handler or the function of a step. */
 export function callAs<Result>(caller: RunCaller, run: () => Result): Result {
   callers ??= createAsyncVariable();
-  return callers.run(caller, run);
+  const { scope, step } = caller;
+  const { owned } = scope;
+  if (owned === undefined) return callers.run(caller, run);
+  return callers.run(caller, () =>
+    owned.runHandler(() => {
+      if (step === undefined) scope.handlerScope = currentLeadership();
+      return run();
+    }),
+  );
 }
 
 /** Who has led to the running code; `undefined` outside jobs. */

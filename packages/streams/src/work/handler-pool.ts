@@ -10,6 +10,7 @@ import {
   messagingSpan,
   microtasks,
   OncePerTurn,
+  type OwnedWork,
   requestedPostponement,
   waitAtMost,
 } from "@mosaik/primitives/internal";
@@ -66,6 +67,8 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #prepareCall: PrepareCall<Item>;
   readonly #options: StreamWorkOptions<Item>;
   readonly #settings: WorkSettings;
+  /** Set if a leadership owns the worker. */
+  readonly #owned: OwnedWork | undefined;
   readonly #span: SpanDescription;
   readonly #reporter: WorkerReporter;
   /** The runs that occupy a handler. */
@@ -90,7 +93,9 @@ export class HandlerPool<Item> implements MemberListener {
     readonly prepareCall: PrepareCall<Item>;
     readonly options: StreamWorkOptions<Item>;
     readonly settings: WorkSettings;
+    readonly owned: OwnedWork | undefined;
   }) {
+    this.#owned = init.owned;
     this.#context = init.context;
     this.#definition = init.definition;
     this.#prepareCall = init.prepareCall;
@@ -124,6 +129,7 @@ export class HandlerPool<Item> implements MemberListener {
   async leave(withinMs: number): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
+    this.#owned?.closing();
     this.#flow.close();
     this.#giveBackAll();
     for (const run of this.#running.keys()) run.endWait();
@@ -187,6 +193,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   onClose(): void {
+    this.#owned?.closed();
     this.#flow.close();
     this.#reporter[Symbol.dispose]();
   }
@@ -270,7 +277,8 @@ export class HandlerPool<Item> implements MemberListener {
     this.#running.set(run, batch);
     this.#runningItems += batch.size;
     const span = this.#startSpan(batch);
-    const handle = () => callAs(run, call);
+    const owned = this.#owned;
+    const handle = () => callAs(run, owned === undefined ? call : () => owned.runHandler(call));
     let isPending = false;
     let thrown: Thrown | undefined;
     try {

@@ -1,5 +1,12 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { backoffMs, detached, inspectable, isAbortOf, sleep } from "@mosaik/primitives/internal";
+import {
+  backoffMs,
+  detached,
+  inspectable,
+  isAbortOf,
+  sleep,
+  waitUnlessAborted,
+} from "@mosaik/primitives/internal";
 import { FailureWatch } from "@mosaik/transport/internal";
 import { dialBackoff, electionBackoff, failingElection } from "../../config.ts";
 import type { Standing } from "../../engine/lock/operations.ts";
@@ -24,6 +31,8 @@ export interface CampaignInit {
   readonly title: string;
   readonly request: LockRequest;
   readonly spreads: boolean;
+  /** Whether a leadership owns the workers and served functions that its function opens. That of a schedule does not. */
+  readonly ownsWork: boolean;
   readonly stopped: AbortSignal;
 }
 
@@ -38,6 +47,7 @@ export class Campaign {
   readonly #init: CampaignInit;
   /** Only a candidate of a spreading election has it. */
   readonly #readiness: Readiness | undefined;
+  /** The latest term. It may keep the lock for a while after its function has ended. */
   #term: Term | undefined;
   /** How often the function has thrown, with no long and healthy term in between. */
   #throws = 0;
@@ -49,20 +59,28 @@ export class Campaign {
     this.#readiness = init.spreads ? new Readiness(init.client) : undefined;
   }
 
-  /** Resolves when `lead` has returned while this node still led. Rejects only when the campaign is stopped. */
+  /** Resolves when the latest term has given the lock up. */
+  get released(): Promise<void> {
+    return this.#term?.released ?? Promise.resolve();
+  }
+
+  /**
+   * Resolves when `lead` has returned while this node still led. Rejects only when the campaign is stopped, or `lead` has
+   * only started its work. It does not wait for the handlers of that work, which may themselves be waiting for it.
+   */
   async run<Result>(lead: Lead<Result>): Promise<Result> {
     const { client, stopped } = this.#init;
     const { clock, random } = client.context;
     try {
       for (let failures = 0; ; ) {
+        if (this.#term !== undefined) await waitUnlessAborted(this.#term.released, stopped);
         const { place, token } = await this.#win();
         const wonMs = clock.monotonic();
         const longTerm =
           this.#throws === 0
             ? undefined
             : clock.after(failingElection.resetAfterMs, () => this.#forgetThrows());
-        const ending = await this.#lead(lead, place, token);
-        longTerm?.cancel();
+        const ending = await this.#lead(lead, place, token).finally(() => longTerm?.cancel());
         if (ending.state === "finished") return ending.result;
         stopped.throwIfAborted();
         if (ending.state === "interrupted") continue;
@@ -121,24 +139,29 @@ export class Campaign {
     return await waitForLock(this.#init.client, place, this.#init.stopped);
   }
 
-  /** Runs the function once, and then gives the lock up. */
+  /** Runs the function once, and then ends its term. */
   async #lead<Result>(
     lead: Lead<Result>,
     place: QueuedClaim,
     token: number,
   ): Promise<Ending<Result>> {
-    const { client, name, title, request, spreads, stopped } = this.#init;
+    const { client, name, title, request, spreads, ownsWork, stopped } = this.#init;
     const { context } = client;
     const { lease } = place;
     const term = new Term({ context, name, title, lease, leaseMs: request.leaseMs, stopped });
     const { signal } = term;
     this.#term = term;
+    // The tokens of one key space only ever rise, even across a restore, but those of another may be lower.
+    const id = `election ${client.at(request.collection).clusterId} ${name}`;
+    const leader = ownsWork ? term.createLeaderRun({ id, token }) : undefined;
     try {
       using _following = spreads ? whenOutranked(client, place, () => term.stepDown()) : undefined;
       signal.throwIfAborted();
-      const result = await detached(() => lead({ token, signal, lease }, stopped));
+      const run = () => lead({ token, signal, lease }, stopped);
+      const result = await (leader === undefined ? detached(run) : leader.call(run));
       return term.isInterrupted ? { state: "interrupted" } : { state: "finished", result };
     } catch (error) {
+      if (leader?.misuse !== undefined) throw error;
       if (!term.isInterrupted && !stopped.aborted) return { state: "failed", error };
       if (!isAbortOf(signal, error) && !isAbortOf(stopped, error)) {
         const message = `the function of ${title} failed while it was stopping`;
@@ -147,7 +170,6 @@ export class Campaign {
       return { state: "interrupted" };
     } finally {
       if (!lease.isHeld) this.#readiness?.recordAbsence();
-      this.#term = undefined;
       term.end();
     }
   }

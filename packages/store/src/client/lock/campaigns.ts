@@ -51,7 +51,8 @@ export class Campaigns {
 
   /**
    * Takes part in an election until `lead` has returned while this node still led, and resolves with its result. It
-   * rejects only when it is stopped, with the reason, and nobody has to handle that rejection.
+   * rejects when it is stopped, with the reason, or with a `TypeError` if `lead` has only started its work. Nobody has to
+   * handle those rejections.
    *
    * @param runningWork - returns what a closing node lets finish before it stops the campaign, if there is anything.
    * @throws at once for invalid arguments, if the name is in use on this node, and after `close`.
@@ -84,6 +85,7 @@ export class Campaigns {
       title: `the ${this.#noun} "${name}"`,
       request,
       spreads: spread,
+      ownsWork: this.#noun === "election",
       stopped: stop.signal,
     });
     const run = async (): Promise<Result> => {
@@ -99,14 +101,17 @@ export class Campaigns {
       stop.abort(new MosaikError("CLOSED", "the node is closed"));
       // A run that was allowed to finish may have used up `withinMs`, and still has to record its end.
       const stopMs = Math.min(electedStopMs(request.leaseMs), running ? Infinity : withinMs);
-      await waitAtMost(clock, stopMs, Promise.allSettled([done]));
+      await waitAtMost(clock, stopMs, released);
       campaign.abandonTerm();
     });
     const done: Promise<Result> = detached(run).finally(() => {
-      work[Symbol.dispose]();
       listening[Symbol.dispose]();
       if (this.#running.get(name)?.stop === stop) this.#running.delete(name);
     });
+    // The lock is kept for the handlers of the function's work, which a closing node must wait for too.
+    const released = Promise.allSettled([done])
+      .then(() => campaign.released)
+      .then(() => work[Symbol.dispose]());
     this.#running.set(name, { stop, done });
     // The function has been told to stop, but the code that awaits the election has not.
     const outcome = done.finally(() => (isTerminated ? lifecycle.untilExit(signal) : undefined));

@@ -1,10 +1,5 @@
 // biome-ignore-all lint/style/useShorthandFunctionType: editors show the docstring of a call signature
-import {
-  checkOptions,
-  checkType,
-  type OptionNames,
-  warnIfLeftOpen,
-} from "@mosaik/primitives/internal";
+import { checkOptions, checkType, type OptionNames } from "@mosaik/primitives/internal";
 import type { ServiceFactory } from "@mosaik/transport";
 import { electionsCollection } from "../../engine/lock/operations.ts";
 import type { Keyspace } from "../keyspace.ts";
@@ -24,10 +19,12 @@ export interface Elections {
    * Runs a function on one node at a time, elected among the nodes that use this name (leader
    * election).
    *
+   * - The leadership owns the workers and served functions that the function opens. They are closed
+   *   when its `signal` aborts or it ends, unless you open them in `node.outside()`.
    * - If the leader crashes or is cut off, its `signal` aborts, and the function starts on another
    *   node within 11 seconds, with the default `leaseMs`.
-   * - If the leader closes, the function gets `leaseMs` to end, but between 5 and 60 seconds and
-   *   within the time of the shutdown. It then starts on the next node at once.
+   * - If the leader closes, the function and the running handlers of its work get `leaseMs` to end,
+   *   but between 5 and 60 seconds and within the time of the shutdown. It then starts on the next node at once.
    * - If the function throws, the error is logged, and the function starts on another node, or on
    *   this node after a pause. If it keeps throwing, `node.status` reports `handler.failing`.
    * - While the data nodes are unreachable, the function runs nowhere, and `node.status` reports
@@ -38,12 +35,13 @@ export interface Elections {
    * @param name - any string of 1 to 512 bytes.
    * @returns The function's result, once it has returned on this node without losing the lease or
    * stepping down. The function then starts on the next node, so **a function that should run on only one node must
-   * not return before its signal aborts.** The node logs a warning if it returns while a worker, a served function or
-   * the like that it has opened is still open.
+   * not return before its signal aborts.**
+   * @throws `TypeError` if the function returns before its signal has aborted, while a worker or a served function that
+   * it has opened without that signal is still open. The node logs it, and reports the problem `leader.returned`.
    * @throws `RangeError` if this node already takes part in an election with this name.
    * @throws `CLOSED` if the node closes, or the reason of `signal` if it aborts, before the
-   * function has returned. If you ignore the promise, these two errors do not count as unhandled
-   * rejections.
+   * function has returned. If you ignore the promise, these two errors and that `TypeError` do not
+   * count as unhandled rejections.
    * @example
    * ```ts
    * import { setTimeout as sleep } from "node:timers/promises";
@@ -78,11 +76,7 @@ export function electService(): ServiceFactory<Elections, { data: Keyspace }> {
         try {
           checkOptions("elect()", options, optionNames);
           checkType("the second argument of elect", "a function", run, typeof run === "function");
-          const lead = (leadership: Leadership) =>
-            warnIfLeftOpen(client.context, `the function of the election "${name}"`, () =>
-              run(leadership),
-            );
-          return campaigns.start(name, lead, options ?? {});
+          return campaigns.start(name, (leadership) => run(leadership), options ?? {});
         } catch (error) {
           return Promise.reject(error);
         }

@@ -1,6 +1,7 @@
 import { isMosaikError, MosaikError, type Timer } from "@mosaik/primitives";
-import { interrupt, onAbort } from "@mosaik/primitives/internal";
+import { interrupt, type LeaderRun, onAbort } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
+import { createLeaderRun } from "@mosaik/transport/internal";
 import { electedStop } from "../../config.ts";
 import type { Lease } from "../leases.ts";
 import { ElectionBlocked } from "../problems.ts";
@@ -12,7 +13,7 @@ export function electedStopMs(leaseMs: number): number {
 
 /** What a {@link Term} needs. */
 interface TermInit {
-  readonly context: Pick<ServiceContext, "clock" | "log" | "diagnostics">;
+  readonly context: Pick<ServiceContext, "clock" | "log" | "diagnostics" | "lifecycle">;
   readonly name: string;
   /** Names the election in messages. */
   readonly title: string;
@@ -22,10 +23,18 @@ interface TermInit {
   readonly stopped: AbortSignal;
 }
 
+/** The time that is left to end. */
+interface Patience {
+  readonly timer: Timer;
+  readonly busy: Disposable | undefined;
+}
+
 type Phase =
   | { readonly state: "leading" }
   /** The signal has aborted. The lock is kept until the function has ended, or the timer has expired. */
-  | { readonly state: "stopping"; readonly patience: Timer; readonly busy: Disposable | undefined }
+  | { readonly state: "stopping"; readonly patience: Patience }
+  /** The function has ended. The lock is kept until the handlers of its work have ended too, or the timer has expired. */
+  | { readonly state: "draining"; readonly patience: Patience; readonly losing: Disposable }
   /** The lease has been given up, but the function is still running, and keeps its node from standing again. */
   | { readonly state: "abandoned"; readonly problems: Disposable }
   | { readonly state: "ended" };
@@ -35,7 +44,9 @@ export class Term {
   readonly #init: TermInit;
   readonly #controller = new AbortController();
   readonly #listeners: readonly Disposable[];
+  readonly #released = Promise.withResolvers<void>();
   #phase: Phase = { state: "leading" };
+  #leader: LeaderRun | undefined;
   #hasSteppedDown = false;
 
   constructor(init: TermInit) {
@@ -61,6 +72,24 @@ export class Term {
     return this.#hasSteppedDown || !this.#init.lease.isHeld;
   }
 
+  /** Resolves when the lease has been given up. */
+  get released(): Promise<void> {
+    return this.#released.promise;
+  }
+
+  /** Creates the run that owns the work which the function starts. */
+  createLeaderRun(identity: LeaderRun["identity"]): LeaderRun {
+    const { context, title, lease, leaseMs } = this.#init;
+    this.#leader = createLeaderRun(context, {
+      title: `the function of ${title}`,
+      identity,
+      controller: this.#controller,
+      isLost: () => !lease.isHeld,
+      stopMs: electedStopMs(leaseMs),
+    });
+    return this.#leader;
+  }
+
   /** Stops the function in favour of a better candidate. */
   stepDown(): void {
     if (this.#phase.state !== "leading") return;
@@ -68,10 +97,15 @@ export class Term {
     this.#stop(new MosaikError("CLOSED", `${this.#init.title} moves to another node`));
   }
 
-  /** Gives the lease up while the function, whose signal has aborted, is still running. */
+  /** Gives the lease up while the function, whose signal has aborted, or a handler of its work is still running. */
   abandon(): void {
-    if (this.#phase.state !== "stopping") return;
     const { context, name, title, stopped } = this.#init;
+    if (this.#phase.state === "draining") {
+      const message = `the work of ${title} is slow to end, so its handlers may now run beside those of another node`;
+      context.log.warn(message, { name });
+      this.#release({ state: "ended" });
+    }
+    if (this.#phase.state !== "stopping") return;
     const message = `the function of ${title} ignores its signal or is slow to end, so it may now run beside that of another node`;
     context.log.warn(message, { name });
     const problems = context.diagnostics.problems();
@@ -85,32 +119,47 @@ export class Term {
     for (const listener of this.#listeners) listener[Symbol.dispose]();
     // Work that the function has left running must stop before the next node starts.
     interrupt(this.#controller, new MosaikError("CLOSED", "the function has ended"));
-    this.#release({ state: "ended" });
+    const { lease } = this.#init;
+    const release = (): void => this.#release({ state: "ended" });
+    if (this.#leader === undefined || this.#leader.hasEnded || !lease.isHeld) return release();
+    const patience =
+      this.#phase.state === "stopping" ? this.#phase.patience : this.#beginPatience();
+    this.#phase = { state: "draining", patience, losing: onAbort(lease.signal, release) };
+    void this.#leader.ended.then(release);
   }
 
   #stop(reason: unknown): void {
     if (this.#phase.state !== "leading") return;
-    const { context, name, title, leaseMs, stopped } = this.#init;
+    const { context, name, title, stopped } = this.#init;
     if (!stopped.aborted && isMosaikError(reason, "LEASE_LOST"))
       context.log.warn(`this node no longer leads ${title}: ${reason.message}`, {
         name,
         error: reason,
       });
-    const patienceMs = electedStopMs(leaseMs);
-    const patience = context.clock.after(patienceMs, () => this.abandon());
-    const busy = context.clock.preventSkips?.(patienceMs); // the test kit could take the timer for a renewal
-    this.#phase = { state: "stopping", patience, busy };
+    this.#phase = { state: "stopping", patience: this.#beginPatience() };
     interrupt(this.#controller, reason);
   }
 
+  #beginPatience(): Patience {
+    const { context, leaseMs } = this.#init;
+    const { clock } = context;
+    const patienceMs = electedStopMs(leaseMs);
+    const timer = clock.after(patienceMs, () => this.abandon());
+    const busy = clock.preventSkips?.(patienceMs); // the test kit could take the timer for a renewal
+    return { timer, busy };
+  }
+
   #release(next: Phase): void {
-    if (this.#phase.state === "stopping") {
-      this.#phase.patience.cancel();
-      this.#phase.busy?.[Symbol.dispose]();
+    if (this.#phase.state === "ended") return;
+    if (this.#phase.state === "stopping" || this.#phase.state === "draining") {
+      this.#phase.patience.timer.cancel();
+      this.#phase.patience.busy?.[Symbol.dispose]();
     }
+    if (this.#phase.state === "draining") this.#phase.losing[Symbol.dispose]();
     if (this.#phase.state === "abandoned") this.#phase.problems[Symbol.dispose]();
     this.#phase = next;
     // The client sends this before it closes, so the next node starts at once.
     void this.#init.lease.release();
+    this.#released.resolve();
   }
 }

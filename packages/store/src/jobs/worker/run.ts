@@ -120,7 +120,7 @@ export class Run<Value> {
   readonly #id: string;
   readonly #key: Key;
   readonly #settings: JobSettings;
-  readonly #scope = new RunScope();
+  readonly #scope: RunScope;
   readonly #controller = new AbortController();
   readonly #replayedLines: ReplayedLines;
 
@@ -147,6 +147,7 @@ export class Run<Value> {
   constructor(init: RunInit<Value>, listener: JobRunListener<Value>, assignment: JobAssignment) {
     this.#init = init;
     this.#listener = listener;
+    this.#scope = new RunScope(init.owned);
     this.#key = assignment.id;
     this.#id = decodeJobId(assignment.id);
     this.#assignment = assignment;
@@ -263,6 +264,7 @@ export class Run<Value> {
     if (this.#log?.bytes) this.#listener.logged(this.#log);
     this.#reportProgress();
     this.#enterRunning();
+    this.#scope.handlerScope?.awaitAgain();
     this.#workflow?.stepLog.resume();
   }
 
@@ -414,6 +416,7 @@ export class Run<Value> {
   #drop(): void {
     const { stepLog, recheckInMs } = this.#openWorkflow();
     this.#progress?.settle(stepLog);
+    this.#scope.handlerScope?.excuse();
     this.#reportSuspension({ wakeInMs: recheckInMs });
   }
 

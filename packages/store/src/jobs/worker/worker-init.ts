@@ -1,5 +1,5 @@
 import type { MeterScope } from "@mosaik/primitives";
-import { checkInteger } from "@mosaik/primitives/internal";
+import { checkInteger, type OwnedWork } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import type { CollectionRef } from "../../engine/operation.ts";
 import type { Start } from "../../items/log-start.ts";
@@ -34,10 +34,12 @@ export interface RunInit<Value> {
   /** The settings of the definition. */
   readonly settings: JobSettings;
   readonly replaysEveryStep: boolean;
+  /** Set if a leadership owns the worker. */
+  readonly owned: OwnedWork | undefined;
 }
 
 /** The settings of a worker. */
-export interface WorkerInit<Value> extends Omit<RunInit<Value>, "meter"> {
+export interface WorkerInit<Value> extends Omit<RunInit<Value>, "meter" | "owned"> {
   readonly rules: StatedRules;
   readonly concurrency: number;
   readonly leaseMs: number;

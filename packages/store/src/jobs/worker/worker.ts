@@ -1,5 +1,6 @@
 import { condition, isMosaikError, MosaikError, WatchSource } from "@mosaik/primitives";
 import {
+  adoptWork,
   checkInteger,
   checkOptions,
   closeOnAbort,
@@ -87,7 +88,12 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     const { clock, log, random } = context;
     const { leaseMs } = init;
     const queue = init.queue.name;
-    this.#init = { ...init, meter: context.meter.scope() };
+    const owned = adoptWork({
+      name: `the worker of the queue "${queue}"`,
+      signal: init.signal,
+      close: (stopMs) => this.close({ timeoutMs: Math.max(stopMs, closeTimeoutMsDefault) }),
+    });
+    this.#init = { ...init, meter: context.meter.scope(), owned };
     this.#problems = context.diagnostics.problems();
     this.#events = new WorkerEvents(context, queue);
     this.#history = new RegistrationHistory(init.start);
@@ -367,8 +373,9 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
 
   /** Lets the runs finish, stores their outcomes, and releases the lease. Each of the three has a time limit. */
   async #close(timeoutMs: number): Promise<void> {
-    const { client, queue, threads } = this.#init;
+    const { client, queue, threads, owned } = this.#init;
     const { clock, log } = client.context;
+    owned?.closing();
     const endMs = clock.monotonic() + timeoutMs;
     if (this.#phase === "working") this.#phase = "draining";
     this.#dispatcher.drain();
@@ -446,8 +453,9 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
 
   /** Frees all resources, at the end of `close()` or because the node has closed. It may be called again. */
   #end(): void {
-    const { meter, threads, onEnd } = this.#init;
+    const { meter, threads, onEnd, owned } = this.#init;
     this.#phase = "closed";
+    owned?.closed();
     meter[Symbol.dispose]();
     for (const hook of this.#closeHooks) hook[Symbol.dispose]();
     onEnd?.();

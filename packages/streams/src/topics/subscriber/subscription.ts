@@ -1,11 +1,5 @@
 import type { PeerId } from "@mosaik/primitives";
-import {
-  countAsOpen,
-  detached,
-  inspectable,
-  isPromise,
-  onAbort,
-} from "@mosaik/primitives/internal";
+import { detached, inspectable, isPromise, onAbort } from "@mosaik/primitives/internal";
 import type { TopicFormat } from "../define-topic.ts";
 import { topicsMetrics } from "../diagnostics.ts";
 import { grantFor } from "../rights.ts";
@@ -100,10 +94,7 @@ export abstract class BaseSubscription<Value> implements TopicSubscription<Value
 
   /** Closes the subscription when the signal aborts, or now if it has already aborted. */
   closeOnAbort(signal: AbortSignal | undefined): void {
-    this.#aborting = countAsOpen(
-      signal,
-      onAbort(signal, () => void this.close()),
-    );
+    this.#aborting = onAbort(signal, () => void this.close());
   }
 
   get missed(): number {
