@@ -6,6 +6,7 @@ import { calls } from "../../../packages/functions/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
+import { leaders } from "../../../packages/mosaik/test/leaders/simulation/workload.ts";
 import { offers } from "../../../packages/mosaik/test/offers/simulation/workload.ts";
 import { rules } from "../../../packages/mosaik/test/rights/simulation/workload.ts";
 import { slowLinks } from "../../../packages/mosaik/test/slow-links/simulation/workload.ts";
@@ -139,6 +140,8 @@ const solitary: readonly Workload[] = [
   calls,
   // It needs calm between its trials, because any change of a catalog could repair a stale answer.
   offers,
+  // It measures each hand-over in a calm cluster.
+  leaders,
 ];
 
 /** What `pnpm sim` can run, by name. */

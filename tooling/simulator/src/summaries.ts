@@ -19,6 +19,7 @@ const summaries: Readonly<Record<string, string>> = {
   "idle-groups": "Idle groups that share the probe of a disk, while folders and disks break",
   interruptions: "Jobs that must not start again after an interruption",
   isolation: "A healthy space beside one that is down, full or flooded",
+  leaders: "The calls, jobs and blocks of a leader, through hand-overs, failovers and hung runs",
   levels: "Upgrades and rollbacks of data nodes",
   lifetimes: "Short answers, closing producers, and the problems that too many consumers cause",
   liveness: "How soon writes resume when data nodes are starved, cut off or have slow disks",

@@ -1,0 +1,15 @@
+/** @module-tag slow */
+
+import { simulate } from "@mosaik/simulator";
+import { expect, test } from "vitest";
+import { leaders } from "./workload.ts";
+
+// More seeds: pnpm sim leaders --seeds 200
+test.each([
+  { kind: "lead", seed: 1 },
+  { kind: "elect", seed: 2 },
+])("the work of a leader moves as promised with $kind (seed $seed)", async ({ seed }) => {
+  const { violations, errors, counts } = await simulate([leaders], seed);
+  expect([...errors, ...violations]).toEqual([]);
+  expect(counts["commits"]).toBeGreaterThan(500);
+});
