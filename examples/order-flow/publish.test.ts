@@ -84,8 +84,7 @@ test("more than 100 blocks a second reach the log at a round trip of 60 ms", {
   const log = await node.open(Blocks);
   await node.open(Tip);
   void chain.lead(async ({ signal }) => {
-    for await (const _ of chain.watch("status", undefined, { signal }))
-      await publish(node, chain, { signal });
+    for await (const _ of chain.watch("status", undefined, { signal })) await publish(node, chain);
   });
 
   let startMs = 0;

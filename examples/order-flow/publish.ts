@@ -8,11 +8,7 @@ export const Blocks = defineEventLog("blocks", { schema: Block });
 export const Tip = defineCell("blocks.tip", { schema: z.string() });
 
 /** Empties the outbox. It is safe to call on several members at once, and again after any failure. */
-export async function publish(
-  node: Node,
-  chain: ChainGroup,
-  options: { signal?: AbortSignal } = {},
-): Promise<void> {
+export async function publish(node: Node, chain: ChainGroup): Promise<void> {
   for (;;) {
     const { value: blocks } = await chain.query("nextBatch");
     const last = blocks.at(-1);
@@ -28,6 +24,6 @@ export async function publish(
       for (const block of blocks.slice(start)) await tx.open(Blocks).append(block);
       await tx.open(Tip).set(last.hash);
     });
-    await chain.execute("markPublished", last.hash, options);
+    await chain.execute("markPublished", last.hash);
   }
 }

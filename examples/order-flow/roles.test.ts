@@ -1,14 +1,17 @@
-// The real simulator runs in virtual time, between sources and builders that the test controls.
+// The real simulator and builders run in virtual time, with sources that the test controls.
+import { createGroupKey } from "mosaik";
 import { createTestCluster } from "mosaik/testing";
 import { issueTicket } from "mosaik/tickets";
 import { defineZone, zones } from "mosaik/zones";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { Chain } from "./chain.ts";
+import { Blocks } from "./publish.ts";
 
 const claims = { secretKey: new Uint8Array(32).fill(1), network: "test", class: "private-flow" };
 // The definitions read the issuer when they are loaded.
 vi.stubEnv("FLOW_ISSUER", (await issueTicket({ ...claims, peer: "any" })).issuer);
 const { Orders, PrivateFlow, Submit } = await import("./definitions.ts");
-const { runSimulator } = await import("./roles.ts");
+const { buildBlocks, runSimulator } = await import("./roles.ts");
 vi.unstubAllEnvs();
 
 const order = (account: string) => ({ account, nonce: 0, amount: 100 });
@@ -16,7 +19,7 @@ const alwaysOnline = { onlineWhen: { atLeast: 0 } };
 
 async function setUpFlow() {
   const cluster = await createTestCluster({ dataNodes: 1, now: new Date() });
-  // These two silence the simulator's progress reports.
+  // These two silence the progress reports.
   const log = vi.spyOn(console, "log").mockImplementation(() => {});
   vi.useFakeTimers({ toFake: ["setInterval"] });
   onTestFinished(async () => {
@@ -31,53 +34,64 @@ async function setUpFlow() {
     node.discovery.addTicket((await issueTicket({ ...claims, peer: node.peer })).ticket);
     return { node, zone: await node.zones.join(PrivateFlow) };
   };
-  const addBuilder = async (region: string) => {
-    const { node, zone } = await addMember("builder", `region=${region}`);
-    const accounts: string[] = [];
-    zone.serve(Submit, (orders) => {
-      for (const { account } of orders) if (account !== "probe") accounts.push(account);
-    });
-    return { node, accounts };
+  const options = { key: createGroupKey(), founders: 3 };
+  const addBuilder = async () => {
+    const { node, zone } = await addMember("builder");
+    const chain = await node.groups.join(Chain, options);
+    void buildBlocks(node, zone, chain, (ms) => node.sleep(ms));
+    return { node, chain };
   };
-  const [east, west] = [await addBuilder("east"), await addBuilder("west")];
-  const simulator = await addMember("simulator", "region=east");
+  const builders = [await addBuilder(), await addBuilder(), await addBuilder()];
+  const leader = await cluster.advanceUntil(
+    Promise.any(builders.map((builder) => builder.chain.when.isLeader().then(() => builder))),
+  );
+  const simulator = await addMember("simulator");
   await runSimulator(simulator.node, simulator.zone);
   const source = (await addMember("source")).zone.produce(Orders, {
     requiredGroups: ["simulators"],
   });
-  /** A call does not wait for the link to a preferred builder if another link is open, so this opens both. */
-  const openLinks = async () => {
-    await cluster.advance(2_000);
-    const probe = [{ ...order("probe"), fee: 1 }];
-    const results = await simulator.node.functions.callAll(simulator.zone.function(Submit), probe);
-    expect(results).toMatchObject([{ ok: true }, { ok: true }]);
-  };
-  await openLinks();
   /** Lets the nodes learn of each other, and then passes orders through the pipeline. */
   const send = async (...accounts: string[]) => {
     await cluster.advance(2_000);
     for (const account of accounts) await source.send(order(account), { until: "queued" });
     await cluster.advanceUntil(source.flush(), { withinMs: 30_000 });
   };
-  return { cluster, addNode, addMember, east, west, send, openLinks };
+  const blocks = await simulator.node.open(Blocks);
+  /** The accounts of the orders that are in the event log now. */
+  const published = async () => {
+    const { nextOffset } = await blocks.status();
+    const accounts: string[] = [];
+    if (nextOffset === 0) return accounts;
+    for await (const { offset, value: block } of blocks.read()) {
+      accounts.push(...block.orders.map(({ account }) => account));
+      if (offset === nextOffset - 1) break;
+    }
+    return accounts.toSorted();
+  };
+  return { cluster, addNode, addMember, builders, leader, send, published };
 }
 
-test("a simulator submits to the builder in its region, and to another only while that is down", async () => {
-  const { cluster, east, west, send, openLinks } = await setUpFlow();
-  await send("a", "b", "c", "d");
-  cluster.partition([east.node]);
-  await cluster.advance(15_000);
-  await send("e", "f");
-  cluster.heal();
-  await cluster.advance(15_000);
-  await openLinks();
-  await send("h", "i", "j");
-  expect(east.accounts.toSorted()).toEqual(["a", "b", "c", "d", "h", "i", "j"]);
-  expect(west.accounts.toSorted()).toEqual(["e", "f"]);
+test("a builder that closes finishes its block, and its successor takes the next orders", async () => {
+  const { cluster, builders, leader, send, published } = await setUpFlow();
+  await send("a", "b");
+  expect(await published()).toEqual([]);
+  const { term } = leader.chain.status.value;
+  const follower = builders.find((builder) => builder !== leader);
+  const sealed = async () => {
+    for await (const { value } of follower?.chain.watch("status") ?? [])
+      if (value.height > 0 && value.unpublished === 0) return follower?.chain.status.value.term;
+    return undefined;
+  };
+  const [termOfBlock] = await cluster.advanceUntil(Promise.all([sealed(), leader.node.close()]));
+  expect(termOfBlock).toBe(term);
+
+  await send("c");
+  await cluster.advance(1_000);
+  expect(await published()).toEqual(["a", "b", "c"]);
 });
 
 test("a simulator ignores a source for as long as it has the tag `staging`", async () => {
-  const { addMember, east, send } = await setUpFlow();
+  const { cluster, addMember, send, published } = await setUpFlow();
   const { node, zone } = await addMember("source", "staging");
   const staging = zone.produce(Orders);
   await send("ann");
@@ -86,17 +100,18 @@ test("a simulator ignores a source for as long as it has the tag `staging`", asy
   node.discovery.removeTags("staging");
   await staging.send(order("bob"));
   await staging.flush();
-  expect(east.accounts).toEqual(["ann", "bob"]);
+  await cluster.advance(1_000);
+  expect(await published()).toEqual(["ann", "bob"]);
 });
 
 test.each(["ticket", "role"])(
   "a node without a %s can neither read nor add orders",
   async (lacking) => {
-    const { addNode, addMember, east, west, send } = await setUpFlow();
+    const { cluster, addNode, addMember, send, published } = await setUpFlow();
     const intruder =
       lacking === "ticket"
-        ? await addNode(["source", "simulator", "builder", "region=east"])
-        : (await addMember("region=east")).node;
+        ? await addNode(["source", "simulator", "builder"])
+        : (await addMember()).node;
     // An intruder does not apply the rules to itself.
     const zone = await intruder.zones.join(defineZone(PrivateFlow.name, { join: () => true }));
     const consumer = zone.consume(Orders);
@@ -109,10 +124,7 @@ test.each(["ticket", "role"])(
     expect([consumer.totals.items, ...consumer.refusals.values()]).toEqual([0, "not-allowed"]);
     await producer.send(order("eve"));
     await send("d");
-    expect([east.accounts.toSorted(), west.accounts, stolen]).toEqual([
-      ["a", "b", "c", "d"],
-      [],
-      [],
-    ]);
+    await cluster.advance(1_000);
+    expect([await published(), stolen]).toEqual([["a", "b", "c", "d"], []]);
   },
 );

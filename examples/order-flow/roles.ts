@@ -1,8 +1,8 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { defineView, type Node, type PeerInfo, parseGroupKey } from "mosaik";
+import { defineView, type Node, parseGroupKey } from "mosaik";
 import type { Zone } from "mosaik/zones";
-import { Chain } from "./chain.ts";
+import { Chain, type ChainGroup } from "./chain.ts";
 import { Orders, Submit, setting } from "./definitions.ts";
 import { Blocks, publish } from "./publish.ts";
 
@@ -29,10 +29,8 @@ export async function runSource(node: Node, zone: Zone): Promise<void> {
   }
 }
 
-/** Prices its share of the orders, and submits them to a builder, in its own region if it can. */
+/** Prices its share of the orders, and submits them to whichever builder leads. */
 export async function runSimulator(node: Node, zone: Zone): Promise<void> {
-  const region = [...node.discovery.catalog.value.me.tags].find((tag) => tag.startsWith("region="));
-  const prefer = (peer: PeerInfo) => (region !== undefined && peer.tags.has(region) ? 0 : 1);
   await node.functions.when.available(zone.function(Submit));
   // The source keeps the orders until this handler has returned, which is after their commit.
   const worker = node.streams.workBatches(
@@ -41,7 +39,7 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
     (orders, { signal }) => {
       // A real simulator would execute the orders here.
       const priced = orders.map((order) => ({ ...order, fee: Math.ceil(order.amount / 100) }));
-      return zone.call(Submit, priced, { prefer, signal });
+      return zone.call(Submit, priced, { signal });
     },
     { concurrency: 4, peers: (peer) => !peer.tags.has("staging") },
   );
@@ -53,21 +51,32 @@ export async function runSimulator(node: Node, zone: Zone): Promise<void> {
   }, 1_000);
 }
 
-/** Commits orders to the group. While it leads, it also seals and publishes the blocks. */
+/** Is a member of the group, and builds the blocks while it leads. */
 export async function runBuilder(node: Node, zone: Zone): Promise<void> {
   const key = parseGroupKey(setting("FLOW_GROUP_KEY"));
   const chain = await node.groups.join(Chain, { key, founders: 3 });
-  await chain.when.online();
-  zone.serve(Submit, (orders) => chain.execute("submit", orders));
-  await chain.when.settled();
-  console.log("ready");
+  await Promise.all([
+    buildBlocks(node, zone, chain, sleep),
+    chain.when.settled().then(() => console.log("ready")),
+  ]);
+}
 
-  await chain.lead(async ({ signal, token }) => {
+/** Takes orders, and seals and publishes blocks, whenever this member leads. A test passes its own `sleep`. */
+export function buildBlocks(
+  node: Node,
+  zone: Zone,
+  chain: ChainGroup,
+  sleep: (ms: number) => Promise<void>,
+): Promise<void> {
+  return chain.lead(async ({ signal, token }) => {
     console.log(`leading in term ${token}`);
+    zone.serve(Submit, (orders) => chain.execute("submit", orders));
     for await (const { value: status } of chain.watch("status", undefined, { signal })) {
-      if (status.pending > 0) await chain.execute("seal", undefined, { signal });
-      await publish(node, chain, { signal });
-      await sleep(250); // the next block collects orders meanwhile
+      if (status.pending > 0) {
+        await sleep(250); // the block collects more orders meanwhile
+        await chain.execute("seal");
+      }
+      await publish(node, chain);
     }
   });
 }

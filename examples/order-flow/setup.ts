@@ -5,11 +5,11 @@ import { createGroupKey, createNode, formatGroupKey } from "mosaik";
 import { issueTicket } from "mosaik/tickets";
 
 const nodes = [
-  { name: "builder-1", tags: ["builder", "region=east"], address: "127.0.0.1:4191" },
-  { name: "builder-2", tags: ["builder", "region=west"], address: "127.0.0.1:4192" },
-  { name: "builder-3", tags: ["builder", "region=north"], address: "127.0.0.1:4193" },
-  { name: "simulator-1", tags: ["simulator", "region=east"] },
-  { name: "simulator-2", tags: ["simulator", "region=west"] },
+  { name: "builder-1", tags: ["builder"], address: "127.0.0.1:4191" },
+  { name: "builder-2", tags: ["builder"], address: "127.0.0.1:4192" },
+  { name: "builder-3", tags: ["builder"], address: "127.0.0.1:4193" },
+  { name: "simulator-1", tags: ["simulator"] },
+  { name: "simulator-2", tags: ["simulator"] },
   { name: "source-1", tags: ["source"] },
   { name: "source-2", tags: ["source"] },
   { name: "explorer", tags: ["explorer"] },

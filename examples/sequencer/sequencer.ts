@@ -40,7 +40,7 @@ export function ingest(node: Node, group: Group<typeof Sequencer>): Promise<void
     const consumer = node.streams.consume(Payments, { start: { position }, signal });
     for await (const payments of consumer.batches({ maxItems: 500 })) {
       height++;
-      await group.execute("add", { height, payments, position: consumer.position }, { signal });
+      await group.execute("add", { height, payments, position: consumer.position });
     }
   });
 }
