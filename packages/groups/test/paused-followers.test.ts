@@ -1,6 +1,6 @@
 import { describe, expect, inject, it } from "vitest";
 import { raftLimits } from "../src/raft/limits.ts";
-import { followersOf, inCluster, leaderOf, nodeOf } from "./cluster.ts";
+import { at, followersOf, inCluster, leaderOf, nodeOf } from "./cluster.ts";
 
 const { heartbeatMs, minElectionMs, maxElectionMs } = raftLimits;
 const timings = { heartbeatMs, minElectionMs, maxElectionMs };
@@ -37,4 +37,29 @@ describe.each([
       ),
     );
   },
+);
+
+it.each([
+  { log: "is as long as the other follower's", isAhead: false },
+  { log: "is the only complete one", isAhead: true },
+])("one pause of a follower whose log $log does not slow the next failover", ({ isAhead }) =>
+  inCluster(async (cluster) => {
+    const { nodes, members } = await cluster.group(3, { timings });
+    await cluster.until(() => members.every(({ status }) => status.value.settled));
+    const leader = leaderOf(members);
+    const followers = followersOf(members);
+    const paused = nodeOf(nodes, at(followers, 0));
+    const other = nodeOf(nodes, at(followers, 1));
+    const { peer } = nodeOf(nodes, leader);
+    cluster.pause(paused);
+    await cluster.sleep(3_000);
+    cluster.resume(paused);
+    await cluster.sleep(5_000);
+
+    cluster.memory.partitionOneWay([peer], [other.peer]);
+    if (isAhead) await leader.execute("add", 1);
+    cluster.memory.partitionOneWay([peer], [paused.peer]);
+    const hasLeader = () => followers.some(({ status }) => status.value.isLeader);
+    await cluster.until(hasLeader, maxElectionMs + 4 * heartbeatMs);
+  }),
 );

@@ -5,7 +5,7 @@ import { groups, lanTimings } from "../src/index.ts";
 import { groupsSpeaking } from "../src/service.ts";
 import { MemoryDisk, memoryStorage } from "../src/storage/memory/index.ts";
 import { GroupProtocol } from "../src/wire.ts";
-import { at, type Cluster, type CounterGroup, inCluster, logInto } from "./cluster.ts";
+import { at, type Cluster, type CounterGroup, inCluster, logInto, type Node } from "./cluster.ts";
 
 /** The service of a made-up later release, which speaks the versions from `oldest` to `version`. */
 function groupsOf(version: number, oldest: number): ReturnType<typeof groups> {
@@ -104,6 +104,21 @@ it(
       expect(lines.filter((line) => line === refused)).toHaveLength(1);
     }),
 );
+
+it("a member whose node takes long to close is not called incompatible", () =>
+  inCluster(async (cluster) => {
+    const lines: string[] = [];
+    // This service closes after the groups, so the node still accepts connections when they have ended.
+    const slow = { dependencies: [], create: () => ({ close: () => cluster.sleep(30_000) }) };
+    const services = { discovery: discovery(), slow, groups: groups() };
+    const closing = await cluster.start(services, { seededWith: "all" });
+    const nodes: Node[] = [closing];
+    while (nodes.length < 3) nodes.push(await cluster.node({ log: logInto(lines) }));
+    const members = await Promise.all(nodes.map((node) => cluster.join(node, { founders: 3 })));
+    await cluster.until(() => members.every(({ status }) => status.value.settled), 60_000);
+    await closing.close();
+    expect(lines).not.toContain(refused);
+  }));
 
 it(
   "a group is upgraded member by member, with one step back, and keeps working",

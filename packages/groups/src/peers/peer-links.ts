@@ -509,8 +509,8 @@ export class PeerLinks {
   }
 
   /**
-   * Logs once that a member is refused because of its release. At first, a member that is just
-   * stopping looks the same.
+   * Logs once that a member is refused because of its release. A member that is stopping looks the
+   * same until the catalog shows that.
    */
   #reportIncompatible(peer: PeerId, times = (this.#incompatible.get(peer) ?? 0) + 1): void {
     const before = this.#incompatible.get(peer) ?? 0;
@@ -741,7 +741,11 @@ export class PeerLinks {
       this.#begin("dialler", link, undefined);
     } catch (error) {
       context.log.debug("cannot reach a member", { peer, error });
-      if (isMosaikError(error, "UNSUPPORTED", "protocol")) this.#reportIncompatible(peer);
+      if (isMosaikError(error, "UNSUPPORTED", "protocol")) {
+        // A node that is closing serves no version of the protocol either, but it has withdrawn its offer.
+        if (this.#offering.includes(peer)) this.#reportIncompatible(peer);
+        else this.#incompatible.delete(peer);
+      }
       if (this.#plan.isDialling(peer)) this.#plan.failed(peer, this.#now);
       this.#dial();
     }

@@ -26,3 +26,19 @@ it("extended timeouts shrink back steadily, and a stall as long as the longest p
   expect(factorAfter(3 * minElectionMs, decayMs)).toBe(1);
   expect(factorAfter(timeoutFactorMax * maxElectionMs)).toBe(1);
 });
+
+it("a follower's first pause does not extend its refusal to vote, but any further delay does", () => {
+  const core = { limits: raftLimits, now: 0 };
+  const timeout = new AdaptiveTimeout(core);
+  timeout.allowForFollowerPause(3 * minElectionMs);
+  timeout.allowForFollowerPause(heartbeatMs); // too short to count
+  expect([timeout.factor, timeout.voteFactor]).toEqual([timeoutFactorMax, 1]);
+  timeout.allowForFollowerPause(minElectionMs);
+  expect(timeout.voteFactor).toBe(timeoutFactorMax);
+
+  core.now = timeoutDecayElections * maxElectionMs;
+  timeout.allowForFollowerPause(3 * minElectionMs);
+  expect(timeout.voteFactor).toBe(1);
+  timeout.allowFor(minElectionMs);
+  expect(timeout.voteFactor).toBe(timeoutFactorMax);
+});

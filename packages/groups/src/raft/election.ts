@@ -132,6 +132,10 @@ export function onVoteRequest(core: Core, from: MemberId, message: VoteRequest):
   // Every committed entry is on a majority. Since each of those voters refuses a candidate that is
   // behind it, a candidate that lacks such an entry cannot win and overwrite it.
   const upToDate = isUpToDate(lastTerm, lastIndex, core.log);
+  // The candidate misses the leader as we do, but lacks entries. The group may then depend on our own
+  // election, which a single pause must not put off.
+  if (!upToDate && core.role.state === "follower" && core.adaptiveTimeout.hasPausedOnce)
+    core.hurryElection();
   // If two pre-votes cross, both succeed and the real vote is split. The later turn gives way.
   const isRival = message.pre && core.role.state === "candidate" && core.role.pre;
   if (isRival && upToDate && message.term > core.term && compareTurns(from, core.id) < 0)

@@ -240,7 +240,8 @@ export class RaftNode {
       case "tick":
         return this.#tick();
       case "loop-delay":
-        core.adaptiveTimeout.allowFor(input.delayMs);
+        if (core.role.state === "leader") core.adaptiveTimeout.allowFor(input.delayMs);
+        else core.adaptiveTimeout.allowForFollowerPause(input.delayMs);
         core.logLag.paused(input.delayMs);
         if (core.role.state === "leader") onLeaderPaused(core, core.role, input.delayMs);
         return;
