@@ -487,3 +487,9 @@ export const egressBurstMs = 50;
  * This is a few items, or part of a pack.
  */
 export const egressChunkBytes = 16 * 1024;
+
+/** How precise the age of an item is, in milliseconds. Items that are produced within this time share one record. */
+export const ageStepMs = 100;
+
+/** How often the gauges of ages are measured while items wait, in milliseconds. */
+export const ageIntervalMs = 5_000;

@@ -61,6 +61,9 @@ const produced = v.object({
       ...choices,
       waitingItems: count,
       waitingBytes: count,
+      /** The age of the oldest item that has not been sent to the consumer. Missing for a member of a group. */
+      // COMPAT(489184b8b): its nodes report no ages.
+      unsentAgeMs: v.optional(count),
       /** The consumer's consumer group, and how many items the consumer has not acknowledged. */
       group: v.optional(text),
       unacknowledged: v.optional(count),
@@ -99,6 +102,9 @@ const produced = v.object({
         waitingItems: count,
         waitingBytes: count,
         unacknowledged: count,
+        /** The age of the oldest item that the group has not finished. */
+        // COMPAT(489184b8b): its nodes report no ages.
+        unfinishedAgeMs: v.optional(count),
         members: v.record(text, count),
       }),
     ),
@@ -120,6 +126,12 @@ const consumed = v.object({
   key: text,
   /** The part of `items` that the program has taken. */
   taken: count,
+  /**
+   * The age of the oldest item that has arrived and is unread, for each producer that has such items. It includes the
+   * time that the item has waited at its producer. Missing for a member of a group.
+   */
+  // COMPAT(489184b8b): its nodes report no ages.
+  unreadAgesMs: v.optional(v.record(text, count)),
   gapsLastHour: count,
   /** The part of `gaps` that belongs to each producer that the consumer remembers, unless it is 0. */
   gapsFrom: v.record(text, count),
@@ -238,6 +250,18 @@ export const streamsMetrics = {
     kind: "counter",
     help: "Items known to be lost: dropped by the producer, or impossible to decode.",
     unit: "items",
+    label: "stream",
+  }),
+  unreadAge: defineMetric("mosaik_stream_unread_age_seconds", {
+    kind: "gauge",
+    help: "Time since the oldest item was produced that has reached a consumer on this node and is unread, measured every five seconds.",
+    unit: "seconds",
+    label: "stream",
+  }),
+  waitingAge: defineMetric("mosaik_stream_waiting_age_seconds", {
+    kind: "gauge",
+    help: "Age of the oldest item that this producer has not sent to a consumer, or that a consumer group has not finished, measured every five seconds.",
+    unit: "seconds",
     label: "stream",
   }),
   consumers: defineMetric("mosaik_stream_consumers", {

@@ -8,7 +8,12 @@ import { createMemoryNetwork } from "@mosaik/transport/memory";
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import * as z from "zod";
-import { PublishAction, StreamSampleSection, StreamsSection } from "../src/diagnostics.ts";
+import {
+  PublishAction,
+  StreamSampleSection,
+  StreamsSection,
+  streamsMetrics,
+} from "../src/diagnostics.ts";
 import { defineStream, streams } from "../src/index.ts";
 
 const Text = defineStream<string>("text");
@@ -291,5 +296,67 @@ test("the gauge of producers adds up the subscriptions of all consumers of a str
     expect(await gauge()).toEqual({ text: 1 });
     await second.close();
     expect(await gauge()).toEqual({});
+  });
+});
+
+test("the age of the oldest unread item includes its time at the producer and in the consumer's buffer", async () => {
+  const pair = new Pair();
+  await pair.run(async ({ one, two, inspection }) => {
+    const own = await one.diagnostics.inspect(one.peer);
+    const producer = one.streams.produce(Text);
+    // The window has room for two items.
+    const consumer = two.streams.consume(Text, { tuning: { windowBytes: 1_024 } });
+    await producer.when.subscribed();
+    const seconds = (ms: number | undefined) => ms && Math.round(ms / 1_000);
+    const ages = async () => {
+      const [consumed] = Object.values((await inspection.read(StreamsSection)).consumed);
+      const { produced } = await own.read(StreamsSection);
+      const [subscription] = Object.values(produced[Text.id]?.consumers ?? {});
+      return [consumed?.unreadAgesMs?.[one.peer], subscription?.unsentAgeMs].map(seconds);
+    };
+    const gauges = async () => [
+      (await inspection.read(MetricsSection))[streamsMetrics.unreadAge.name]?.numbers["text"],
+      (await own.read(MetricsSection))[streamsMetrics.waitingAge.name]?.numbers["text"],
+    ];
+    const read = async (items: number) => {
+      for (let left = items; left > 0; left--) await consumer.receive();
+      await pair.world.sleep(50);
+    };
+
+    for (let item = 0; item < 4; item++) {
+      await producer.send("x".repeat(400));
+      await pair.world.sleep(5_000);
+    }
+    expect(await ages()).toEqual([20, 10]);
+    expect(await gauges()).toEqual([expect.closeTo(20, 0), expect.closeTo(10, 0)]);
+    await read(2);
+    // The third item has only just arrived, and nothing waits at the producer any more.
+    expect(await ages()).toEqual([10, 0]);
+    await read(1);
+    expect(await ages()).toEqual([5, 0]);
+    await read(1);
+    expect(await ages()).toEqual([undefined, 0]);
+    await pair.world.sleep(5_000);
+    expect(await gauges()).toEqual([0, 0]);
+
+    await producer.send("fresh");
+    await pair.world.sleep(1_000);
+    expect(await ages()).toEqual([1, 0]);
+  });
+});
+
+test("a consumer group has the age of its oldest unfinished item", async () => {
+  const pair = new Pair();
+  await pair.run(async ({ one, two, inspection }) => {
+    const producer = two.streams.produce(Text);
+    one.streams.work(Text, "slow", () => pair.world.sleep(4_000));
+    await producer.when.subscribed();
+    const ageMs = async () =>
+      (await inspection.read(StreamsSection)).produced[Text.id]?.groups?.[0]?.unfinishedAgeMs;
+    await producer.send("item");
+    await pair.world.sleep(3_000);
+    expect(await ageMs()).toBeCloseTo(3_000, -2);
+    await pair.world.sleep(2_000);
+    expect(await ageMs()).toBe(0);
   });
 });

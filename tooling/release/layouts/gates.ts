@@ -19,6 +19,9 @@ export const gates: Gates = {
   "message mosaik/functions > <finishing>": {
     announcedBy: "message mosaik/functions > <hello> > readsFinishing",
   },
+  "message mosaik/streams > <age>": {
+    announcedBy: "message mosaik/streams > <subscribe> > readsAge",
+  },
   "message mosaik/streams > <subscribe> > consumerId": { lastRelease: "always sends it" },
   "section functions > value > served > [value] > recentPerSecond": {
     lastRelease: "always sends it",

@@ -8,6 +8,8 @@ export interface ConsumerGroup {
   /** Items that wait for a member. */
   readonly waitingItems: number;
   readonly waitingBytes: number;
+  /** The age of the oldest item that it has not finished, if a producer reports that. */
+  readonly unfinishedAgeMs: number | undefined;
   /** Items that it will never handle. */
   readonly lost: number;
   /** Items that its workers have set aside. */
@@ -30,6 +32,7 @@ export function consumerGroupsOf(
         members: new Map(),
         waitingItems: 0,
         waitingBytes: 0,
+        unfinishedAgeMs: undefined,
         lost: 0,
         deadLetters: 0,
         requiredBy: 0,
@@ -38,11 +41,15 @@ export function consumerGroupsOf(
       for (const [peer, items] of Object.entries(members)) {
         sums.set(peer, (sums.get(peer) ?? 0) + items);
       }
+      const agesMs = [known.unfinishedAgeMs, group.unfinishedAgeMs].filter(
+        (ms) => ms !== undefined,
+      );
       found.set(name, {
         name,
         members: sums,
         waitingItems: known.waitingItems + waitingItems,
         waitingBytes: known.waitingBytes + waitingBytes,
+        unfinishedAgeMs: agesMs.length === 0 ? undefined : Math.max(...agesMs),
         lost: losses.get(name)?.total ?? 0,
         deadLetters: known.deadLetters + deadLetters,
         requiredBy: known.requiredBy + Number(required),

@@ -1,4 +1,4 @@
-import { type ConsumerAccount, lossesOf, type ObservedStream } from "mosaik/internal";
+import { type ConsumerAccount, formatSpan, lossesOf, type ObservedStream } from "mosaik/internal";
 import { type Column, countColumn, textColumn } from "../parts/data-table.tsx";
 import { formatCount, formatCountOf, formatLosses, formatRate } from "../parts/format.ts";
 import { peerColumn } from "../parts/peer.tsx";
@@ -29,6 +29,7 @@ const columns: readonly Column<ConsumerAccount>[] = [
   peerColumn("peer", "Consumer"),
   textColumn("state", "State", stateOf),
   countColumn("rate", "Reads", ({ readPerSecond }) => readPerSecond, formatRate),
+  countColumn("behind", "Behind by", ({ unreadAgeMs }) => unreadAgeMs, formatSpan),
   countColumn("items", "Received", ({ report }) => report?.items),
   {
     ...countColumn<ConsumerAccount>("recent", "Lost in 1 h", ({ lost }) => lost.lastHour),

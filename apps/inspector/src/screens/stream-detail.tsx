@@ -163,6 +163,7 @@ const groupColumns: readonly Column<ConsumerGroup>[] = [
     cell: ({ waitingItems, waitingBytes }) =>
       `${formatCount(waitingItems)} items, ${formatBytes(waitingBytes)}`,
   },
+  countColumn("behind", "Behind by", ({ unfinishedAgeMs }) => unfinishedAgeMs, formatSpan),
   countColumn("lost", "Lost", ({ lost }) => lost),
   countColumn("deadLetters", "Dead letters", ({ deadLetters }) => deadLetters),
   countColumn("required", "Required by producers", ({ requiredBy }) => requiredBy),

@@ -73,6 +73,10 @@ it("the page shows the gaps that a slow consumer's program has counted, also aft
   const cell = (title: string) => row.locator(`[data-title="${title}"]`).textContent();
   expect(await cell("Lost")).toBe(gaps);
   expect(await cell("Received")).toBe(counted.received.toLocaleString("en"));
+  await expect.poll(() => cell("Behind by"), patience).toBe("0 s");
+  // The loop needs five seconds for these items, which all fit into its buffer.
+  await producer.sendMany(Array.from({ length: 100 }, () => "x"));
+  await expect.poll(() => cell("Behind by"), patience).toMatch(/^[1-9] s$/);
   await takePictures("lost-stream");
 
   await slow.close();

@@ -75,8 +75,8 @@ describe("an inbox", () => {
     const steady = new NotedSource("steady");
     const box = inbox();
     for (let at = 0; at < rememberedMax; at++) {
-      box.onPack(steady, frames(1), 1, at);
-      box.onPack(new NotedSource(`brief ${at}`), frames(1), 1, 0);
+      box.onPack(steady, frames(1), 1, at, 0);
+      box.onPack(new NotedSource(`brief ${at}`), frames(1), 1, 0, 0);
     }
     drain(box);
     expect(box.position.size).toBe(rememberedMax);
@@ -86,9 +86,9 @@ describe("an inbox", () => {
   it("keeps the order of arrival over its producers, and counts each one's items", () => {
     const [a, b] = [new NotedSource("a"), new NotedSource("b")];
     const box = inbox();
-    box.onPack(a, frames(1, 2), 2, 10);
-    box.onPack(b, frames(3), 1, 0);
-    box.onPack(a, frames(4), 1, 12);
+    box.onPack(a, frames(1, 2), 2, 10, 0);
+    box.onPack(b, frames(3), 1, 0, 0);
+    box.onPack(a, frames(4), 1, 12, 0);
     expect(drain(box)).toEqual(["a 10=1", "a 11=2", "b 0=3", "a 12=4"]);
     expect([a.cost, b.cost]).toEqual([3 * 33, 33]);
     expect(box.empty).toBe(true);
@@ -97,7 +97,7 @@ describe("an inbox", () => {
   it("is empty before something has arrived, even if items may be undefined", () => {
     const box = inboxOf<undefined>(() => undefined);
     expect(box.take()).toBe(emptyInbox);
-    box.onPack(new NotedSource("a"), frames(1), 1, 0);
+    box.onPack(new NotedSource("a"), frames(1), 1, 0, 0);
     expect(box.take()).toBeUndefined();
     expect(box.take()).toBe(emptyInbox);
   });
@@ -107,7 +107,7 @@ describe("an inbox", () => {
     const box = inbox();
     box.onGap(a, 3);
     box.onGap(a, 4);
-    box.onPack(a, frames(1), 1, 7);
+    box.onPack(a, frames(1), 1, 7, 0);
     box.onGap(a, 1);
     box.onGap(a, undefined);
     expect(drain(box)).toEqual(["a gap 7", "a 7=1", "a gap undefined"]);
@@ -117,7 +117,7 @@ describe("an inbox", () => {
     const a = new NotedSource("a");
     const box = inbox();
     box.onGap(a, 3);
-    box.onPack(a, frames(1, 2, 3), 3, 3);
+    box.onPack(a, frames(1, 2, 3), 3, 3, 0);
     box.onGap(a, 9);
     expect(box.takeBatch(2)).toEqual([1, 2]);
     expect(box.take()).toBe(3);
@@ -128,9 +128,9 @@ describe("an inbox", () => {
   it("has a gap of one with the reason in place of an item that cannot be decoded", () => {
     const [a, b] = [new NotedSource("a"), new NotedSource("b")];
     const box = inbox();
-    box.onPack(a, frames(1, bad, 2), 3, 0);
-    box.onPack(b, frames(7), 1, 0);
-    box.onPack(a, frames(bad), 1, 3);
+    box.onPack(a, frames(1, bad, 2), 3, 0, 0);
+    box.onPack(b, frames(7), 1, 0, 0);
+    box.onPack(a, frames(bad), 1, 3, 0);
     expect(box.takeDelivery()).toMatchObject({ item: 1 });
     expect(box.takeDelivery()).toEqual({
       kind: "gap",
@@ -151,7 +151,7 @@ describe("an inbox", () => {
         const intake = new NotedSource("a");
         let sequence = 0;
         for (const items of arrivals) {
-          box.onPack(intake, frames(...items), items.length, sequence);
+          box.onPack(intake, frames(...items), items.length, sequence, 0);
           sequence += items.length;
         }
         const seen: number[] = [];
@@ -177,18 +177,18 @@ describe("an inbox", () => {
 it("an inbox applies the filter where the producer does not", () => {
   const source = new NotedSource("a");
   const items = inboxOf(([byte = -1]) => byte, { matches: (item) => Number(item) > 2 });
-  items.onPack(source, frames(1, 2, 3, 1, 4), 5, 10);
+  items.onPack(source, frames(1, 2, 3, 1, 4), 5, 10, 0);
   expect(items.takeDelivery()).toEqual({ kind: "item", item: 3, producer: "a", sequence: 12 });
   expect([items.take(), items.take(), source.filtered]).toEqual([4, emptyInbox, 3]);
   source.filters = true;
-  items.onPack(source, frames(1), 1, 15);
+  items.onPack(source, frames(1), 1, 15, 0);
   expect(items.take()).toBe(1);
 });
 
 it("an inbox of the newest items asks for more once it is empty and read again", () => {
   const source = new NotedSource("a");
   const items = inboxOf(([byte = -1]) => byte, { isConflating: true });
-  items.onPack(source, frames(1, 2), 2, 0);
+  items.onPack(source, frames(1, 2), 2, 0, 0);
   expect([items.take(), items.take(), source.cost]).toEqual([1, 2, 0]);
   expect([items.take(), source.cost]).toEqual([emptyInbox, 2 * 33]);
 });

@@ -114,6 +114,8 @@ interface InboxEntry {
   offset: number;
   /** The sequence number of that item, or of the item that follows the gap or the state. */
   sequence: number;
+  /** When the items were produced, in milliseconds of the monotonic clock. A gap does not have it. */
+  readonly sinceMs?: number;
   /** True if the items are an initial state. */
   readonly isState?: true;
   /** Set on a gap after which the application has caught up with this source. */
@@ -184,6 +186,15 @@ export class Inbox<Item> implements RawListener {
     return items;
   }
 
+  get unreadSinceMs(): ReadonlyMap<PeerId, number> {
+    const oldest = new Map<PeerId, number>();
+    for (const entry of this.#entries) {
+      if (entry?.sinceMs === undefined || oldest.has(entry.source.peer)) continue;
+      oldest.set(entry.source.peer, entry.sinceMs);
+    }
+    return oldest;
+  }
+
   get isLoopRunning(): boolean {
     return this.reader.isLoopRunning;
   }
@@ -196,15 +207,30 @@ export class Inbox<Item> implements RawListener {
     return new Map(this.#position);
   }
 
-  onPack(source: RawSource, frames: Uint8Array, items: number, sequence: number): void {
+  onPack(
+    source: RawSource,
+    frames: Uint8Array,
+    items: number,
+    sequence: number,
+    sinceMs: number,
+  ): void {
     const { traces } = source;
-    this.#entries.push({ source, frames, traces, items, offset: 0, sequence });
+    this.#entries.push({ source, frames, traces, items, offset: 0, sequence, sinceMs });
     this.reader.wake();
   }
 
-  onState(source: RawSource, frames: Uint8Array, items: number): void {
+  onState(source: RawSource, frames: Uint8Array, items: number, sinceMs: number): void {
     const { traces, position: sequence } = source;
-    this.#entries.push({ source, frames, traces, items, offset: 0, sequence, isState: true });
+    this.#entries.push({
+      source,
+      frames,
+      traces,
+      items,
+      offset: 0,
+      sequence,
+      sinceMs,
+      isState: true,
+    });
     this.reader.wake();
   }
 

@@ -5,6 +5,8 @@ export class ConsumerCounts {
   readonly #counts = new Map<StreamId, { all: number; own: number }>();
   /** By the name of the stream, which is the label of their gauge. */
   readonly #subscriptions = new Map<string, number>();
+  /** By the name of the stream too: the age of the oldest unread item of each consumer that has one. */
+  readonly #unreadAgesMs = new Map<string, Map<object, number>>();
 
   /**
    * Returns the number of `all` consumers of a stream, and how many of them also receive the node's
@@ -27,5 +29,15 @@ export class ConsumerCounts {
     if (total === 0) this.#subscriptions.delete(name);
     else this.#subscriptions.set(name, total);
     return total;
+  }
+
+  /** Records the age of a consumer's oldest unread item, and returns the highest age among the consumers of the stream. */
+  setUnreadAge(name: string, consumer: object, ageMs: number): number {
+    const agesMs = this.#unreadAgesMs.get(name) ?? new Map<object, number>();
+    if (ageMs > 0) agesMs.set(consumer, ageMs);
+    else agesMs.delete(consumer);
+    if (agesMs.size === 0) this.#unreadAgesMs.delete(name);
+    else this.#unreadAgesMs.set(name, agesMs);
+    return Math.max(0, ...agesMs.values());
   }
 }

@@ -32,4 +32,6 @@ export interface ProducerContext {
   readonly demand: Demand;
   /** Created for the first consumer or required group, so that a producer without consumers stays cheap. */
   readonly subscribers: Subscribers | undefined;
+  /** Keeps the gauge of the oldest waiting item up to date, until no item waits. */
+  measureAgesLater(): void;
 }

@@ -11,6 +11,7 @@ import { ConsumerLosing, GroupLosing } from "../problems.ts";
 import type { LiveGroup } from "./assigning/live-group.ts";
 import type { MemberStream } from "./assigning/member-stream.ts";
 import { ConsumerLosses } from "./consumer-losses.ts";
+import { ItemAges } from "./item-ages.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
 /** Metrics and events of a producer, and the consumers that it refused. */
@@ -20,6 +21,7 @@ export class ProducerStats {
   readonly #meter: MeterScope;
   readonly #items: Counter;
   readonly #rate: RecentRate;
+  readonly ages: ItemAges;
   /** Bytes of the produced items, without framing. */
   readonly bytes: Counter;
   /** The most recently refused consumers, each with the wall-clock time and the reason. */
@@ -45,13 +47,16 @@ export class ProducerStats {
     this.#lost = new LossCount(context.clock);
     this.losses = new ConsumerLosses(context.clock, this.#lost);
     this.#rate = new RecentRate(startedAtMs);
+    this.ages = new ItemAges(context.clock);
     this.#items = meter.counter(streamsMetrics.itemsProduced, stream);
     this.bytes = meter.counter(streamsMetrics.bytesProduced, stream);
   }
 
   countProduced(items: number): void {
     this.#items.add(items);
-    this.#rate.add(items, this.#context.clock.monotonic());
+    const nowMs = this.#context.clock.monotonic();
+    this.#rate.add(items, nowMs);
+    this.ages.add(items, nowMs);
   }
 
   /** The items per second in the last few seconds. */
@@ -308,8 +313,11 @@ export function describeSubscriptions(
       group: stream.group,
       unacknowledged: stream.unacknowledged,
     };
-    const key = "consumerKey" in stream && { consumerKey: stream.consumerKey };
-    const consumer = { peer: info.peer, ...key };
+    const direct = "consumerKey" in stream && {
+      consumerKey: stream.consumerKey,
+      unsentAgeMs: stream.unsentAgeMs,
+    };
+    const consumer = { peer: info.peer, ...direct };
     const figures = { ...figuresOf(stream), waitingItems, waitingBytes };
     return [stream.number, { ...consumer, ...member, ...choices, ...figures }] as const;
   });

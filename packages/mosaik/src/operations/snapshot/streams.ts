@@ -48,6 +48,8 @@ export interface ObservedSubscription extends ReportedSubscription {
   readonly policy: string;
   /** The items that the consumer has skipped because it cannot read them. They are not in `dropped`, which shows lag. */
   readonly unreadable: number;
+  /** The age of the oldest item of this producer that the consumer has not read, or 0 if it has read all. */
+  readonly unreadAgeMs: number | undefined;
   /** How many items fit into the send queue. */
   readonly waitingMax: number;
   readonly itemsPerSecond: number | undefined;
@@ -96,6 +98,21 @@ export function streamsOf(nodes: readonly NodeWithStreams[]): ObservedStream[] {
 export function longestQueueOf({ producers, subscriptions }: ObservedStream): number {
   const queues = [...subscriptions, ...producers.flatMap(({ groups = [] }) => groups)];
   return Math.max(0, ...queues.map(({ waitingItems }) => waitingItems));
+}
+
+/**
+ * The age of the oldest item that a consumer has not read, or `undefined` if that is unknown.
+ *
+ * @param arrivedAgesMs - the ages in the consumer's buffer, if it has reported them. Without them, the items that still
+ * wait at its producers show only that it is at least so far behind.
+ */
+export function unreadAgeOf(
+  arrivedAgesMs: readonly number[] | undefined,
+  subscriptions: readonly Pick<ReportedSubscription, "unsentAgeMs">[],
+): number | undefined {
+  const unsentAgesMs = subscriptions.map(({ unsentAgeMs = 0 }) => unsentAgeMs);
+  const ageMs = Math.max(0, ...(arrivedAgesMs ?? []), ...unsentAgesMs);
+  return arrivedAgesMs === undefined && ageMs === 0 ? undefined : ageMs;
 }
 
 interface StreamDraft extends ObservedStream {
@@ -158,6 +175,9 @@ function addProducer(
       consumerId,
       policy: reported.lag ?? produced.lag.policy,
       unreadable: consumed?.producers[peer]?.unreadable ?? 0,
+      unreadAgeMs: unreadAgeOf(consumed?.unreadAgesMs && [consumed.unreadAgesMs[peer] ?? 0], [
+        reported,
+      ]),
       waitingMax: queueCapacity(produced.lag, reported),
       itemsPerSecond: sentPerSecond,
       // The many bytes of a lone item tell no rate either.

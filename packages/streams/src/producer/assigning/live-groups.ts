@@ -5,6 +5,7 @@ import { groupsMax, groupsPerPeerMax, idleGroupMs, stallMs } from "../../config.
 import type { StreamIdentity } from "../../define-stream.ts";
 import type { ProducedStream } from "../../diagnostics.ts";
 import type { EncodedPack, Lag, LaggingConsumer, Space } from "../../items/outgoing-queue.ts";
+import type { ItemAges } from "../item-ages.ts";
 import { hasSpace, least, onePack } from "../lag-policies.ts";
 import type { ProducerStats } from "../producer-stats.ts";
 import { LiveGroup } from "./live-group.ts";
@@ -91,7 +92,7 @@ export class LiveGroups {
   }
 
   /** The groups for diagnostics. */
-  describe(): NonNullable<ProducedStream["groups"]> {
+  describe(ages: ItemAges): NonNullable<ProducedStream["groups"]> {
     return this.all.map(({ name, isRequired, members, queue, unacknowledged, stats }) => {
       const shares = new Map<PeerId, number>();
       for (const { info, unacknowledged } of members)
@@ -106,6 +107,7 @@ export class LiveGroups {
         waitingItems,
         waitingBytes,
         unacknowledged,
+        unfinishedAgeMs: ages.ageMsOf(queue.position),
         members: Object.fromEntries(shares),
       };
     });
