@@ -18,6 +18,7 @@ test("a query finds its group within the timeout although the leader is frozen, 
     const session = {
       node,
       signal,
+      clock: node.clock,
       get deadline() {
         return new Deadline(node.clock, timeoutMs, { reason: () => new Error("timed out") }).signal;
       },
@@ -25,7 +26,7 @@ test("a query finds its group within the timeout although the leader is frozen, 
     const stderr = new PassThrough({ encoding: "utf8" });
     const environment = { ...processEnvironment(signal), stderr };
     const search = async () =>
-      findGroup(await searchGroups(environment, { color: false }, session), "ledger");
+      findGroup(await searchGroups(environment, { color: false }, session, "ledger"), "ledger");
     expect((await search()).reports.size).toBe(3);
     expect(stderr.read()).toBeNull();
 

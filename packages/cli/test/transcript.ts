@@ -3,7 +3,7 @@ import type { ClusterNode } from "./cluster.ts";
 import { emptyFolder, type Invoked, type InvokeOptions, invoke } from "./invoke.ts";
 
 const times =
-  "rttMs|uptimeMs|clockAheadMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|committed|" +
+  "rttMs|uptimeMs|behindMs|clockAheadMs|tookMs|epoch|minMs|meanMs|maxMs|items|filtered|bytes|itemsPerSecond|term|committed|" +
   "commitsPerSecond|sequence|celsius|calls|callsPerSecond|bytesPerSecond|p50Ms|p99Ms|exp|iat|" +
   "token|watches|leases|usedBytes|limitBytes|capacityBytes|refusedSends";
 

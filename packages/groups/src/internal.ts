@@ -5,6 +5,7 @@
  * @module
  */
 
+export { leadStopMs } from "./config.ts";
 export {
   ConfigureAction,
   type GroupLogEntry,

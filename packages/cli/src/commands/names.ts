@@ -3,7 +3,7 @@ import { inventoryPages } from "@mosaik/store/internal";
 import { TopicsSection } from "@mosaik/streams/internal";
 import type { InspectFlags, namedThings } from "../config/options.ts";
 import type { Environment } from "../environment.ts";
-import { readFromAll } from "../network/inspect.ts";
+import { hasOffer, readFromAll } from "../network/inspect.ts";
 import { withNode } from "../network/join.ts";
 import { learnedName } from "../output/peer-label.ts";
 import { Printer } from "../output/printer.ts";
@@ -33,7 +33,13 @@ export async function printNames(
         return streams.map(({ id, name }) => wordFor(name, id));
       },
       topics: async () => {
-        const { answers } = await readFromAll(environment, options, session, TopicsSection);
+        const { answers } = await readFromAll(
+          environment,
+          options,
+          session,
+          TopicsSection,
+          (peer) => hasOffer(session.node, peer, "topic."),
+        );
         return answers
           .flatMap(({ value }) => Object.values({ ...value?.published, ...value?.subscribed }))
           .flatMap(({ kind, name }) => (kind === "topic" ? [name] : []));

@@ -1,5 +1,5 @@
 import { type Discovery, discovery } from "@mosaik/discovery";
-import type { Logger } from "@mosaik/primitives";
+import type { Clock, Logger } from "@mosaik/primitives";
 import { Deadline, readVariable, toolTag } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { type KeyspaceServices, keyspaceClient } from "@mosaik/store";
@@ -221,6 +221,8 @@ export interface NodeSession<Node> {
   readonly signal: AbortSignal;
   /** A new deadline: aborts when the command is interrupted, or after `--timeout` from now. */
   readonly deadline: AbortSignal;
+  /** The clock of shorter time limits. */
+  readonly clock: Clock;
 }
 
 /** A signal that aborts when the command is interrupted, or after `--timeout`. */
@@ -280,6 +282,7 @@ export async function withCustomNode<Node extends CliNode>(
     await act({
       node,
       signal: environment.signal,
+      clock: systemClock,
       get deadline() {
         return deadlineOf(environment, options);
       },

@@ -35,12 +35,15 @@ export async function bundle(environment: Environment, options: BundleOptions): 
   const printer = new Printer(environment, options);
   const secrets = await secretsOf(environment, options);
   const file = resolve(environment.cwd, options.out ?? "mosaik-bundle.json.gz");
-  await withNode(environment, options, async ({ node, deadline }) => {
+  await withNode(environment, options, async (session) => {
+    const { node } = session;
     const peers = [node.peer, ...inspectablePeers(node)];
-    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
-    const results = await inspectNodes(node, peers, init, (inspection) =>
-      readAll(inspection, deadline),
-    );
+    const init = {
+      readKey: await readKeyOf(environment, options),
+      signal: session.signal,
+      deadlineOfEach: () => session.deadline,
+    };
+    const results = await inspectNodes(node, peers, init, readAll);
     const nodes = [...results].map(([peer, result]) =>
       result.ok
         ? result.value

@@ -8,7 +8,7 @@ import { withNode } from "../../network/join.ts";
 import { refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
-import { findGroup, type GroupView, leaderOf, readGroupViews } from "./views.ts";
+import { type GroupView, leaderOf, readGroup } from "./views.ts";
 
 interface ConfigureFlags extends ActFlags {
   readonly timings?: "lan" | "default" | undefined;
@@ -28,7 +28,7 @@ export async function configureGroup(
   const printer = new Printer(environment, options);
   const wanted = settingsOf(options);
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const group = await readGroup(environment, options, session, nameOrId);
     refuseShortId(nameOrId, group.name);
     if (Object.keys(wanted).length === 0) return print(printer, group, knownSettings(group));
     await confirm(environment, options, `change the settings of ${shortenId(group.id)}?`);

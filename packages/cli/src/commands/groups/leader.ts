@@ -1,16 +1,16 @@
-import { StepDownAction } from "@mosaik/groups/internal";
+import { leadStopMs, StepDownAction } from "@mosaik/groups/internal";
 import type { PeerId } from "@mosaik/primitives";
-import type { ActFlags, ListFlags } from "../../config/options.ts";
+import { type ActFlags, type ListFlags, timeoutDefaultMs } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
 import { inspectToWrite } from "../../network/inspect.ts";
-import { withNode } from "../../network/join.ts";
+import { deadlineOf, withNode } from "../../network/join.ts";
 import { findPeer, refuseShortId } from "../../network/names.ts";
 import { confirm } from "../../output/confirm.ts";
 import { peerLabel } from "../../output/peer-label.ts";
 import { Printer, shortenId } from "../../output/printer.ts";
 import { pause } from "../../output/repeat.ts";
-import { findGroup, type GroupView, groupArgument, leaderOf, readGroupViews } from "./views.ts";
+import { type GroupView, groupArgument, leaderOf, readGroup } from "./views.ts";
 
 const watchEveryMs = 500;
 
@@ -25,7 +25,7 @@ export async function printLeader(
   await withNode(environment, options, async (session) => {
     let printed: string | undefined;
     for (;;) {
-      const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+      const group = await readGroup(environment, options, session, nameOrId);
       const leader = leaderOf(group);
       if (watch === undefined && leader === undefined) throw noLeader(group);
       const facts = { group: group.id, leader, term: group.best.term };
@@ -52,7 +52,7 @@ export async function stepDown(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const group = await readGroup(environment, options, session, nameOrId);
     refuseShortId(nameOrId, group.name);
     const leader = leaderOf(group);
     if (leader === undefined) throw noLeader(group);
@@ -66,7 +66,10 @@ export async function stepDown(
     await confirm(environment, options, question);
     await using inspection = await inspectToWrite(environment, options, session, leader);
     const request = { group: group.id, ...(transferee === undefined ? {} : { to: transferee }) };
-    const { to } = await inspection.act(StepDownAction, request, { signal: session.deadline });
+    // The leader may first let its functions finish, which does not count towards `--timeout`.
+    const timeout = (options.timeout ?? timeoutDefaultMs) + leadStopMs;
+    const signal = deadlineOf(environment, { ...options, timeout });
+    const { to } = await inspection.act(StepDownAction, request, { signal });
     const peer = group.best.members[to]?.peer ?? to;
     printer.one({ group: group.id, from: leader, to: peer }, () => [
       [{ text: `${peerLabel(leader)} was asked to transfer its leadership to ${peerLabel(peer)}` }],

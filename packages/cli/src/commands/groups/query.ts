@@ -1,4 +1,5 @@
 import { GroupsSection, queryMember } from "@mosaik/groups/internal";
+import type { PeerId } from "@mosaik/primitives";
 import { isMosaikError } from "@mosaik/primitives";
 import { isTool } from "@mosaik/primitives/internal";
 import { parseTypedValue } from "@mosaik/store/internal";
@@ -14,7 +15,15 @@ import { peerLabel } from "../../output/peer-label.ts";
 import { notice, Printer } from "../../output/printer.ts";
 import { printedValue, valueField } from "../../output/values.ts";
 import { keeperOf } from "./snapshot.ts";
-import { findGroup, type GroupView, groupArgument, groupViewsOf, instancesOf } from "./views.ts";
+import {
+  findGroup,
+  type GroupsAnswer,
+  type GroupView,
+  groupArgument,
+  groupViewsOf,
+  instancesOf,
+  mayBeMember,
+} from "./views.ts";
 
 /** Runs a query on one member of a group, and prints its answer. */
 export async function queryGroup(
@@ -28,7 +37,7 @@ export async function queryGroup(
   const input =
     given === undefined ? undefined : parseTypedValue(await readArgument(environment, given));
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await searchGroups(environment, options, session), nameOrId);
+    const group = findGroup(await searchGroups(environment, options, session, nameOrId), nameOrId);
     if (options.from === undefined && instancesOf(group).length > 1) {
       throw new CliError("USAGE", `'${group.name}' has several instances with different states`, {
         hint: "choose a member with --from, and see mosaik doctor",
@@ -57,23 +66,33 @@ export async function searchGroups(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
+  nameOrId: string,
 ): Promise<GroupView[]> {
   const { node } = session;
   const entries = [...node.discovery.catalog.value.peers.values()];
   const peers = entries.filter(({ tags }) => !isTool(tags)).map(({ peer }) => peer);
   const readKey = await readKeyOf(environment, options);
-  const init = { readKey, signal: session.signal, deadlineOfEach: () => session.deadline };
-  const results = await inspectNodes(node, peers, init, async (client, signal) =>
-    client.sections.has(GroupsSection.name) ? client.read(GroupsSection, { signal }) : undefined,
-  );
+  const init = {
+    readKey,
+    signal: session.signal,
+    clock: session.clock,
+    deadlineOfEach: () => session.deadline,
+    isNeeded: (peer: PeerId, soFar: readonly GroupsAnswer[]) =>
+      mayBeMember(node, peer, soFar, nameOrId),
+  };
+  const results = await inspectNodes(node, peers, init, async (client, signal) => {
+    const hasGroups = client.sections.has(GroupsSection.name);
+    return {
+      peer: client.peer,
+      value: hasGroups ? await client.read(GroupsSection, { signal }) : undefined,
+    };
+  });
   const silent = peers.filter((peer) => !results.get(peer)?.ok).map(peerLabel);
   if (silent.length > 0) {
     const warning = `warning: ${listOf(silent)} could not be inspected, and may have another state of the group`;
     notice(environment, options, warning);
   }
-  const answers = [...results].flatMap(([peer, result]) =>
-    result.ok ? [{ peer, value: result.value }] : [],
-  );
+  const answers = [...results.values()].flatMap((result) => (result.ok ? [result.value] : []));
   return groupViewsOf(node, answers);
 }
 

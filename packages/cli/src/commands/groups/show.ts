@@ -1,10 +1,10 @@
 import { type GroupLogEntry, GroupLogSection } from "@mosaik/groups/internal";
-import { formatBytes } from "@mosaik/primitives/internal";
+import { Deadline, formatBytes } from "@mosaik/primitives/internal";
 import { formatMargin, memberCountOf, type ObservedMember } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { inspectToRead } from "../../network/inspect.ts";
+import { inspectToRead, patienceMs } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { readDisappeared } from "../../network/names.ts";
@@ -12,7 +12,14 @@ import { peerLabel, writerLabel } from "../../output/peer-label.ts";
 import { type Column, formatCount, notice, Printer, shortenId } from "../../output/printer.ts";
 import { marginStyle } from "../../terminal/overview.ts";
 import { type CatchingUp, catchUpColumns } from "./catch-up.ts";
-import { findGroup, type GroupView, memberLabel, readGroups, readGroupViews } from "./views.ts";
+import {
+  findGroup,
+  type GroupView,
+  memberLabel,
+  readGroup,
+  readGroups,
+  silenceWarning,
+} from "./views.ts";
 
 interface GroupRow {
   readonly [name: string]: unknown;
@@ -121,11 +128,17 @@ export async function groupStatus(
   options: ListFlags & { readonly check?: true | undefined },
 ): Promise<void> {
   await showListing(environment, options, async (session, printer) => {
-    const { groups, unseen } = await readGroups(environment, options, session);
+    // A neighbour knows the names of lost members, but it may be outside the group, and silent.
+    using brief = new Deadline(session.clock, patienceMs, { signal: session.deadline });
+    const [{ groups, unseen }] = await Promise.all([
+      readGroups(environment, options, session, nameOrId),
+      readDisappeared(environment, options, { ...session, deadline: brief.signal }),
+    ]);
     const group = findGroup(groups, nameOrId, unseen);
-    await readDisappeared(environment, options, session);
     const rows = memberRows(group);
     printer.list("members", rows, [...memberColumns, ...catchUpColumns(rows)]);
+    const warning = silenceWarning(unseen);
+    if (warning !== undefined) notice(environment, options, warning);
     const { problems } = group;
     const text = [formatMargin(group), ...problems.map(({ title }) => title)].join("; ");
     if (options.check && problems.length > 0) throw new CliError("UNHEALTHY", text);
@@ -226,7 +239,7 @@ export async function printLog(
 ): Promise<void> {
   const printer = new Printer(environment, options);
   await withNode(environment, options, async (session) => {
-    const group = findGroup(await readGroupViews(environment, options, session), nameOrId);
+    const group = await readGroup(environment, options, session, nameOrId);
     const { peer, lastIndex } = group.best;
     const limit = options.limit ?? 50;
     const signal = session.deadline;

@@ -13,10 +13,10 @@ import type { Problem } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { CliError } from "../../errors.ts";
-import { readFromAll, type UnseenNodes } from "../../network/inspect.ts";
+import { formatSilence, hasOffer, readFromAll, type UnseenNodes } from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
-
 import { peerLabel } from "../../output/peer-label.ts";
+import { notice } from "../../output/printer.ts";
 
 /** A group, as reported by its members that allow inspection. */
 export interface GroupView extends ObservedGroup<PeerId> {
@@ -29,32 +29,92 @@ export interface GroupInstance extends Pick<GroupView, "reports" | "best"> {
   readonly id: string;
 }
 
-/** All groups that nodes report, sorted by name. */
+/** The groups that a node reports, or `undefined` if it has no service for groups. */
+export interface GroupsAnswer {
+  readonly peer: PeerId;
+  readonly value: Infer<typeof GroupsSection.value> | undefined;
+}
+
+/** The latest warning of each command, so that a command which reads again and again does not repeat it. */
+const warnings = new WeakMap<Environment, string | undefined>();
+
+/**
+ * All groups that nodes report, sorted by name. It warns of the nodes that it has stopped waiting for.
+ *
+ * @param nameOrId - the group that the command is about, if only its members need to answer.
+ */
 export async function readGroupViews(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
+  nameOrId?: string,
 ): Promise<GroupView[]> {
-  return (await readGroups(environment, options, session)).groups;
+  const { groups, unseen } = await readGroups(environment, options, session, nameOrId);
+  const warning = silenceWarning(unseen);
+  if (warning !== undefined && warning !== warnings.get(environment))
+    notice(environment, options, warning);
+  warnings.set(environment, warning);
+  return groups;
 }
 
-/** Like {@link readGroupViews}, and also returns the nodes whose groups are unknown. */
+/**
+ * Reads one group, without waiting long for nodes outside it.
+ *
+ * @throws `NOT_FOUND` or `USAGE`.
+ */
+export async function readGroup(
+  environment: Environment,
+  options: InspectFlags,
+  session: NodeSession<CliNode>,
+  nameOrId: string,
+): Promise<GroupView> {
+  return findGroup(await readGroupViews(environment, options, session, nameOrId), nameOrId);
+}
+
+/** The warning about silent nodes, if there are any. Such a node could hide a group that was bootstrapped twice. */
+export function silenceWarning(unseen: UnseenNodes | undefined): string | undefined {
+  if (unseen === undefined || unseen.silent.length === 0) return undefined;
+  return `warning: ${formatSilence(unseen.silent)}, and could hide another instance of a group`;
+}
+
+/** Like {@link readGroupViews}, but returns the nodes whose groups are unknown instead of warning. */
 export async function readGroups(
   environment: Environment,
   options: InspectFlags,
   session: NodeSession<CliNode>,
+  nameOrId?: string,
 ): Promise<{ readonly groups: GroupView[]; readonly unseen: UnseenNodes | undefined }> {
-  const { answers, unseen } = await readFromAll(environment, options, session, GroupsSection);
-  return { groups: groupViewsOf(session.node, answers, unseen?.withoutDiagnostics), unseen };
+  const { node } = session;
+  const { answers, unseen } = await readFromAll(
+    environment,
+    options,
+    session,
+    GroupsSection,
+    (peer, soFar) => mayBeMember(node, peer, soFar, nameOrId),
+  );
+  return { groups: groupViewsOf(node, answers, unseen?.withoutDiagnostics), unseen };
+}
+
+/** True if a node may be a member of the named group, or of any group if none is named, as far as some answers show. */
+export function mayBeMember(
+  node: CliNode,
+  peer: PeerId,
+  answers: readonly GroupsAnswer[],
+  nameOrId: string | undefined,
+): boolean {
+  const all = groupsOf(answers.map(({ peer, value: groups }) => ({ peer, tags: [], groups })));
+  const meant = nameOrId === undefined ? all : matchName(all, nameOrId, (group) => group);
+  const members = meant.flatMap(({ best }) => Object.values(best.members));
+  if (members.some((member) => member.peer === peer)) return true;
+  // An offer does not say which group it is for, so it counts only until the members are known.
+  const areMembersKnown = nameOrId !== undefined && members.length > 0;
+  return !areMembersKnown && hasOffer(node, peer, "group.member");
 }
 
 /** The groups in the answers of some nodes, sorted by name. */
 export function groupViewsOf(
   { discovery }: CliNode,
-  answers: readonly {
-    readonly peer: PeerId;
-    readonly value: Infer<typeof GroupsSection.value> | undefined;
-  }[],
+  answers: readonly GroupsAnswer[],
   withoutDiagnostics: readonly PeerId[] = [],
 ): GroupView[] {
   const { peers } = discovery.catalog.value;

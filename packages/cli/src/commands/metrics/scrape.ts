@@ -19,14 +19,18 @@ export async function scrape(
   if (options.generate !== undefined) return printDashboard(environment);
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async (session) => {
-    const { node, deadline } = session;
+    const { node } = session;
     const peers =
       peer === undefined
         ? inspectablePeers(node)
         : [await findPeer(environment, options, session, peer)];
-    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
-    const results = await inspectNodes(node, peers.sort(), init, (inspection) =>
-      inspection.read(MetricsSection, { signal: deadline }),
+    const init = {
+      readKey: await readKeyOf(environment, options),
+      signal: session.signal,
+      deadlineOfEach: () => session.deadline,
+    };
+    const results = await inspectNodes(node, peers.sort(), init, (inspection, signal) =>
+      inspection.read(MetricsSection, { signal }),
     );
     const nodes = peers.flatMap((one) => {
       const result = results.get(one);

@@ -6,7 +6,7 @@ import { formatDuration } from "mosaik/internal";
 import { explainDisconnect, type NodeReport, readReport } from "mosaik/operations";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { inspectNodes, inspectToRead, readKeyOf } from "../../network/inspect.ts";
+import { inspectNodes, inspectToRead, readKeyOf, warnOfSilence } from "../../network/inspect.ts";
 import { withNode } from "../../network/join.ts";
 import { chooseStream, findPeer } from "../../network/names.ts";
 import { completeAdvice } from "../../output/advice.ts";
@@ -120,10 +120,15 @@ export async function printGraph(
   const printer = new Printer(environment, options, "value");
   await withNode(environment, options, async ({ node, deadline }) => {
     const { peers } = node.discovery.catalog.value;
-    const init = { readKey: await readKeyOf(environment, options), signal: deadline };
-    const results = await inspectNodes(node, peers.keys(), init, (inspection) =>
-      inspection.read(ConnectionsSection, { signal: deadline }),
+    const init = {
+      readKey: await readKeyOf(environment, options),
+      signal: deadline,
+      isNeeded: () => false,
+    };
+    const results = await inspectNodes(node, peers.keys(), init, (inspection, signal) =>
+      inspection.read(ConnectionsSection, { signal }),
     );
+    warnOfSilence(environment, options, results);
     const vertices = [...peers.values()].map(({ peer, tags }) => ({
       peer,
       tags: [...tags].sort(),

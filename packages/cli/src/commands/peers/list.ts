@@ -6,7 +6,12 @@ import { formatAddress } from "@mosaik/transport/internal";
 import { assessNetwork, formatDuration, type ObservedNode } from "mosaik/internal";
 import type { InspectFlags, ListFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
-import { type InspectResult, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import {
+  type InspectResult,
+  inspectNodes,
+  readKeyOf,
+  warnOfSilence,
+} from "../../network/inspect.ts";
 import type { CliNode, NodeSession } from "../../network/join.ts";
 import { showListing } from "../../network/listing.ts";
 import { chooseStream, readDisappeared } from "../../network/names.ts";
@@ -58,9 +63,12 @@ async function peerRows(
     .sort((a, b) => (a.peer < b.peer ? -1 : 1));
   const readKey = await readKeyOf(environment, options);
   const peers = entries.map(({ peer }) => peer);
-  const results = await inspectNodes(node, peers, { readKey, signal: deadline }, (inspection) =>
-    inspection.read(NodeSection, { signal: deadline }),
+  // The catalog has enough for the row of a node that does not answer.
+  const init = { readKey, signal: deadline, isNeeded: () => false };
+  const results = await inspectNodes(node, peers, init, (inspection, signal) =>
+    inspection.read(NodeSection, { signal }),
   );
+  warnOfSilence(environment, options, results);
   const present = entries.map((entry) => {
     const result = results.get(entry.peer);
     return {

@@ -7,7 +7,7 @@ import { formatDuration } from "mosaik/internal";
 import type { InspectFlags } from "../../config/options.ts";
 import type { Environment } from "../../environment.ts";
 import { messageOf } from "../../errors.ts";
-import { inspectablePeers, inspectNodes, readKeyOf } from "../../network/inspect.ts";
+import { inspectablePeers, inspectNodes, readKeyOf, warnOfSilence } from "../../network/inspect.ts";
 import { type CliNode, type NodeSession, withNode } from "../../network/join.ts";
 import { findPeer, readDisappeared } from "../../network/names.ts";
 import { peerLabel } from "../../output/peer-label.ts";
@@ -47,15 +47,17 @@ async function factsOf(
   const gone = entry === undefined ? await readDisappeared(environment, options, session) : [];
   const last = gone.find((one) => one.peer === peer);
   const others = inspectablePeers(node);
-  const init = { readKey: await readKeyOf(environment, options), signal: deadline };
-  const results = await inspectNodes(node, others, init, async (inspection) => ({
-    dials: (await inspection.read(DialsSection, { signal: deadline }))[peer] ?? [],
-    entry: await inspection.read(CatalogEntrySection, { query: { peer }, signal: deadline }),
-    self:
-      inspection.peer === peer
-        ? await inspection.read(NodeSection, { signal: deadline })
-        : undefined,
+  const init = {
+    readKey: await readKeyOf(environment, options),
+    signal: deadline,
+    isNeeded: (one: PeerId) => one === peer,
+  };
+  const results = await inspectNodes(node, others, init, async (inspection, signal) => ({
+    dials: (await inspection.read(DialsSection, { signal }))[peer] ?? [],
+    entry: await inspection.read(CatalogEntrySection, { query: { peer }, signal }),
+    self: inspection.peer === peer ? await inspection.read(NodeSection, { signal }) : undefined,
   }));
+  warnOfSilence(environment, options, results);
   const own = results.get(peer);
   const reported = [...results].flatMap(([by, result]) =>
     result.ok ? [{ by, ...result.value }] : [],
