@@ -91,7 +91,7 @@ async function keepRooms(node: Node, shard: number, lock: Leadership): Promise<v
     });
   }
 
-  const saying = node.functions.serve(sayIn(shard), async ({ name, text }) => {
+  async function say({ name, text }: { name: string; text: string }): Promise<void> {
     const room = await roomOf(name);
     room.saved = room.saved.then(async () => {
       await node.transaction((tx) => tx.open(Lines).set([name, room.lines.length], text), { lock });
@@ -101,16 +101,18 @@ async function keepRooms(node: Node, shard: number, lock: Leadership): Promise<v
     // A save that has failed may still have been committed, so the next owner must load the room again.
     room.saved.catch(ended.reject);
     await room.saved;
-  });
+  }
+  node.functions.serve(sayIn(shard), say, { signal: lock.signal });
 
-  const following = node.functions.serve(followIn(shard), async function* (name, { signal }) {
+  async function* follow(name: string, { signal }: { signal: AbortSignal }) {
     const room = await roomOf(name);
     const later = on(room.events, "line", { signal });
     const snapshot = [...room.lines];
     yield { kind: "reset" } as const;
     for (const text of snapshot) yield { kind: "line", text } as const;
     for await (const [text] of later) yield { kind: "line", text } as const;
-  });
+  }
+  node.functions.serve(followIn(shard), follow, { signal: lock.signal });
 
-  await ended.promise.finally(() => Promise.all([saying.close(), following.close()]));
+  await ended.promise;
 }

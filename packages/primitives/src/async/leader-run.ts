@@ -296,6 +296,7 @@ export class LeaderScope {
     this.leader.awaitAgain(this);
   }
 
+  /** Ends the call. What it has left running belongs to no leadership from now on. */
   end(): void {
     this.#isRunning = false;
     this.leader.excuse(this);
