@@ -61,17 +61,11 @@ export function recordAtFirstLevel(
   };
 }
 
-/**
- * Deletes the mark that level 1 has stored for a run, if there is one. Returns the number of the run's next item, and
- * whether any of its items has been appended.
- */
-export function takeFirstMark(
-  table: Table,
-  run: Key,
-): { readonly next: number; readonly hasBegun: boolean } | undefined {
-  const stored = table.get(logKeys.source + run);
-  if (stored === undefined) return undefined;
-  table.delete(logKeys.source + run);
-  const { next, missed } = layout.decode(firstMarkLayout, stored.value);
+/** Reads a mark of level 1: the number of the run's next item, and whether any of its items has been appended. */
+export function decodeFirstMark(bytes: Uint8Array): {
+  readonly next: number;
+  readonly hasBegun: boolean;
+} {
+  const { next, missed } = layout.decode(firstMarkLayout, bytes);
   return { next, hasBegun: next > missed };
 }

@@ -14,7 +14,7 @@ import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { Key, ReadonlyTable, Table } from "../../../engine/table.ts";
 import { prefixRange, take } from "../../../engine/table.ts";
 import { counterLayout } from "../../../items/fields.ts";
-import { takeFirstMark } from "./level-1.ts";
+import { decodeFirstMark } from "./level-1.ts";
 import { logLimits } from "./limits.ts";
 import { logKeys } from "./log-layout.ts";
 
@@ -105,17 +105,16 @@ export function takeMark(table: Table, run: Key, stream?: string): [key: Key, ma
   const key = stream === undefined ? findKey(table, firstKey) : firstKey + stream;
   const own = table.get(key);
   if (own !== undefined) return [key, layout.decode(runMarkLayout, own.value)];
-  const unnamed = table.get(unnamedKey);
+  // Each read is charged, so reading fewer keys would change the cost of a released rule.
+  const [unnamed, first] = [table.get(unnamedKey), table.get(firstKey)];
   if (unnamed !== undefined) {
     table.delete(unnamedKey);
     return [key, layout.decode(runMarkLayout, unnamed.value)];
   }
-  const first = takeFirstMark(table, run);
   if (first === undefined) return [key, { next: 0, missing: 0, writers: [] }];
-  return [
-    key,
-    { next: first.next, begunAtMs: first.hasBegun ? 0 : undefined, missing: 0, writers: [] },
-  ];
+  table.delete(firstKey);
+  const { next, hasBegun } = decodeFirstMark(first.value);
+  return [key, { next, begunAtMs: hasBegun ? 0 : undefined, missing: 0, writers: [] }];
 }
 
 function findKey(table: ReadonlyTable, firstKey: Key): Key {
