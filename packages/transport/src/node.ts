@@ -579,6 +579,8 @@ async function startNode<const M extends ServiceFactories>(
   const id = networkId(init.network);
   const diagnostics = new DiagnosticsRegistry({
     clock,
+    // In a test node, only the gate's clock follows skipped time without shortening a skip.
+    expiryClock: gateWiring?.clock,
     log: log.child("diagnostics"),
     invitedKey,
     isOpenNetwork: init.openNetwork,

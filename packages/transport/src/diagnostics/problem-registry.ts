@@ -31,11 +31,14 @@ interface OpenProblem {
 export class ProblemRegistry {
   readonly status: WatchSource<NodeStatus> = new WatchSource<NodeStatus>({ problems: [] });
   readonly #clock: Clock;
+  readonly #expiryClock: Clock;
   /** The oldest first. */
   readonly open = new Set<OpenProblem>();
 
-  constructor(clock: Clock) {
+  /** @param expiryClock - Measures the TTLs of problems. */
+  constructor(clock: Clock, expiryClock: Clock = clock) {
     this.#clock = clock;
+    this.#expiryClock = expiryClock;
   }
 
   /** Creates the reporter of one owner, which writes to `log`. */
@@ -63,11 +66,11 @@ export class ProblemRegistry {
       expiry?.timer.cancel();
       problem.expiry = undefined;
       if (atMs === Infinity) return;
-      const timer = this.#clock.after(
-        Math.ceil(Math.max(0, atMs - this.#clock.monotonic())),
+      const timer = this.#expiryClock.after(
+        Math.ceil(Math.max(0, atMs - this.#expiryClock.monotonic())),
         () => {
           problem.expiry = undefined;
-          if (next.atMs > this.#clock.monotonic()) expireAt(problem, next.atMs);
+          if (next.atMs > this.#expiryClock.monotonic()) expireAt(problem, next.atMs);
           else end((each) => each === problem);
         },
       );
@@ -92,7 +95,7 @@ export class ProblemRegistry {
         unconfirmed?.delete(problem);
         const { logged } = problem;
         const atMs = this.#clock.monotonic();
-        expireAt(problem, atMs + ttlMs);
+        expireAt(problem, this.#expiryClock.monotonic() + ttlMs);
         const mayLog = logged === undefined || atMs - logged.atMs >= diagnosticsLimits.problemLogMs;
         if (mayLog && logged?.message !== message) {
           problem.logged = { message, atMs };

@@ -52,6 +52,7 @@ export class DiagnosticsRegistry implements Diagnostics {
 
   constructor(init: {
     readonly clock: Clock;
+    readonly expiryClock?: Clock | undefined;
     readonly log: Logger;
     readonly invitedKey?: string | undefined;
     readonly isOpenNetwork?: boolean | undefined;
@@ -62,7 +63,7 @@ export class DiagnosticsRegistry implements Diagnostics {
     this.#clock = init.clock;
     this.#log = init.log;
     this.givenLog = init.givenLog;
-    this.problemRegistry = new ProblemRegistry(init.clock);
+    this.problemRegistry = new ProblemRegistry(init.clock, init.expiryClock);
   }
 
   /**
