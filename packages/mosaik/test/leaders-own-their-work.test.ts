@@ -184,7 +184,7 @@ describe.each(leaderships)("the function of %s", (_, lead) => {
       void node.sleep(1_000).then(() => node.functions.serve(Price, () => 7));
       node.streams.produce(Ticks);
       node.streams.consume(Ticks);
-      node.topics.subscribe(News, "a");
+      void node.topics.subscribe(News, "a");
       return "result";
     });
     expect(await done).toBe("result");

@@ -36,7 +36,7 @@ export interface LeaderRunInit {
 }
 
 /** A worker or a served function, as its leadership sees it. */
-export interface AdoptedWork {
+interface AdoptedWork {
   /** Names it in messages, as in `the worker of the queue "imports"`. */
   readonly name: string;
   /** The `signal` option that it was opened with. */
