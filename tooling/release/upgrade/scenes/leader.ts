@@ -10,7 +10,7 @@ import type { Actor, Cast, Stage } from "../stage.ts";
 
 const Chain = defineMachine("chain", {
   initial: () => ({ tokens: [] as number[] }),
-  apply: { seal: ({ tokens }, token: number) => tokens.push(token) },
+  apply: { seal: ({ tokens }, token: number) => tokens.push(token), ping: () => {} },
   query: { tokens: ({ tokens }) => tokens },
 });
 
@@ -50,6 +50,7 @@ export async function play(stage: Stage, { one, other }: Cast): Promise<void> {
   const frozen = first.run(freeze, 6_000);
   await untilCallersReach(frozenToken + 1);
   await frozen;
+  await first.run(untilCaughtUp);
   const lastToken = await transfer(second, first);
   await first.stop("close");
   await untilCallersReach(lastToken + 1);
@@ -92,6 +93,13 @@ export async function transferTo({ signal }: ProgramContext, peer: PeerId): Prom
 export async function untilLeading({ signal }: ProgramContext): Promise<number> {
   while (leading === undefined) await sleep(20, undefined, { signal });
   return leading;
+}
+
+/** A member that has just woken up may still lose its connections. Its own command shows that it has rejoined. */
+export async function untilCaughtUp({ signal }: ProgramContext): Promise<void> {
+  await chain.when.isFollower({ signal });
+  await chain.execute("ping", undefined, { signal });
+  await chain.when.settled({ signal });
 }
 
 export function freeze(_: ProgramContext, ms: number): void {
