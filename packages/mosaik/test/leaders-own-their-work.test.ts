@@ -39,7 +39,11 @@ const forever = () => new Promise<never>(() => {});
 
 /** A kind of work that a leadership owns. */
 interface Kind {
-  open(node: TestNode, handle: () => unknown, signal?: AbortSignal): Promise<{ close(): unknown }>;
+  open(
+    node: TestNode,
+    handle: () => unknown,
+    signal?: AbortSignal,
+  ): Promise<{ close(options?: { timeoutMs: number }): unknown }>;
   /** Returns a function that gives it one thing to do. */
   feed(node: TestNode): Promise<() => void>;
 }
@@ -291,6 +295,56 @@ describe("a planned hand-over of an election", () => {
     await cluster.advance(4_100);
     expect(reason).toMatchObject({ message: expect.stringContaining("worker was closed") });
   });
+});
+
+describe.each(kinds.slice(0, 3))("a function that closes %s once it is told to stop", (_, kind) => {
+  test.each([2_000, 40_000])("gives the handlers its own limit of %i ms", async (timeoutMs) => {
+    await using started = await start();
+    const { cluster, node, other } = started;
+    const feed = await kind.feed(other);
+    const stop = new AbortController();
+    const handle = (): Promise<never> => {
+      stop.abort();
+      return forever();
+    };
+    let closeMs = Number.NaN;
+    void node.elect(
+      "boss",
+      async ({ signal }) => {
+        const worker = await kind.open(node, handle);
+        await aborted(signal);
+        const startMs = Number(cluster.now());
+        await worker.close({ timeoutMs });
+        closeMs = Number(cluster.now()) - startMs;
+      },
+      { signal: stop.signal },
+    );
+    await cluster.advance(2_000);
+    feed();
+    await cluster.advance(timeoutMs + 3_000);
+    expect(closeMs).toBeCloseTo(timeoutMs, -3.5);
+  });
+});
+
+test("another call of lead() does not clear the problem of a function that has returned too early", async () => {
+  await using started = await start();
+  const { cluster, node } = started;
+  const group = await node.groups.join(Idle, { key: createGroupKey(), founders: 1 });
+  const problems = () => node.status.value.problems.map(({ name }) => name);
+  let runs = 0;
+  void group.lead(async ({ signal }) => {
+    if (++runs > 1) return aborted(signal);
+    await node.sleep(1_000);
+    throw new Error("once");
+  });
+  await group.when.isLeader();
+  const failure = group.lead(() => void node.functions.serve(Price, () => 1)).catch(String);
+  await cluster.advance(3_000);
+  expect(await failure).toMatch(/^TypeError/);
+  expect([runs, problems()]).toEqual([2, ["leader.returned"]]);
+  void group.lead(({ signal }) => aborted(signal));
+  await cluster.advance(1_000);
+  expect(problems()).toEqual([]);
 });
 
 test("a leader that has lost its lease takes no more jobs, and opens nothing new", async () => {

@@ -1,5 +1,7 @@
 import { MosaikError } from "../error.ts";
 import type { Logger } from "../telemetry/log.ts";
+import type { Clock } from "../time/clock.ts";
+import { waitAtMost } from "../time/deadline.ts";
 import { isPromise, onAbort } from "./cleanup.ts";
 import { detached } from "./detached.ts";
 import { AmbientScope } from "./outside.ts";
@@ -209,6 +211,7 @@ export class LeaderRun {
       detached(async () => work.close(stopMs)).catch((error: unknown) =>
         log.error(`${work.name} has failed to close`, { error }),
       );
+      owned.closedByLeader();
       // A signal that follows that of the function may abort after this listener has run.
       queueMicrotask(() => {
         if (work.signal?.aborted) return;
@@ -225,6 +228,9 @@ export class LeaderRun {
 export class OwnedWork {
   readonly leader: LeaderRun;
   readonly work: AdoptedWork;
+  /** Resolves with the time limit that replaces that of the leadership. */
+  readonly #newLimitMs = Promise.withResolvers<number>();
+  #isClosedByLeader = false;
 
   constructor(leader: LeaderRun, work: AdoptedWork) {
     this.leader = leader;
@@ -257,6 +263,31 @@ export class OwnedWork {
   /** Call it when the work begins to close, for whatever reason. */
   closing(): void {
     this.leader.release(this, "closing");
+  }
+
+  /** Notes that the leadership has begun to close the work, with a time limit that the application has not chosen. */
+  closedByLeader(): void {
+    this.#isClosedByLeader = true;
+  }
+
+  /**
+   * Call it for each `close()` that names a time limit. The first replaces the limit of the leadership, which closes the
+   * work before a function that waits for its signal can do so.
+   */
+  replaceLimit(timeoutMs: number): void {
+    if (this.#isClosedByLeader) this.#newLimitMs.resolve(timeoutMs);
+  }
+
+  /** Waits for the handlers of the closing work. Resolves with the time limit if that has run out. */
+  async drain(
+    clock: Clock,
+    timeoutMs: number,
+    idle: Promise<unknown>,
+  ): Promise<number | undefined> {
+    const first = Promise.race([idle.then(() => undefined), this.#newLimitMs.promise]);
+    if (!(await waitAtMost(clock, timeoutMs, first))) return timeoutMs;
+    const newMs = await first;
+    return newMs === undefined || (await waitAtMost(clock, newMs, idle)) ? undefined : newMs;
   }
 
   /** Call it when the work has closed. A hand-over then no longer waits for the handlers that it has left running. */

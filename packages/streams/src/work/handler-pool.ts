@@ -68,7 +68,7 @@ export class HandlerPool<Item> implements MemberListener {
   readonly #options: StreamWorkOptions<Item>;
   readonly #settings: WorkSettings;
   /** Set if a leadership owns the worker. */
-  readonly #owned: OwnedWork | undefined;
+  readonly owned: OwnedWork | undefined;
   readonly #span: SpanDescription;
   readonly #reporter: WorkerReporter;
   /** The runs that occupy a handler. */
@@ -95,7 +95,7 @@ export class HandlerPool<Item> implements MemberListener {
     readonly settings: WorkSettings;
     readonly owned: OwnedWork | undefined;
   }) {
-    this.#owned = init.owned;
+    this.owned = init.owned;
     this.#context = init.context;
     this.#definition = init.definition;
     this.#prepareCall = init.prepareCall;
@@ -129,11 +129,14 @@ export class HandlerPool<Item> implements MemberListener {
   async leave(withinMs: number): Promise<void> {
     const idle = Promise.withResolvers<void>();
     this.#onIdle = idle.resolve;
-    this.#owned?.closing();
+    this.owned?.closing();
     this.#flow.close();
     this.#giveBackAll();
     for (const run of this.#running.keys()) run.endWait();
-    if (this.#running.size > 0) await waitAtMost(this.#context.clock, withinMs, idle.promise);
+    const { clock } = this.#context;
+    if (this.#running.size > 0)
+      await (this.owned?.drain(clock, withinMs, idle.promise) ??
+        waitAtMost(clock, withinMs, idle.promise));
     if (this.#running.size > 0) this.#reporter.overtaken(this.#running.size);
     const running = [...this.#running.values()];
     for (const producer of this.#flow.producers)
@@ -193,7 +196,7 @@ export class HandlerPool<Item> implements MemberListener {
   }
 
   onClose(): void {
-    this.#owned?.closed();
+    this.owned?.closed();
     this.#flow.close();
     this.#reporter[Symbol.dispose]();
   }
@@ -277,7 +280,7 @@ export class HandlerPool<Item> implements MemberListener {
     this.#running.set(run, batch);
     this.#runningItems += batch.size;
     const span = this.#startSpan(batch);
-    const owned = this.#owned;
+    const owned = this.owned;
     const handle = () => callAs(run, owned === undefined ? call : () => owned.runHandler(call));
     let isPending = false;
     let thrown: Thrown | undefined;

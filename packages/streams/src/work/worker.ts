@@ -29,7 +29,7 @@ export interface WorkerTotals {
 
 /** A member of a consumer group, created by {@link Streams.work} or {@link Streams.workBatches}. */
 export class StreamWorker {
-  readonly #pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler">;
+  readonly #pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler" | "owned">;
   readonly #raw: RawConsumer;
   readonly #onClosed: () => void;
   /** Makes a closing node wait for this worker. */
@@ -38,7 +38,7 @@ export class StreamWorker {
 
   /** @internal */
   constructor(
-    pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler">,
+    pool: Pick<HandlerPool<never>, "counts" | "leave" | "isCalledByHandler" | "owned">,
     raw: RawConsumer,
     onClosed: () => void,
     { lifecycle, name }: { readonly lifecycle: Lifecycle; readonly name: string },
@@ -106,6 +106,7 @@ export class StreamWorker {
     checkOptions("close()", options, { timeoutMs: true });
     const { timeoutMs = workCloseTimeoutMsDefault } = options ?? {};
     if (timeoutMs !== Number.POSITIVE_INFINITY) checkInteger("timeoutMs", timeoutMs, 0);
+    if (options?.timeoutMs !== undefined) this.#pool.owned?.replaceLimit(timeoutMs);
     this.#closing ??= this.#close(timeoutMs);
     // Closing waits for the handlers, so a handler that waited for it would deadlock.
     if (!this.#pool.isCalledByHandler) await this.#closing;

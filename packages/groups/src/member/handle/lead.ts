@@ -45,10 +45,11 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
   try {
     signal.throwIfAborted();
     using _call = work.addCall();
+    const call = { hasRun: false };
     for (;;) {
       await group.when.isLeader({ signal });
       if (work.isPaused.value) await condition(work.isPaused, (is) => !is, { signal });
-      const outcome = await leadTerm(init, throws, signal);
+      const outcome = await leadTerm(init, throws, call, signal);
       if (outcome !== "interrupted") return outcome.value;
     }
   } finally {
@@ -60,6 +61,7 @@ export async function lead<Value>(init: LeadInit<Value>): Promise<Value> {
 async function leadTerm<Value>(
   init: LeadInit<Value>,
   throws: LeadFailures,
+  call: { hasRun: boolean },
   signal: AbortSignal,
 ): Promise<{ readonly value: Value } | "interrupted"> {
   const { context, group, work, machineName, run, onFailure } = init;
@@ -81,14 +83,19 @@ async function leadTerm<Value>(
       // The cause may be an error of the application, whose rejections must not be ignored.
       interrupt(attempt, new MosaikError("CLOSED", "the leadership has ended", { cause })),
     );
-    const leader = createLeaderRun(context, {
-      title: `the function of lead() of the group ${machineName} (${group.id.slice(0, 8)})`,
-      identity: { id: `group ${group.id} ${instance}`, token: term },
-      controller: attempt,
-      isLost: () => hasLostLead(first, group.overview.value),
-      stopMs: leadStopMs,
-      fence,
-    });
+    const leader = createLeaderRun(
+      context,
+      {
+        title: `the function of lead() of the group ${machineName} (${group.id.slice(0, 8)})`,
+        identity: { id: `group ${group.id} ${instance}`, token: term },
+        controller: attempt,
+        isLost: () => hasLostLead(first, group.overview.value),
+        stopMs: leadStopMs,
+        fence,
+      },
+      call.hasRun,
+    );
+    call.hasRun = true;
     work.addRun(group, leader, attempt.signal);
     let givesWay = false;
     try {

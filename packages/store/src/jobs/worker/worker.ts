@@ -145,6 +145,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     checkOptions("close()", options, { timeoutMs: true });
     const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
     checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
+    if (options?.timeoutMs !== undefined) this.#init.owned?.replaceLimit(timeoutMs);
     this.#closing ??= this.#close(timeoutMs);
     // Closing waits for the handlers, so a handler that waited for it would deadlock.
     if (!this.#isCalledByHandler()) await this.#closing;
@@ -380,8 +381,12 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     if (this.#phase === "working") this.#phase = "draining";
     this.#dispatcher.drain();
     this.#changed();
-    const hasDrained = await this.#until(timeoutMs, () => !this.#dispatcher.holdsJobs);
-    if (!hasDrained) this.#abortUnfinished(timeoutMs);
+    const isIdle = (): boolean => !this.#dispatcher.holdsJobs;
+    if (owned !== undefined) {
+      const idle = Promise.resolve(condition(this.#closeProgress, isIdle));
+      const expiredMs = await owned.drain(clock, timeoutMs, idle);
+      if (expiredMs !== undefined) this.#abortUnfinished(expiredMs);
+    } else if (!(await this.#until(timeoutMs, isIdle))) this.#abortUnfinished(timeoutMs);
 
     const { least, most } = closeReportsMs;
     const reportsMs = Math.min(Math.max(endMs - clock.monotonic(), least), most);
