@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { version } from "../../../packages/mosaik/src/version.ts";
 import type { Release } from "../../../packages/mosaik/test/soak/release.ts";
 import { releasedCommits } from "../released.ts";
+import { buildPackages } from "../src/build.ts";
 import { CommandError, pnpm, run } from "../src/run.ts";
 import { packAll } from "../src/tarball.ts";
 import { root } from "../src/workspace.ts";
@@ -61,7 +62,7 @@ export async function packAndInstall(
   folder: string,
 ): Promise<Release> {
   await mkdir(folder, { recursive: true });
-  await pnpm(["run", "build", "--filter=./packages/*"], { cwd: sources });
+  await buildPackages(sources);
   const tarballs = await packAll(folder, { cwd: sources });
   const ours = tarballs.map((one) => [one.name, `file:${one.file}`]);
   const dependencies = Object.fromEntries(ours);
