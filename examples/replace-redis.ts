@@ -33,7 +33,7 @@ const sessions = session({
   saveUninitialized: false,
 });
 const loginLimit = rateLimit({
-  store: new RateLimitStore(node),
+  store: new RateLimitStore(node, { name: "requests" }),
   windowMs: 15 * 60_000,
   limit: 5,
 });

@@ -3,7 +3,6 @@ import type { BackoffPolicy } from "mosaik/internal/adapters";
 /** The maps that the stores use unless they are given a `name`. */
 export const defaultNames = {
   sessions: "sessions",
-  rateLimits: "rate-limits",
   keyv: "keyv",
 } as const;
 

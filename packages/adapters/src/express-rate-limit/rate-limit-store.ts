@@ -6,7 +6,6 @@ import {
   type SpaceOptions,
   type WaitOptions,
 } from "mosaik/internal/adapters";
-import { defaultNames } from "../config.ts";
 import { storedKey, storedTtlMs } from "../stores/limits.ts";
 import { openOnFirstUse, type StoreNode } from "../stores/open.ts";
 import { createTimeLimit, type StoreAccess, type TimeLimit } from "../stores/time-limit.ts";
@@ -15,12 +14,10 @@ import { type Count, type Counters, defineCounters } from "./counters.ts";
 /** Options of {@link RateLimitStore}. */
 export interface RateLimitStoreOptions extends SpaceOptions {
   /**
-   * The name of the map that holds the counters. Limiters with the same name and the same
-   * `windowMs` share their counters, and keep them when their `limit` changes. Limiters without a
-   * name share theirs only if they also have the same numeric `limit`, or if both compute their
-   * limit with a function. The node then logs a warning. Default: the map `"rate-limits"`.
+   * The name of the map that holds the counters, such as `"logins"`. Limiters with the same name and
+   * the same `windowMs` share their counters, and keep them when their `limit` changes.
    */
-  readonly name?: string | undefined;
+  readonly name: string;
   /**
    * The maximum number of counters or bytes in the map, such as
    * `{ entries: 100_000, whenFull: "evict" }`. This is not the request limit, which is an option of
@@ -43,9 +40,6 @@ const optionNames: OptionNames<RateLimitStoreOptions> = {
   space: true,
 };
 
-/** The latest store without a `name` for each node and scope. */
-const unnamedStores = new WeakMap<StoreNode["data"], Map<string, RateLimitStore>>();
-
 /**
  * A store for express-rate-limit that counts the requests of all processes together, exactly once each. A client's
  * window starts with its first request, and the data nodes remove its counter when the window ends.
@@ -61,7 +55,8 @@ const unnamedStores = new WeakMap<StoreNode["data"], Map<string, RateLimitStore>
  * import { createNode } from "mosaik";
  *
  * const node = await createNode({ network: "shop", data: "memory" });
- * express().use(rateLimit({ windowMs: 60_000, limit: 100, store: new RateLimitStore(node) }));
+ * const store = new RateLimitStore(node, { name: "api-requests" });
+ * express().use(rateLimit({ windowMs: 60_000, limit: 100, store }));
  * ```
  */
 export class RateLimitStore implements Store {
@@ -69,21 +64,22 @@ export class RateLimitStore implements Store {
   readonly localKeys = false;
   readonly #open: () => Promise<Counters>;
   readonly #withinTime: TimeLimit;
-  readonly #data: StoreNode["data"];
   readonly #name: string;
-  readonly #isNamed: boolean;
   #windowMs: number | undefined;
-  /** The request limit, if it keeps the counters of this store apart from those of others. */
-  #limit: number | undefined;
 
   /**
    * Creates the store. It does not contact the data nodes until the first request.
    *
-   * @throws `TypeError` or `RangeError` if an option is invalid.
+   * @throws `TypeError` or `RangeError` if `name` is missing or an option is invalid.
    */
-  constructor(node: StoreNode, options: RateLimitStoreOptions = {}) {
+  constructor(node: StoreNode, options: RateLimitStoreOptions) {
     checkOptions("new RateLimitStore()", options, optionNames);
-    const { name = defaultNames.rateLimits, limit, timeoutMs, space } = options;
+    if (options?.name === undefined) {
+      throw new TypeError(
+        'a RateLimitStore needs a name, as in new RateLimitStore(node, { name: "logins" }): give each limiter its own name, or several the same name if they should count together',
+      );
+    }
+    const { name, limit, timeoutMs, space } = options;
     this.#open = openOnFirstUse(
       "new RateLimitStore()",
       node,
@@ -91,29 +87,24 @@ export class RateLimitStore implements Store {
       limit,
     );
     this.#withinTime = createTimeLimit(node.data.client.context.clock, name, timeoutMs);
-    this.#data = node.data;
-    this.#isNamed = options.name !== undefined;
     this.#name = name;
   }
 
   /** Lets express-rate-limit notice two limiters that count one request with the same counter. */
   get prefix(): string {
-    return this.#windowMs === undefined ? `${this.#name}:` : `${this.#name}:${this.#scope()}:`;
+    return this.#windowMs === undefined ? `${this.#name}:` : `${this.#name}:${this.#windowMs}:`;
   }
 
   /**
-   * Sets the length of the window and the request limit. `rateLimit()` calls this.
+   * Sets the length of the window. `rateLimit()` calls this.
    *
    * @throws `RangeError` if `windowMs` is not positive.
    */
-  init({ windowMs, limit }: Pick<Options, "windowMs"> & Partial<Pick<Options, "limit">>): void {
+  init({ windowMs }: Pick<Options, "windowMs">): void {
     if (!(windowMs > 0)) {
       throw new RangeError(`windowMs must be a positive number of milliseconds, got ${windowMs}`);
     }
     this.#windowMs = storedTtlMs("windowMs", windowMs);
-    if (this.#isNamed) return;
-    this.#limit = typeof limit === "number" ? limit : undefined;
-    this.#warnIfShared();
   }
 
   /** Counts a request, and returns the client's count with the end of its window. A key may have any length. */
@@ -154,22 +145,6 @@ export class RateLimitStore implements Store {
     await this.#use("write", (counters, wait) => counters.clear(wait));
   }
 
-  /** It does not throw, because tests and hot reloads create the same limiter several times on one node. */
-  #warnIfShared(): void {
-    const stores = unnamedStores.get(this.#data) ?? new Map<string, RateLimitStore>();
-    unnamedStores.set(this.#data, stores);
-    const other = stores.get(this.#scope()) ?? this;
-    stores.set(this.#scope(), this);
-    const { log, lifecycle } = this.#data.client.context;
-    if (other === this || lifecycle.hasHotReloads) return;
-    log
-      .child("rate-limit")
-      .warn(
-        "two rate limiters without a name have the same windowMs and no different numeric limits, so each counts the requests of the other too: give each RateLimitStore its own name, or both the same name if they should count together",
-        { windowMs: this.#windowMs, limit: this.#limit },
-      );
-  }
-
   #use<Result>(
     access: StoreAccess,
     work: (counters: Counters, wait: WaitOptions) => Promise<Result>,
@@ -177,17 +152,10 @@ export class RateLimitStore implements Store {
     return this.#withinTime(access, async (wait) => work(await this.#open(), wait));
   }
 
+  /** A key begins with the window, so that a counter never has the TTL of another limiter or of an earlier release. */
   #keyOf(key: string): string {
     // Key generators also return numbers, such as the id of a user.
-    return `${this.#scope()}:${storedKey(String(key))}`;
-  }
-
-  /**
-   * The beginning of this store's keys. It has the window, so that a counter never has the TTL of another limiter or of
-   * an earlier release.
-   */
-  #scope(): string {
-    return this.#limit === undefined ? `${this.#window()}` : `${this.#window()}/${this.#limit}`;
+    return `${this.#window()}:${storedKey(String(key))}`;
   }
 
   #window(): number {

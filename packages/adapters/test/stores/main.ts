@@ -27,7 +27,7 @@ const limiter = rateLimit({
   windowMs: 3_600_000,
   limit: 100,
   keyGenerator: (request) => String(request.query["client"]),
-  store: new RateLimitStore(node),
+  store: new RateLimitStore(node, { name: "rate-limits" }),
 });
 app.get("/limited", limiter, (_request, response) => void response.send("ok"));
 const { url } = await listen(addLogin(app, { store: new SessionStore(node) }));

@@ -1,4 +1,3 @@
-import { type Logger, silentLogger } from "@mosaik/primitives";
 import express from "express";
 import { type Options, rateLimit } from "express-rate-limit";
 import { createTestCluster, createTestNode, type TestNode } from "mosaik/testing";
@@ -8,14 +7,14 @@ import { storedKey } from "../../src/stores/limits.ts";
 import { loseQuorum, spaceOf } from "./cluster.ts";
 import { listen, visit } from "./http.ts";
 
-function storeOf(node: TestNode, windowMs = 60_000, name?: string): RateLimitStore {
+function storeOf(node: TestNode, windowMs = 60_000, name = "rate-limits"): RateLimitStore {
   const store = new RateLimitStore(node, { name });
   store.init({ windowMs });
   return store;
 }
 
 function serve(node: TestNode, options: Partial<Options> = {}) {
-  const store = new RateLimitStore(node);
+  const store = new RateLimitStore(node, { name: "rate-limits" });
   const app = express().use(rateLimit({ windowMs: 60_000, limit: 2, store, ...options }));
   return listen(app.get("/", (_request, response) => void response.send("ok")));
 }
@@ -67,7 +66,7 @@ it("without a quorum requests fail, or pass with passOnStoreError, and the count
 it("with timeoutMs a request fails early without a quorum, and is not counted later", async () => {
   await using cluster = await createTestCluster();
   const node = await cluster.addNode();
-  const store = new RateLimitStore(node, { timeoutMs: 200 });
+  const store = new RateLimitStore(node, { name: "rate-limits", timeoutMs: 200 });
   store.init({ windowMs: 600_000 });
   await store.increment("ann");
   const restore = await loseQuorum(cluster);
@@ -117,35 +116,29 @@ it("long keys are counted separately in little space, and cannot be reached thro
 
 it("a window that cannot be kept is refused, and so is every request after that", async () => {
   await using node = await createTestNode();
-  const store = new RateLimitStore(node);
+  const store = new RateLimitStore(node, { name: "rate-limits" });
   for (const windowMs of [0, -1, Number.NaN]) {
     expect(() => store.init({ windowMs })).toThrow(/windowMs must be a positive number/);
   }
   await expect(store.increment("ann")).rejects.toThrow(/positive windowMs/);
 });
 
-it("warns if two limiters count together only because neither has a name", async () => {
-  const warn = vi.fn();
-  const log: Logger = { ...silentLogger, warn, child: () => log };
-  await using node = await createTestNode({ log });
-  storeOf(node, 1_000).init({ windowMs: 1_000 });
-  storeOf(node, 2_000);
-  storeOf(node, 1_000, "shared");
-  storeOf(node, 1_000, "shared");
-  expect(warn).not.toHaveBeenCalled();
-  storeOf(node, 1_000);
-  expect(warn).toHaveBeenCalledOnce();
-  expect(warn.mock.lastCall?.[0]).toContain("its own name");
+it("a store without a name is refused, with the step that mends it", async () => {
+  await using node = await createTestNode();
+  const step = /needs a name, as in new RateLimitStore\(node, \{ name:/;
+  // @ts-expect-error: the options are required
+  expect(() => new RateLimitStore(node)).toThrow(step);
+  // @ts-expect-error: the name is required
+  expect(() => new RateLimitStore(node, { timeoutMs: 200 })).toThrow(step);
 });
 
-it("limiters without a name count apart if their limits differ, also within one request", async () => {
+it("limiters with different names count apart, also within one request", async () => {
+  await using node = await createTestNode();
   const warn = vi.fn();
-  const log: Logger = { ...silentLogger, warn, child: () => log };
-  await using node = await createTestNode({ log });
   const logger = { warn, error: warn };
-  const limiter = (limit: number) =>
-    rateLimit({ windowMs: 60_000, limit, logger, store: new RateLimitStore(node) });
-  const app = express().use(limiter(100)).use("/login", limiter(1));
+  const limiter = (name: string, limit: number) =>
+    rateLimit({ windowMs: 60_000, limit, logger, store: new RateLimitStore(node, { name }) });
+  const app = express().use(limiter("api", 100)).use("/login", limiter("logins", 1));
   using server = await listen(app.use((_request, response) => void response.send("ok")));
   const statuses: number[] = [];
   for (const path of ["api", "api", "login", "login"])
@@ -154,7 +147,7 @@ it("limiters without a name count apart if their limits differ, also within one 
   expect(warn).not.toHaveBeenCalled();
 });
 
-it("a named limiter keeps its counters when its limit changes, and finds those stored without a limit", async () => {
+it("a limiter keeps its counters when its limit changes", async () => {
   await using node = await createTestNode();
   await storeOf(node).increment("ann");
   const hits: number[] = [];

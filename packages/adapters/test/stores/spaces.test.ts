@@ -10,7 +10,7 @@ test("the stores keep their maps in the space of their option, and follow them w
   const { node, cluster } = site;
   const options = { space: "events" };
   const cache = new KeyvStore(node, options);
-  const limits = new RateLimitStore(node, options);
+  const limits = new RateLimitStore(node, { ...options, name: "rate-limits" });
   limits.init({ windowMs: 600_000 });
   const sessions = new SessionStore(node, options);
   const save = promisify(sessions.set.bind(sessions));
