@@ -61,7 +61,8 @@ type KeyvEntries = SharedMap<EntryKey, EntryValue>;
 
 /**
  * A store for Keyv 5 and 6, and so for cache-manager and NestJS, that keeps its entries in a shared map. Every process
- * reads the latest value, and expired entries are removed by the data nodes. Give each Keyv its own store.
+ * reads the latest value, and expired entries are removed by the data nodes. Give each Keyv its own store:
+ * a second Keyv with another namespace throws a `TypeError`.
  *
  * Its methods reject with `NO_QUORUM`, `UNAVAILABLE` or `UNKNOWN_OUTCOME` after ten seconds without a majority of the
  * data nodes, with `TOO_LARGE` for a value of more than 500 KiB, and with `QUOTA_EXCEEDED`. Keyv often turns an error
@@ -82,8 +83,12 @@ type KeyvEntries = SharedMap<EntryKey, EntryValue>;
  * ```
  */
 export class KeyvStore {
-  /** Keyv sets this. Keyv 6 leaves namespaces to a store only if it finds this field on it. */
-  namespace?: string;
+  /**
+   * Keyv sets this. Keyv 6 leaves namespaces to a store only if it finds this field on it.
+   *
+   * @throws `TypeError` if it is changed while several Keyv instances have the store.
+   */
+  declare namespace?: string;
   /** Keyv 5 offers `iterator()` only if a store names one of seven databases here. It has no other effect. */
   readonly opts: Record<string, unknown> = { dialect: "etcd" };
   readonly #name: string;
@@ -94,7 +99,10 @@ export class KeyvStore {
   readonly #clock: Clock;
   readonly #log: Logger;
   readonly #loggedAtMs = new Map<string, number>();
+  #namespace: string | undefined;
   #keyvCount = 0;
+  /** True if the latest Keyv has set no namespace, although an earlier Keyv has. */
+  #isNamespaceBorrowed = false;
 
   /**
    * Creates the store. It does not contact the data nodes until its first use.
@@ -125,21 +133,21 @@ export class KeyvStore {
     this.#staleWaitMs = timeoutMs ?? staleWaitMsDefault;
     this.#clock = clock;
     this.#log = log.child("keyv");
+    // An accessor of the class could not be optional, as Keyv's types demand under `exactOptionalPropertyTypes`.
+    Object.defineProperty(this, "namespace", {
+      enumerable: true,
+      get: () => this.#namespace,
+      set: (namespace: string | undefined) => this.#setNamespace(namespace),
+    });
   }
 
   /**
    * Only for Keyv, which calls this once when it is given the store. The store emits no events, because its methods
-   * reject instead. It logs a warning when a second Keyv calls this.
+   * reject instead.
    */
   on(_event: string, _listener: (...args: never[]) => void): this {
-    // Watching `namespace` would not do: one Keyv may rename its namespace, and a Keyv 6 without a namespace sets none.
-    // This does not throw, because sharing is harmless within one namespace, and Keyv's own test suite shares a store.
-    if (++this.#keyvCount === 2) {
-      this.#log.warn(
-        "several Keyv instances share one KeyvStore, so all of them use the namespace that was set last, and clear() on one deletes the entries of the others: create a KeyvStore for each Keyv",
-        { map: this.#name },
-      );
-    }
+    this.#keyvCount++;
+    this.#isNamespaceBorrowed = this.#keyvCount > 1 && this.#namespace !== undefined;
     return this;
   }
 
@@ -239,8 +247,27 @@ export class KeyvStore {
     }
   }
 
+  /** A single Keyv may rename its namespace, and several may share one, but a store cannot tell their calls apart. */
+  #setNamespace(namespace: string | undefined): void {
+    this.#isNamespaceBorrowed = false;
+    if (this.#keyvCount > 1 && namespace !== this.#namespace) {
+      throw new TypeError(
+        `this KeyvStore already serves a Keyv with the namespace "${this.#namespace ?? ""}", so it cannot also serve "${namespace ?? ""}": create a KeyvStore for each Keyv`,
+      );
+    }
+    this.#namespace = namespace;
+  }
+
   #storedNamespace(): string {
-    return storedKey(this.namespace ?? "");
+    // Keyv 6 does not say that it has no namespace, so this shows only at the next call, which may be another Keyv's.
+    if (this.#isNamespaceBorrowed) {
+      this.#isNamespaceBorrowed = false;
+      this.#log.warn(
+        "a Keyv without a namespace uses the namespace of another Keyv, because they share one KeyvStore, so clear() on one deletes the entries of both: create a KeyvStore for each Keyv",
+        { map: this.#name },
+      );
+    }
+    return storedKey(this.#namespace ?? "");
   }
 
   #keyOf(key: string): EntryKey {

@@ -48,21 +48,36 @@ function recordWarnings() {
   return { log, lines };
 }
 
+it("a Keyv 6 without a namespace that takes over the namespace of another Keyv causes one warning", async () => {
+  const { log, lines } = recordWarnings();
+  await using node = await createTestNode({ log });
+  const store = new KeyvStore(node);
+  await new Keyv6(store, { namespace: "a" }).get("nail");
+  await new Keyv6(store, { namespace: "a" }).get("nail");
+  expect(lines).toEqual([]);
+  const keyv = new Keyv6(store);
+  await keyv.get("nail");
+  await keyv.get("nail");
+  expect(lines).toEqual([expect.stringContaining("share one KeyvStore")]);
+});
+
 describe.each(Object.entries(versions))("%s", (_version, keyvOf) => {
-  it("warns once about each store that several Keyvs share, but not about a renamed namespace", async () => {
-    const { log, lines } = recordWarnings();
-    await using node = await createTestNode({ log });
-    const warningsFor = (...namespaces: (string | undefined)[]) => {
-      lines.length = 0;
+  it("refuses a second Keyv with another namespace, and leaves the first its entries", async () => {
+    await using node = await createTestNode();
+    for (const namespace of ["a", undefined]) {
       const store = new KeyvStore(node);
-      const [keyv = {}] = namespaces.map((namespace) => keyvOf(store, namespace));
-      Object.assign(keyv, { namespace: "renamed" });
-      return lines.filter((line) => line.includes("share one KeyvStore")).length;
-    };
-    expect(warningsFor("a")).toBe(0);
-    expect(warningsFor("a", "b", "c")).toBe(1);
-    expect(warningsFor("a", undefined)).toBe(1);
-    expect(warningsFor(undefined, "b")).toBe(1);
+      const first = keyvOf(store, namespace);
+      await first.set("nail", 3);
+      expect(() => keyvOf(store, "b")).toThrow('"b": create a KeyvStore for each Keyv');
+      expect(await first.get("nail")).toBe(3);
+      expect(await keyvOf(store, namespace).get("nail")).toBe(3);
+    }
+  });
+
+  it("lets the only Keyv of a store rename its namespace", async () => {
+    await using node = await createTestNode();
+    await Object.assign(keyvOf(new KeyvStore(node), "a"), { namespace: "b" }).set("nail", 3);
+    expect(await keyvOf(new KeyvStore(node), "b").get("nail")).toBe(3);
   });
 
   it("stores, reads and deletes values, singly and together", async () => {
