@@ -426,3 +426,32 @@ test("node.outside() keeps the application's context, and refuses what is no fun
   // @ts-expect-error: a promise has already been started inside
   expect(() => node.outside(Promise.resolve())).toThrow(/outside\(\) must be a function/);
 });
+
+test.each(kinds)("a handler of %s can hand over while its leader waits for it", async (_, kind) => {
+  await using world = await start();
+  const { cluster, node, other } = world;
+  const key = createGroupKey();
+  const members = [node, await cluster.addNode({ hasDisk: true })];
+  const groups = await Promise.all(
+    members.map((one) => one.groups.join(Idle, { key, founders: 2 })),
+  );
+  await cluster.advanceUntil(Promise.all(groups.map((group) => group.when.settled())));
+  const group = groups[0] ?? expect.unreachable();
+  await cluster.advanceUntil(group.transferLeadership(node.peer));
+  const took = Promise.withResolvers<number>();
+  const stepDown = async () => {
+    const askedAt = node.now();
+    await group.transferLeadership();
+    took.resolve(node.now() - askedAt);
+    return 1;
+  };
+  void group.lead(async ({ signal }) => {
+    const work = await kind.open(node, stepDown, signal);
+    await aborted(signal);
+    await work.close();
+  });
+  const feed = await kind.feed(other);
+  await cluster.advance(1_000);
+  feed();
+  expect(await cluster.advanceUntil(took.promise)).toBeLessThan(500);
+});

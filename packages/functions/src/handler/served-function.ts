@@ -243,6 +243,7 @@ export class FunctionServer implements ServedFunction {
   }
 
   close(): Promise<void> {
+    this.#owned?.closeCalled();
     if (this.#closing === undefined) {
       this.#closing = this.#close();
       this.#onClose(this.#closing);

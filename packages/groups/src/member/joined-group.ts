@@ -242,7 +242,7 @@ export class JoinedGroup {
    */
   async leave({ deleteFiles }: { readonly deleteFiles: boolean }): Promise<void> {
     this.#deletesFiles ||= deleteFiles;
-    if (this.#leaving !== undefined) this.work.caller?.excuse();
+    if (this.#leaving !== undefined) this.work.caller?.asksForHandOver();
     this.#leaving ??= this.#leave(this.work.caller).finally(() => {
       this.#leaving = undefined;
       this.#deletesFiles = false;

@@ -231,6 +231,8 @@ export class OwnedWork {
   /** Resolves with the time limit that replaces that of the leadership. */
   readonly #newLimitMs = Promise.withResolvers<number>();
   #isClosedByLeader = false;
+  /** The latest of its handlers that has asked for a hand-over, and so may be waiting for it. */
+  asker: LeaderScope | undefined;
 
   constructor(leader: LeaderRun, work: AdoptedWork) {
     this.leader = leader;
@@ -271,11 +273,14 @@ export class OwnedWork {
   }
 
   /**
-   * Call it for each `close()` that names a time limit. The first replaces the limit of the leadership, which closes the
-   * work before a function that waits for its signal can do so.
+   * Call it for each `close()`. The first time limit replaces that of the leadership, which closes the work before a
+   * function that waits for its signal can do so.
    */
-  replaceLimit(timeoutMs: number): void {
-    if (this.#isClosedByLeader) this.#newLimitMs.resolve(timeoutMs);
+  closeCalled(timeoutMs?: number): void {
+    if (this.#isClosedByLeader && timeoutMs !== undefined) this.#newLimitMs.resolve(timeoutMs);
+    // The caller now waits for a handler that waits for the hand-over, so the hand-over cannot wait for the caller.
+    const caller = currentLeadership();
+    if (this.asker?.isRunning && caller?.leader === this.leader) caller.excuse();
   }
 
   /** Waits for the handlers of the closing work. Resolves with the time limit if that has run out. */
@@ -320,6 +325,12 @@ export class LeaderScope {
   /** Keeps a hand-over from waiting for this call, which sleeps or waits for the hand-over. It stays in the leadership. */
   excuse(): void {
     this.leader.excuse(this);
+  }
+
+  /** Notes that this call has asked for a hand-over, which must therefore not wait for it. */
+  asksForHandOver(): void {
+    if (this.owned !== undefined) this.owned.asker = this;
+    this.excuse();
   }
 
   /** Undoes {@link excuse}. */

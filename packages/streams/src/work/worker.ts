@@ -106,7 +106,7 @@ export class StreamWorker {
     checkOptions("close()", options, { timeoutMs: true });
     const { timeoutMs = workCloseTimeoutMsDefault } = options ?? {};
     if (timeoutMs !== Number.POSITIVE_INFINITY) checkInteger("timeoutMs", timeoutMs, 0);
-    if (options?.timeoutMs !== undefined) this.#pool.owned?.replaceLimit(timeoutMs);
+    this.#pool.owned?.closeCalled(options?.timeoutMs);
     this.#closing ??= this.#close(timeoutMs);
     // Closing waits for the handlers, so a handler that waited for it would deadlock.
     if (!this.#pool.isCalledByHandler) await this.#closing;

@@ -126,7 +126,7 @@ export class LeaderWork {
   stopped(asker: LeaderScope | undefined, handle?: object): Promise<unknown> | undefined {
     const runs = [...this.#runs].filter((run) => handle === undefined || run.handle === handle);
     if (runs.length === 0) return undefined;
-    asker?.excuse();
+    asker?.asksForHandOver();
     return Promise.all(runs.map(({ over }) => over));
   }
 

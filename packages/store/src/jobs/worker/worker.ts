@@ -145,7 +145,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     checkOptions("close()", options, { timeoutMs: true });
     const timeoutMs = orEndless(options?.timeoutMs ?? closeTimeoutMsDefault, queueLimits.timeoutMs);
     checkInteger("timeoutMs", timeoutMs, 0, queueLimits.timeoutMs);
-    if (options?.timeoutMs !== undefined) this.#init.owned?.replaceLimit(timeoutMs);
+    this.#init.owned?.closeCalled(options?.timeoutMs === undefined ? undefined : timeoutMs);
     this.#closing ??= this.#close(timeoutMs);
     // Closing waits for the handlers, so a handler that waited for it would deadlock.
     if (!this.#isCalledByHandler()) await this.#closing;
