@@ -63,7 +63,7 @@ export type Delivery<Item> =
       readonly producer: PeerId;
       /**
        * The error if a single item does not match this node's codec or schema. It is an
-       * `OVERLOADED` error if a consumer with `latestBy` lost the newest items of some keys.
+       * `OVERLOADED` error if a consumer that conflates may have lost the newest items of some keys.
        */
       readonly reason?: unknown;
     };

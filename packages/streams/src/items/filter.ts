@@ -106,23 +106,46 @@ export function encodeFilter(filter: unknown): Uint8Array {
   throw new RangeError(`the filter has ${bytes.byteLength} bytes; at most ${bytesMax} are allowed`);
 }
 
+/** A filter that a consumer sent. */
+interface ReceivedFilter {
+  readonly matches: (item: unknown) => boolean;
+  /** Decides only by the fields that the item has, because another schema may fill in a missing field. */
+  readonly judge: (item: unknown) => "matches" | "fails" | "unknown";
+  /** The number of its fields, operators and values. */
+  readonly parts: number;
+}
+
+/** One of the conditions at the top of a filter, all of which must hold. */
+interface Clause {
+  readonly holds: Test;
+  /** True if an item has all fields that the condition names. */
+  readonly isKnown: Test;
+}
+
 /**
- * Reads a filter that a consumer sent. `parts` is the number of its fields, operators and values.
- * Returns `undefined` if this release cannot evaluate the filter, in which case the consumer
- * applies it.
+ * Reads a filter that a consumer sent. Returns `undefined` if this release cannot evaluate the
+ * filter, in which case the consumer applies it.
  */
-export function readFilter(
-  bytes: Uint8Array,
-): { readonly matches: (item: unknown) => boolean; readonly parts: number } | undefined {
+export function readFilter(bytes: Uint8Array): ReceivedFilter | undefined {
   const decoded = superjsonCodec.decode(bytes);
   if (!decoded.ok) return undefined;
   try {
     const compiler = new FilterCompiler();
     const matches = compiler.filter(decoded.value, 0);
-    return { matches, parts: compiler.parts };
+    const { clauses, parts } = compiler;
+    return { matches, judge: (item) => judge(clauses, item), parts };
   } catch {
     return undefined;
   }
+}
+
+function judge(clauses: readonly Clause[], item: unknown): ReturnType<ReceivedFilter["judge"]> {
+  let isCertain = true;
+  for (const { holds, isKnown } of clauses) {
+    if (!isKnown(item)) isCertain = false;
+    else if (!holds(item)) return "fails";
+  }
+  return isCertain ? "matches" : "unknown";
 }
 
 /** Formats a filter for diagnostics, cut to the length that they accept. */
@@ -137,17 +160,22 @@ export function formatFilter(bytes: Uint8Array): string {
 /** Checks and compiles one filter, and counts its parts. */
 class FilterCompiler {
   parts = 0;
+  readonly clauses: Clause[] = [];
+  /** For each field of the clause that is being compiled, a test whether an item has it. */
+  readonly #presences: Test[] = [];
 
   filter(filter: unknown, depth: number): Test {
     if (!isPlainObject(filter)) {
       throw new RangeError("a filter must be an object such as { price: { $gt: 1 } }");
     }
     return allOf(
-      this.#entries(filter, depth).map(([key, value]) =>
-        key.startsWith("$")
+      this.#entries(filter, depth).map(([key, value]) => {
+        const holds = key.startsWith("$")
           ? this.#combination(key, value, depth + 1)
-          : this.#field(key, value, depth + 1),
-      ),
+          : this.#field(key, value, depth + 1);
+        if (depth === 0) this.clauses.push({ holds, isKnown: allOf(this.#presences.splice(0)) });
+        return holds;
+      }),
     );
   }
 
@@ -165,6 +193,7 @@ class FilterCompiler {
 
   #field(name: string, condition: unknown, depth: number): Test {
     const path = parsePath(name);
+    this.#presences.push(not(anyValueAt(path, (value) => value === undefined)));
     return isPlainObject(condition)
       ? this.#operators(path, condition, depth)
       : this.#operator(path, "$eq", condition, depth);

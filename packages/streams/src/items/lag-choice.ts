@@ -5,6 +5,7 @@ import { parsePath } from "./field-path.ts";
 
 /**
  * What happens while a consumer is slower than a producer. Skipped items are reported as gaps.
+ * The choice holds whatever the producer's schema or `version`.
  *
  * - `"latest"`: The consumer gets the newest item each time it has read an item.
  * - `{ latestBy: "symbol" }`: The consumer gets the newest item for each value of that field, which

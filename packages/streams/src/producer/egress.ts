@@ -168,6 +168,14 @@ export class Pace {
     return 0;
   }
 
+  /** Ends the current interval of `everyMs`. The limits of the bandwidth still apply. */
+  endInterval(): void {
+    if (this.#clock.monotonic() >= this.#nextAtMs) return;
+    this.#nextAtMs = 0;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
   /** Counts bytes that were sent. */
   spend(bytes: number): void {
     this.#budget?.spend(this.#clock.monotonic(), bytes);

@@ -20,7 +20,7 @@ const encode = ({ number }: Quote) => frame(frameKinds.data, Uint8Array.of(numbe
 /** Passes quotes through a selection of the newest ones of each symbol. */
 function selectedBy(key: string | undefined) {
   const selections = new Selections(new World({ seed: 1 }).clock(), () => {});
-  const request = readSelectionRequest({ lag: { policy: "latest", ...(key && { key }) } });
+  const request = readSelectionRequest({ lag: { policy: "latest", ...(key && { key }) } }, "same");
   if (request === undefined) throw new Error("not selected");
   const selection = selections.join(request);
   return (quotes: readonly Quote[]): EncodedPack => {

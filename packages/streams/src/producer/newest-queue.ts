@@ -1,4 +1,5 @@
 import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/transport/internal";
+import { UndecidedKey } from "../items/item-key.ts";
 import type {
   EncodedPack,
   Lag,
@@ -18,7 +19,8 @@ interface WaitingItem {
 
 /**
  * Queues the newest item of each key for one consumer. The consumer asks for more by returning all
- * of its credit, so it never has stale items waiting.
+ * of its credit, so it never has stale items waiting. Items with an {@link UndecidedKey} replace none
+ * and would pile up, so they leave as soon as there is credit, and the consumer keeps the newest.
  *
  * Invariants:
  * 1. There is at most one item for each key. Items leave in the order in which they were produced.
@@ -36,6 +38,8 @@ export class NewestQueue implements OutgoingQueue {
   readonly #convert: ((frame: Uint8Array) => Uint8Array) | undefined;
   readonly #waiting = new Map<unknown, WaitingItem>();
   #waitingBytes = 0;
+  /** The number of waiting items with an {@link UndecidedKey}. */
+  #undecided = 0;
   /** The number of pushed items including the skipped items, and the number of skipped items. */
   #seen = 0;
   #seenSkipped = 0;
@@ -53,7 +57,7 @@ export class NewestQueue implements OutgoingQueue {
     readonly sequence: number;
     /** The credit for that window, if the queue shares it with a backlog. */
     readonly credit?: SendCredit;
-    /** Gives the frame of a recent item the form that the consumer reads, as it is sent. It leaves other frames alone. */
+    /** Gives a frame the form that the consumer reads, as it is sent. It leaves a frame alone that has that form. */
     readonly convert?: ((frame: Uint8Array) => Uint8Array) | undefined;
   }) {
     this.#convert = init.convert;
@@ -92,7 +96,14 @@ export class NewestQueue implements OutgoingQueue {
   }
 
   get ready(): boolean {
-    return this.#waiting.size > 0 && this.#credit.outstanding === 0;
+    if (!this.hasUndecided) return this.#waiting.size > 0 && this.#credit.outstanding === 0;
+    const [oldest] = this.#waiting.values();
+    return this.#credit.allowsOne(itemCost((oldest?.frame.byteLength ?? 0) - frameHeaderBytes));
+  }
+
+  /** True if items wait about which only the consumer can decide. */
+  get hasUndecided(): boolean {
+    return this.#undecided > 0;
   }
 
   get itemsLeft(): number {
@@ -116,11 +127,11 @@ export class NewestQueue implements OutgoingQueue {
   }
 
   /**
-   * Takes the waiting items, as far as the window and `bytesMax` allow. It takes nothing until the
-   * consumer has read everything that was sent.
+   * Takes the waiting items, as far as the window and `bytesMax` allow. Without undecided items, it
+   * takes nothing until the consumer has read everything that was sent.
    */
   take(bytesMax = Number.POSITIVE_INFINITY): TakenFrames | undefined {
-    if (this.#waiting.size === 0 || this.#credit.outstanding > 0) return undefined;
+    if (!this.ready) return undefined;
     const frames: Uint8Array[] = [];
     const runs: number[] = [];
     let bytes = 0;
@@ -128,14 +139,14 @@ export class NewestQueue implements OutgoingQueue {
       const frame = this.#convert?.(item.frame) ?? item.frame;
       const cost = itemCost(frame.byteLength - frameHeaderBytes);
       const isTooMuch = !this.#credit.allows(cost) || bytes + frame.byteLength > bytesMax;
-      if (frames.length > 0 && isTooMuch) break;
+      if (frames.length > 0 ? isTooMuch : !this.#credit.allowsOne(cost)) break;
       this.#credit.spend(cost);
-      this.#waiting.delete(key);
-      this.#waitingBytes -= item.frame.byteLength;
+      this.#remove(key, item);
       bytes += frame.byteLength;
       frames.push(frame);
       this.#tell(item, runs);
     }
+    if (frames.length === 0) return undefined; // the conversion has made the first item too large for the credit
     this.#items += frames.length;
     const joined = joinBytes(frames);
     this.#bytes += payloadBytes(joined, frames.length);
@@ -163,9 +174,8 @@ export class NewestQueue implements OutgoingQueue {
 
   trim(): void {
     if (!this.isOverLimit) return;
-    for (const [key, { frame }] of this.#waiting) {
-      this.#waiting.delete(key);
-      this.#waitingBytes -= frame.byteLength;
+    for (const [key, item] of this.#waiting) {
+      this.#remove(key, item);
       this.#lostKeys++;
       if (!this.isOverLimit) return;
     }
@@ -174,6 +184,7 @@ export class NewestQueue implements OutgoingQueue {
   clear(): void {
     this.#waiting.clear();
     this.#waitingBytes = 0;
+    this.#undecided = 0;
     this.#lostKeys = 0;
     this.#told = this.#seen;
     this.#toldSkipped = this.#seenSkipped;
@@ -181,13 +192,17 @@ export class NewestQueue implements OutgoingQueue {
 
   #add({ key, frame, index, skipped }: NewestItem): void {
     const older = this.#waiting.get(key);
-    if (older !== undefined) {
-      this.#waiting.delete(key); // the newer one goes to the end
-      this.#waitingBytes -= older.frame.byteLength;
-    }
+    if (older !== undefined) this.#remove(key, older); // the newer one goes to the end
     const before = this.#seen + index + skipped;
     this.#waiting.set(key, { frame, before, skipped: this.#seenSkipped + skipped });
     this.#waitingBytes += frame.byteLength;
+    if (key instanceof UndecidedKey) this.#undecided++;
+  }
+
+  #remove(key: unknown, { frame }: WaitingItem): void {
+    this.#waiting.delete(key);
+    this.#waitingBytes -= frame.byteLength;
+    if (key instanceof UndecidedKey) this.#undecided--;
   }
 
   /** Adds an item to the runs of a pack, see `TakenFrames`. */

@@ -214,7 +214,7 @@ export class ProducerStats {
    */
   warnOfLostKeys(consumer: PeerId): void {
     const message =
-      "data loss: a consumer with latestBy has more keys waiting than its queue holds, and the oldest are dropped: increase lag.maxItems or lag.maxBytes";
+      "data loss: a consumer with latestBy has more keys waiting than its queue holds, or one with another schema more items, and the oldest are dropped: increase lag.maxItems or lag.maxBytes";
     this.#warnOnce(message, { consumer });
   }
 

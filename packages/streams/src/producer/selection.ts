@@ -1,11 +1,13 @@
-import { type Clock, type PeerId, superjsonCodec, type Timer } from "@mosaik/primitives";
-import { encodeHex, sha256 } from "@mosaik/primitives/internal";
+import type { Clock, PeerId, Timer } from "@mosaik/primitives";
+import { encodeHex } from "@mosaik/primitives/internal";
 import { frameHeaderBytes } from "@mosaik/transport/internal";
-import { filterLimits, keyBytesMax, lostFilters, selectionCosts } from "../config.ts";
-import { readField } from "../items/field-path.ts";
+import { filterLimits, lostFilters, selectionCosts } from "../config.ts";
 import { formatFilter, readFilter } from "../items/filter.ts";
+import { keyReader, UndecidedKey } from "../items/item-key.ts";
+import { isConflating } from "../items/lag-choice.ts";
 import type { EncodedPack, NewestItem } from "../items/outgoing-queue.ts";
 import type { SelectionState, Subscribe } from "../wire.ts";
+import type { Likeness } from "./subscription-plan.ts";
 
 /**
  * The items that some of a producer's consumers want: the items that match their filter, or the
@@ -139,26 +141,49 @@ export interface SelectionRequest {
   /** Equal for requests that can share a selection. */
   readonly id: string;
   readonly cost: number;
+  /** True if the producer decides about every item as the consumer would. Otherwise the consumer selects again. */
+  readonly isExact: boolean;
   readonly filter: string | undefined;
   readonly matches: ((item: unknown) => boolean) | undefined;
   readonly keyOf: ((item: unknown) => unknown) | undefined;
 }
 
-/** Reads the choices of a consumer. Undefined if it gets all items. */
-export function readSelectionRequest({
-  filter: bytes,
-  lag,
-}: Pick<Subscribe, "filter" | "lag">): SelectionRequest | undefined {
-  const filter = bytes && readFilter(bytes);
-  const isNewest = lag?.policy === "latest";
+/**
+ * Reads the choices of a consumer. Undefined if it gets all items. Its filter and its key are about the items as it
+ * reads them, so an item is neither left out nor replaced unless the producer knows that the consumer would do the same.
+ */
+export function readSelectionRequest(
+  { filter: bytes, lag }: Pick<Subscribe, "filter" | "lag">,
+  likeness: Likeness,
+): SelectionRequest | undefined {
+  const filter = bytes && likeness !== "other-version" ? readFilter(bytes) : undefined;
+  const isNewest = isConflating(lag);
   if (filter === undefined && !isNewest) return undefined;
   const usedBytes = filter && bytes;
+  const isFilterUnknown = bytes !== undefined && filter === undefined;
+  const usesFields = bytes !== undefined || lag?.key !== undefined;
+  const isExact = !usesFields || (likeness === "same" && !isFilterUnknown);
+  const isBlind = !isExact && (isFilterUnknown || likeness === "other-version");
+  const readKey = keyReader(lag?.key);
+  const keyIfKnown = (item: unknown): unknown => {
+    if (isBlind || (filter !== undefined && filter.judge(item) === "unknown"))
+      return new UndecidedKey();
+    const key = readKey(item);
+    return key === undefined ? new UndecidedKey() : key;
+  };
+  const keyOf = isExact ? readKey : keyIfKnown;
   return {
-    id: JSON.stringify([usedBytes && encodeHex(usedBytes), isNewest && [lag.key]]),
+    id: JSON.stringify([
+      usedBytes && encodeHex(usedBytes),
+      isNewest && [lag?.key],
+      isExact,
+      isBlind,
+    ]),
     cost: (filter?.parts ?? 0) + (isNewest ? selectionCosts.partsOfLatest : 0),
+    isExact,
     filter: usedBytes && formatFilter(usedBytes),
-    matches: filter?.matches,
-    keyOf: isNewest ? keyReader(lag.key) : undefined,
+    matches: filter && (isExact ? filter.matches : (item) => filter.judge(item) !== "fails"),
+    keyOf: isNewest ? keyOf : undefined,
   };
 }
 
@@ -305,28 +330,4 @@ export class Selections {
     }
     return packs;
   }
-}
-
-/** Reads the key of an item at a path such as `venue.name`. Without a path, all items have one key. */
-function keyReader(path: string | undefined): (item: unknown) => unknown {
-  if (path === undefined) return () => undefined;
-  const fields = path.split(".");
-  return (item) => asMapKey(fields.reduce(readField, item));
-}
-
-/**
- * Turns a value into a key that a `Map` compares by content. By identity, two equal ids in bytes would be two keys,
- * and one object that the application changes between items would be a single key.
- */
-function asMapKey(value: unknown): unknown {
-  // The keys of objects begin with a NUL, so a string that begins with a NUL gets a second NUL.
-  if (typeof value === "string") return value.startsWith("\0") ? `\0${value}` : value;
-  if (typeof value !== "object" || value === null) return value;
-  try {
-    const encoded = superjsonCodec.encode(value);
-    return `\0${encodeHex(encoded.byteLength <= keyBytesMax ? encoded : sha256(encoded))}`;
-  } catch {
-    // Only the codec of the stream knows this kind of object.
-  }
-  return Symbol("unique"); // no newer item replaces this item, which is the safe choice
 }
