@@ -463,6 +463,18 @@ export const versionsMax = 64;
  */
 export const lostFilters = { countMax: 16, keepMs: 60_000 } as const;
 
+/**
+ * How many stretches of items without a match a selection remembers. A consumer that continues from a position before
+ * them cannot be told which of the items that it has missed it did not want.
+ */
+export const skippedStretchesMax = 256;
+
+/**
+ * How long a producer waits before it tells a consumer of the items that its filter has left out since the last match,
+ * in milliseconds. If this is too short, a filter saves few messages. If it is too long, the consumer's position lags.
+ */
+export const skippedReportMs = 2_000;
+
 /** Limits of a consumer's filter, so that a producer evaluates it quickly. */
 export const filterLimits = {
   /** The maximum encoded size, in bytes. */

@@ -128,7 +128,6 @@ describe("a consumer whose connection is lost", () => {
     { filter: { n: { $gte: 0 } } },
     { passive: true },
     { lag: "latest" },
-    { lag: { latestBy: "n" } },
     { lag: { sample: { everyMs: 10 } } },
     { lag: "drop-oldest" },
   ])("has nothing kept for it with %j, and only a filter makes that a problem", (options) =>

@@ -30,6 +30,7 @@ async function lateBoard(cluster: Cluster, options: ConsumeOptions<Trade> = {}) 
   const sending = send(0, 120);
   await cluster.sleep(100);
   const board = { trades: [] as number[], states: 0 };
+  const stateSequences: number[] = [];
   const tuning = { windowBytes: 1_024 };
   const consumer = late.streams.consume(Trades, { ...options, tuning, start: "initial-state" });
   void (async () => {
@@ -40,12 +41,13 @@ async function lateBoard(cluster: Cluster, options: ConsumeOptions<Trade> = {}) 
       } else if (delivery.kind === "initial-state") {
         board.trades = delivery.items.map(({ n }) => n);
         board.states++;
+        stateSequences.push(delivery.sequence);
       }
     }
   })();
   await cluster.until(() => board.states === 1);
   const makeRoom = () => feed.streams.workBatches(Trades, "archive", () => {});
-  return { late, producer, send, sending, board, makeRoom };
+  return { late, producer, send, sending, board, stateSequences, makeRoom };
 }
 
 describe("a state that was taken in the middle of a list", () => {
@@ -67,6 +69,19 @@ describe("a state that was taken in the middle of a list", () => {
         states: 2,
       });
     }),
+  );
+
+  it.each(["nothing", "another list"])(
+    "has the sequence after the list if a filter leaves out the last items, and %s follows",
+    (next) =>
+      inCluster(async (cluster) => {
+        const filter = { n: { $nin: [117, 118, 119, 120] } };
+        const { send, stateSequences, makeRoom } = await lateBoard(cluster, { filter });
+        if (next !== "nothing") void send(120, 130);
+        makeRoom();
+        await cluster.sleep(5_000);
+        expect(stateSequences.slice(1)).toEqual([120]);
+      }),
   );
 
   it("is sent again before a list that already waits behind it", () =>

@@ -63,7 +63,8 @@ export type Delivery<Item> =
       readonly producer: PeerId;
       /**
        * The error if a single item does not match this node's codec or schema. It is an
-       * `OVERLOADED` error if a consumer that conflates may have lost the newest items of some keys.
+       * `OVERLOADED` error if a consumer that conflates may have lost the newest items of some keys, and an
+       * `UNAVAILABLE` error if that happened while a consumer with `latestBy` was away.
        */
       readonly reason?: unknown;
     };
@@ -126,6 +127,9 @@ interface InboxEntry {
   unintended?: number;
 }
 
+/** A position in the items of a subscription. */
+type Place = Pick<InboxEntry, "source" | "sequence">;
+
 /**
  * Buffers the items that a consumer has received and its application has not read. Items stay
  * encoded until they are read, so the windows limit the memory and unread items are never decoded.
@@ -149,6 +153,8 @@ export class Inbox<Item> implements RawListener {
   readonly #unacknowledged = new Map<RawSource, number>();
   /** The position after the entries that have been removed. */
   readonly #position: Map<PeerId, ProducerPosition>;
+  /** The positions behind filtered items that follow all entries of their producer. They count once the inbox is empty. */
+  readonly #skippedTo = new Map<PeerId, Place>();
   #entries: (InboxEntry | undefined)[] = [];
   #head = 0;
 
@@ -215,13 +221,13 @@ export class Inbox<Item> implements RawListener {
     sinceMs: number,
   ): void {
     const { traces } = source;
-    this.#entries.push({ source, frames, traces, items, offset: 0, sequence, sinceMs });
+    this.#add({ source, frames, traces, items, offset: 0, sequence, sinceMs });
     this.reader.wake();
   }
 
   onState(source: RawSource, frames: Uint8Array, items: number, sinceMs: number): void {
     const { traces, position: sequence } = source;
-    this.#entries.push({
+    this.#add({
       source,
       frames,
       traces,
@@ -246,6 +252,17 @@ export class Inbox<Item> implements RawListener {
     this.reader.wake();
   }
 
+  onSkipped(source: RawSource): void {
+    const place = { source, sequence: source.position };
+    if (this.empty) this.#moveTo(place);
+    else this.#skippedTo.set(source.peer, place);
+  }
+
+  #add(entry: InboxEntry): void {
+    if (this.#skippedTo.size > 0) this.#skippedTo.delete(entry.source.peer);
+    this.#entries.push(entry);
+  }
+
   /** Adds a gap. Adjacent gaps from the same producer are merged. */
   #addGap(source: RawSource, count: number | undefined): InboxEntry {
     let gap = this.#entries[this.#entries.length - 1];
@@ -253,6 +270,7 @@ export class Inbox<Item> implements RawListener {
       gap = { source, frames: undefined, traces: false, items: 0, offset: 0, sequence: 0 };
       this.#entries.push(gap);
     }
+    this.#skippedTo.delete(source.peer);
     gap.source = source;
     gap.sequence = source.position;
     gap.items = sum(gap.items, count);
@@ -455,12 +473,17 @@ export class Inbox<Item> implements RawListener {
     for (const [source, cost] of all) source.acknowledge(cost);
   }
 
-  #moveTo({ source: { peer, incarnation }, sequence }: InboxEntry): void {
+  #moveTo({ source: { peer, incarnation }, sequence }: Place): void {
     this.#position.delete(peer); // moves it to the end, so that a producer in use is not forgotten
     this.#position.set(peer, { incarnation, sequence });
     if (this.#position.size <= rememberedMax) return;
     const [oldest = peer] = this.#position.keys();
     this.#position.delete(oldest);
+  }
+
+  #passSkipped(): void {
+    for (const place of this.#skippedTo.values()) this.#moveTo(place);
+    this.#skippedTo.clear();
   }
 
   #removeHead(): void {
@@ -470,6 +493,7 @@ export class Inbox<Item> implements RawListener {
     if (this.#head === this.#entries.length) {
       this.#entries.length = 0;
       this.#head = 0;
+      if (this.#skippedTo.size > 0) this.#passSkipped();
     } else if (this.#head > 64 && this.#head * 2 > this.#entries.length) {
       this.#entries = this.#entries.slice(this.#head);
       this.#head = 0;

@@ -14,6 +14,8 @@ export interface ItemChoices {
 
 /** The subscription for which an {@link OwnSelection} selects. */
 export interface SelectingStream extends RunListener {
+  /** Called when no item follows the omitted items for now. */
+  reportPosition(): void;
   /** Returns an item as the application would get it, and throws if it cannot be read. */
   decode(item: Uint8Array): unknown;
   /** Called with the cost of items that will never be read, and with how many of them the filter has left out. */
@@ -117,7 +119,9 @@ export class OwnSelection implements RunListener {
       this.#unreadCost += costOf(item.frame);
     }
     passAdjacent();
+    if (this.#seen.items === this.#told.items) return;
     this.#omitUpTo(this.#seen);
+    this.#stream.reportPosition();
   }
 
   /** Passes on the last items. */

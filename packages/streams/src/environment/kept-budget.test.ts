@@ -23,3 +23,38 @@ it("all peers together have a limited number of absent consumers", () => {
   const places = Array.from({ length: absentMax + 1 }, (_, n) => admit(budget, `${n}`, 1)).flat();
   expect(places).toHaveLength(absentMax);
 });
+
+it("a board gives up its place to another absent consumer, but not to a board", () => {
+  const budget = new KeptBudget();
+  const evicted: string[] = [];
+  for (const peer of ["other", "full"]) {
+    const place = budget.admitAbsent(peer as PeerId, () => {
+      evicted.push(peer);
+      place?.[Symbol.dispose]();
+    });
+  }
+  admit(budget, "full", absentPerPeerMax - 1);
+  expect(budget.admitAbsent("full" as PeerId, () => {})).toBeUndefined();
+  expect(admit(budget, "full", 2)).toHaveLength(1);
+  expect(evicted).toEqual(["full"]);
+});
+
+it("boards give up their memory first, even if others have more", () => {
+  const budget = new KeptBudget();
+  const keep = (bytes: number, isEvictedFirst: boolean) => {
+    const items = {
+      bytes,
+      isEvictedFirst,
+      bytesByPeer: () => new Map([["page" as PeerId, items.bytes]]),
+      shrinkTo: (less: number) => {
+        items.bytes = less;
+      },
+    };
+    budget.add(items);
+    budget.count(bytes);
+    return items;
+  };
+  const { bytesPerPeerMax, measureBytes } = keptLimits;
+  const [plain, boards] = [keep(bytesPerPeerMax, false), keep(measureBytes, true)];
+  expect([plain.bytes, boards.bytes]).toEqual([bytesPerPeerMax, 0]);
+});

@@ -16,6 +16,8 @@ export const keptLimits = {
 
 /** The kept items of one producer, as the budget sees them. */
 export interface BudgetedItems {
+  /** True if they are given up before any others. */
+  readonly isEvictedFirst?: boolean;
   /** The memory that they use, in bytes. */
   readonly bytes: number;
   /** The memory that the items for each peer use. Bytes that peers share count for each of them. */
@@ -37,6 +39,8 @@ interface Holding {
 export class KeptBudget {
   readonly #producers = new Set<BudgetedItems>();
   readonly #absentByPeer = new Map<PeerId, number>();
+  /** The places that an absent consumer of another kind may take over, oldest first. */
+  readonly #evictable = new Set<{ readonly peer: PeerId; readonly evict: () => void }>();
   #absent = 0;
   #bytes = 0;
   /** The bytes that were added since the limits were last enforced. */
@@ -48,13 +52,28 @@ export class KeptBudget {
     return { [Symbol.dispose]: () => void this.#producers.delete(items) };
   }
 
-  /** Takes the place of an absent consumer, until the result is disposed. Returns `undefined` if none is free. */
-  admitAbsent(peer: PeerId): Disposable | undefined {
-    const isFull = this.#absent >= keptLimits.absentMax;
-    if (isFull || (this.#absentByPeer.get(peer) ?? 0) >= keptLimits.absentPerPeerMax)
-      return undefined;
+  /**
+   * Takes the place of an absent consumer, until the result is disposed. Returns `undefined` if none is free.
+   *
+   * @param evict - Set if a consumer without this function may take the place over. It must dispose of the result.
+   */
+  admitAbsent(peer: PeerId, evict?: () => void): Disposable | undefined {
+    const isPeerFull = (this.#absentByPeer.get(peer) ?? 0) >= keptLimits.absentPerPeerMax;
+    if (isPeerFull || this.#absent >= keptLimits.absentMax) {
+      if (evict !== undefined) return undefined;
+      const oldest = [...this.#evictable].find((each) => !isPeerFull || each.peer === peer);
+      if (oldest === undefined) return undefined;
+      oldest.evict();
+    }
+    const evictable = evict && { peer, evict };
+    if (evictable !== undefined) this.#evictable.add(evictable);
     this.#countAbsent(peer, 1);
-    return { [Symbol.dispose]: () => this.#countAbsent(peer, -1) };
+    return {
+      [Symbol.dispose]: () => {
+        if (evictable !== undefined) this.#evictable.delete(evictable);
+        this.#countAbsent(peer, -1);
+      },
+    };
   }
 
   /** Counts bytes that a producer has begun to keep, or has freed if they are negative. It may shrink any producer's items. */
@@ -90,11 +109,15 @@ export class KeptBudget {
   }
 }
 
-/** Shrinks the largest holdings until all of them together are within a limit. */
+/** Shrinks holdings until all of them together are within a limit: those that are evicted first, and then the largest. */
 function shrink(holdings: readonly Holding[], bytesMax: number, peer?: PeerId): void {
   let excess = holdings.reduce((sum, { bytes }) => sum + bytes, 0) - bytesMax;
   if (excess <= 0) return;
-  for (const { items, bytes } of holdings.toSorted((one, other) => other.bytes - one.bytes)) {
+  const rankOf = ({ items }: Holding): number => (items.isEvictedFirst ? 0 : 1);
+  const ordered = holdings.toSorted(
+    (one, other) => rankOf(one) - rankOf(other) || other.bytes - one.bytes,
+  );
+  for (const { items, bytes } of ordered) {
     items.shrinkTo(Math.max(0, bytes - excess), peer);
     excess -= bytes;
     if (excess <= 0) return;

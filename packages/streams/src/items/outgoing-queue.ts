@@ -41,6 +41,15 @@ export interface NewestItem {
   readonly skipped: number;
 }
 
+/** What a consumer with `latestBy` has missed while its connection was lost. */
+export interface KeptNewest {
+  /** In order. An item may be followed by a newer item with its key. */
+  readonly newest: readonly NewestItem[];
+  /** The number of all items in that time, and how many of them its filter has left out. */
+  readonly items: number;
+  readonly skipped: number;
+}
+
 /** Frames that were taken from a send queue, and the number of items dropped before them. */
 export interface TakenFrames {
   readonly gap: number;
@@ -103,6 +112,8 @@ export interface OutgoingQueue extends QueueSpace {
   /** The sequence number of the oldest waiting item, or of the next item if the queue is empty. */
   readonly position: number;
   readonly empty: boolean;
+  /** True if {@link takeSkipped} would take any items. */
+  readonly hasSkipped: boolean;
   readonly isOverLimit: boolean;
   /** True if there is an item and credit for it. */
   readonly ready: boolean;
@@ -112,8 +123,11 @@ export interface OutgoingQueue extends QueueSpace {
    * Takes the next frames to send. It takes at most `bytesMax` bytes, but always at least one item.
    */
   take(bytesMax?: number): TakenFrames | undefined;
-  /** Takes the number of items that the filter left out after the last item, if the queue is empty. */
-  takeSkipped(): number;
+  /**
+   * Takes the number of items that the filter left out after the last item that was sent, if the queue is empty. A
+   * queue that drops nothing also accepts an `end` up to its `position`, and then takes those before that sequence.
+   */
+  takeSkipped(end?: number): number;
   /** Adds credit that the consumer returned. Returns false if that is more than is outstanding. */
   addCredit(cost: number): boolean;
   /** Drops the oldest items until the queue is within its limits. */

@@ -17,13 +17,13 @@ export interface Demand {
 /** The demand of a producer that has these settings and these subscribers. */
 export function demandOf(
   { recent, traces }: ProducerSettings,
-  { receivers = [], groups, selections, kept }: Audience = {},
+  { receivers = [], groups, selections, kept, boards }: Audience = {},
 ): Demand {
   const hasGroups = groups !== undefined && groups.size > 0;
   const hasSelections = selections !== undefined && !selections.empty;
   const keepsAll = hasGroups || recent !== undefined || kept?.hasClaims === true;
   return {
-    hasReceivers: keepsAll || receivers.length > 0,
+    hasReceivers: keepsAll || receivers.length > 0 || boards?.hasAbsent === true,
     hasGroups,
     hasSelections,
     isAllWanted: keepsAll || receivers.some(({ selection }) => selection === undefined),
@@ -34,6 +34,7 @@ export function demandOf(
 interface Audience {
   readonly receivers?: Subscribers["receivers"];
   readonly kept?: Subscribers["kept"] | undefined;
+  readonly boards?: Subscribers["boards"] | undefined;
   readonly groups?: Subscribers["groups"];
   readonly selections?: Subscribers["selections"] | undefined;
 }

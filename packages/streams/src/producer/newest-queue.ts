@@ -2,6 +2,7 @@ import { frameHeaderBytes, itemCost, payloadBytes, SendCredit } from "@mosaik/tr
 import { UndecidedKey } from "../items/item-key.ts";
 import type {
   EncodedPack,
+  KeptNewest,
   Lag,
   NewestItem,
   OutgoingQueue,
@@ -9,12 +10,21 @@ import type {
 } from "../items/outgoing-queue.ts";
 import { joinBytes } from "../structures/join-bytes.ts";
 
-/** An item that waits, with its position since the queue was created. */
-interface WaitingItem {
-  readonly frame: Uint8Array;
-  /** The number of items before this item, and how many of them the consumer's filter left out. */
+/** The number of items since the queue was created, and how many of them the consumer's filter left out. */
+interface Place {
   readonly before: number;
   readonly skipped: number;
+}
+
+/** An item that waits, with the place before it. */
+interface WaitingItem extends Place {
+  readonly frame: Uint8Array;
+}
+
+/** An item that was sent, but may not have arrived. `cost` is the credit that it has used. */
+interface SentItem extends WaitingItem {
+  readonly key: unknown;
+  readonly cost: number;
 }
 
 /**
@@ -26,7 +36,7 @@ interface WaitingItem {
  * 1. There is at most one item for each key. Items leave in the order in which they were produced.
  * 2. Every item is sent, waiting, replaced by a newer item, skipped by the filter, or trimmed.
  *    The consumer is told how many were trimmed, because only trimmed items are data loss.
- * 3. The queue is within the lag limits, or holds a single item.
+ * 3. The queue is within the lag limits, or holds a single item. So are the sent items that it keeps.
  */
 export class NewestQueue implements OutgoingQueue {
   readonly policy = "latest";
@@ -50,6 +60,11 @@ export class NewestQueue implements OutgoingQueue {
   #lostKeys = 0;
   #items = 0;
   #bytes = 0;
+  /** The items whose credit has not come back, oldest first. It is `undefined` if the queue does not keep them. */
+  readonly #sent: SentItem[] | undefined;
+  #sentCost = 0;
+  /** From this place on, the newest item of each key is either waiting or among `#sent`. */
+  #complete: Place = { before: 0, skipped: 0 };
 
   constructor(init: {
     readonly lag: Lag;
@@ -59,7 +74,10 @@ export class NewestQueue implements OutgoingQueue {
     readonly credit?: SendCredit;
     /** Gives a frame the form that the consumer reads, as it is sent. It leaves a frame alone that has that form. */
     readonly convert?: ((frame: Uint8Array) => Uint8Array) | undefined;
+    /** True if the queue must be able to serve {@link newestFrom} after a lost connection. */
+    readonly keepsSent?: boolean;
   }) {
+    this.#sent = init.keepsSent ? [] : undefined;
     this.#convert = init.convert;
     this.#lag = init.lag;
     this.#credit = init.credit ?? new SendCredit(init.windowBytes);
@@ -91,8 +109,22 @@ export class NewestQueue implements OutgoingQueue {
     return this.#start + (oldest?.before ?? this.#seen);
   }
 
+  /** The lowest sequence that {@link newestFrom} accepts. */
+  get oldestKept(): number {
+    return this.#start + this.#complete.before;
+  }
+
+  /** The sent items that are kept, and about how many bytes they have. */
+  get unconfirmed(): { readonly items: number; readonly bytes: number } {
+    return { items: this.#sent?.length ?? 0, bytes: this.#sentCost };
+  }
+
   get empty(): boolean {
     return this.#waiting.size === 0;
+  }
+
+  get hasSkipped(): boolean {
+    return this.empty && this.#seenSkipped > this.#toldSkipped;
   }
 
   get ready(): boolean {
@@ -126,6 +158,36 @@ export class NewestQueue implements OutgoingQueue {
     this.#seen += before.length + skipped;
   }
 
+  /** Returns what a consumer lacks that has received everything before a sequence. The queue does not change. */
+  newestFrom(sequence: number): KeptNewest {
+    const from = sequence - this.#start;
+    const waiting = Array.from(this.#waiting, ([key, item]) => ({ ...item, key }));
+    const all = [...(this.#sent ?? []), ...waiting];
+    const lacking = all.filter(({ before }) => before >= from);
+    const received = all.findLast(({ before }) => before < from);
+    const last = received ? placeAfter(received) : this.#complete;
+    const next = lacking[0] ?? { before: this.#seen, skipped: this.#seenSkipped };
+    // Between two items, a consumer has been told either of filtered items only, or of all that precede the next item.
+    const skipped = Math.min(next.skipped, last.skipped + from - last.before);
+    return {
+      newest: lacking.map((item) => ({
+        key: item.key,
+        frame: item.frame,
+        index: item.before - from - (item.skipped - skipped),
+        skipped: item.skipped - skipped,
+      })),
+      items: this.#seen - from,
+      skipped: this.#seenSkipped - skipped,
+    };
+  }
+
+  /** Adds what the queue of the consumer's previous subscription has kept. */
+  restore({ newest, items, skipped }: KeptNewest): void {
+    for (const item of newest) this.#add(item);
+    this.#seen += items;
+    this.#seenSkipped += skipped;
+  }
+
   /**
    * Takes the waiting items, as far as the window and `bytesMax` allow. Without undecided items, it
    * takes nothing until the consumer has read everything that was sent.
@@ -145,7 +207,11 @@ export class NewestQueue implements OutgoingQueue {
       bytes += frame.byteLength;
       frames.push(frame);
       this.#tell(item, runs);
+      if (this.#sent === undefined) continue;
+      this.#sent.push({ ...item, key, cost });
+      this.#sentCost += cost;
     }
+    this.#forgetSent();
     if (frames.length === 0) return undefined; // the conversion has made the first item too large for the credit
     this.#items += frames.length;
     const joined = joinBytes(frames);
@@ -169,7 +235,9 @@ export class NewestQueue implements OutgoingQueue {
   }
 
   addCredit(cost: number): boolean {
-    return this.#credit.restore(cost);
+    if (!this.#credit.restore(cost)) return false;
+    this.#forgetSent();
+    return true;
   }
 
   trim(): void {
@@ -177,6 +245,7 @@ export class NewestQueue implements OutgoingQueue {
     for (const [key, item] of this.#waiting) {
       this.#remove(key, item);
       this.#lostKeys++;
+      this.#forgetUpTo(placeAfter(item));
       if (!this.isOverLimit) return;
     }
   }
@@ -188,6 +257,30 @@ export class NewestQueue implements OutgoingQueue {
     this.#lostKeys = 0;
     this.#told = this.#seen;
     this.#toldSkipped = this.#seenSkipped;
+    this.#forgetUpTo({ before: this.#seen, skipped: this.#seenSkipped });
+  }
+
+  /** Forgets the sent items that exceed the lag limits, or that have arrived. Credit comes back only for the latter. */
+  #forgetSent(): void {
+    const sent = this.#sent;
+    if (sent === undefined) return;
+    const costMax = Math.min(this.#credit.outstanding, this.#lag.maxBytes);
+    let count = 0;
+    for (const item of sent) {
+      const isNeeded = this.#sentCost - item.cost < costMax;
+      if (isNeeded && sent.length - count <= this.#lag.maxItems) break;
+      this.#sentCost -= item.cost;
+      this.#complete = placeAfter(item);
+      count++;
+    }
+    sent.splice(0, count);
+  }
+
+  /** Notes that the queue lacks items before a place, which lies behind all sent items. */
+  #forgetUpTo(place: Place): void {
+    this.#complete = place;
+    this.#sent?.splice(0);
+    this.#sentCost = 0;
   }
 
   #add({ key, frame, index, skipped }: NewestItem): void {
@@ -215,4 +308,8 @@ export class NewestQueue implements OutgoingQueue {
     this.#told = before + 1;
     this.#toldSkipped = skipped;
   }
+}
+
+function placeAfter({ before, skipped }: WaitingItem): Place {
+  return { before: before + 1, skipped };
 }

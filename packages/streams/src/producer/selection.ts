@@ -1,7 +1,7 @@
 import type { Clock, PeerId, Timer } from "@mosaik/primitives";
 import { encodeHex } from "@mosaik/primitives/internal";
 import { frameHeaderBytes } from "@mosaik/transport/internal";
-import { filterLimits, lostFilters, selectionCosts } from "../config.ts";
+import { filterLimits, lostFilters, selectionCosts, skippedStretchesMax } from "../config.ts";
 import { formatFilter, readFilter } from "../items/filter.ts";
 import { keyReader, UndecidedKey } from "../items/item-key.ts";
 import { isConflating } from "../items/lag-choice.ts";
@@ -28,6 +28,11 @@ export class Selection {
   readonly #number: number;
   /** Number of items that it selected, also while it had no consumer. */
   #selected = 0;
+  /** Number of all items since it was created. */
+  #seen = 0;
+  /** Where each of the latest stretches of skipped items begins, as `#seen` and `#selected` at that point. */
+  readonly #stretches = [{ seen: 0, selected: 0 }];
+  #wasMatch = false;
   readonly #matches: ((item: unknown) => boolean) | undefined;
   readonly #keyOf: ((item: unknown) => unknown) | undefined;
   /** Offset and length of the frame of each selected item in the producer's current pack. */
@@ -57,6 +62,18 @@ export class Selection {
     return { number: this.#number, selected: this.#selected };
   }
 
+  /** Returns how many of the producer's last items the filter has left out, or `undefined` if that is not known. */
+  skippedOfLast(items: number): number | undefined {
+    const seen = this.#seen - items;
+    const index = this.#stretches.findLastIndex((stretch) => stretch.seen <= seen);
+    const stretch = this.#stretches[index];
+    if (stretch === undefined) return undefined;
+    // All matches between two stretches lie right before the later stretch.
+    const next = this.#stretches[index + 1] ?? { seen: this.#seen, selected: this.#selected };
+    const selected = Math.max(stretch.selected, next.selected - (next.seen - seen));
+    return items - (this.#selected - selected);
+  }
+
   /** Evaluates the filter for the producer's next item. Call {@link add} afterwards. */
   matches(item: unknown): boolean {
     this.#isNextMatch = this.#matches === undefined || this.#matches(item);
@@ -67,6 +84,9 @@ export class Selection {
   add(item: unknown, offset: number, length: number): void {
     // Counted here and not in `matches`, because an item that cannot be encoded is never added.
     if (this.#isNextMatch) this.#selected++;
+    else if (this.#wasMatch) this.#beginStretch();
+    this.#wasMatch = this.#isNextMatch;
+    this.#seen++;
     if (!this.#isNextMatch || this.users === 0) {
       this.#skipped++;
       return;
@@ -75,6 +95,12 @@ export class Selection {
     this.#before.push(this.#skipped);
     this.#skipped = 0;
     if (this.#keyOf !== undefined) this.#keys.push(this.#keyOf(item));
+  }
+
+  #beginStretch(): void {
+    const stretches = this.#stretches;
+    stretches.push({ seen: this.#seen, selected: this.#selected });
+    if (stretches.length >= 2 * skippedStretchesMax) stretches.splice(0, skippedStretchesMax);
   }
 
   /** Takes what was selected of the producer's current pack. `undefined` if there was no item at all. */

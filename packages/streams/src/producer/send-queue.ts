@@ -110,6 +110,10 @@ export class SendQueue implements OutgoingQueue {
     return this.#waitingItems === 0;
   }
 
+  get hasSkipped(): boolean {
+    return this.empty && this.#skipped > 0;
+  }
+
   get ready(): boolean {
     const pack = this.#packToSend();
     if (pack === undefined) return false;
@@ -162,10 +166,10 @@ export class SendQueue implements OutgoingQueue {
     return this.#takeHead(frames.subarray(0, part.bytes), part.items, part.cost);
   }
 
-  takeSkipped(): number {
-    if (this.#waitingItems > 0) return 0;
-    const skipped = this.#skipped;
-    this.#skipped = 0;
+  takeSkipped(end?: number): number {
+    if (this.#waitingItems > 0 && end === undefined) return 0;
+    const skipped = Math.max(0, this.#skipped - (this.#position - (end ?? this.#position)));
+    this.#skipped -= skipped;
     return skipped;
   }
 
