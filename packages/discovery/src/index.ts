@@ -8,7 +8,7 @@
  * @module
  */
 
-export type { PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
+export type { AsyncTicketRule, PeerDecision, TicketHolder, TicketRule } from "@mosaik/transport";
 export type { AddressBook } from "./address-book.ts";
 export type { DiscoveryTuning } from "./config.ts";
 export type {

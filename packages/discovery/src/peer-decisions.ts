@@ -15,10 +15,9 @@ import type { PeerInfo } from "./discovery.ts";
  * ends sooner. If it fails then, its last answer stands, and the node reports the problem
  * `rule.failing`. The last answer also stands for a peer that has changed only its offers.
  *
- * For streams, topics and functions, a bare `true` outlasts errors for at most five minutes, but
- * timeouts and retryable errors of mosaik never end it. In a group it has no such limit, so refuse a
- * peer by returning `false`. Return `{ until }` to choose how long access lasts when the rule cannot
- * answer.
+ * A bare `true` outlasts errors for at most five minutes, but timeouts and retryable errors of mosaik
+ * never end it. Return `{ until }` to choose how long access lasts when the rule cannot answer. A
+ * group takes a `GroupRule`, whose asynchronous yes must have that form.
  *
  * @example
  * ```ts

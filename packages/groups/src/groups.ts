@@ -1,9 +1,9 @@
-import type { PeerPreference, PeerRule } from "@mosaik/discovery";
+import type { PeerPreference } from "@mosaik/discovery";
 import type { ChangeStream, Condition, GroupId, LogFacts, PeerId, Watch } from "@mosaik/primitives";
 import type { Grant } from "@mosaik/transport";
 import type { GroupTimings, GroupTuning } from "./config.ts";
 import type { GroupKey } from "./group-key.ts";
-import type { MachineDefinition } from "./machine/machine-definition.ts";
+import type { GroupRule, MachineDefinition } from "./machine/machine-definition.ts";
 import type {
   BatchCommand,
   BatchOutput,
@@ -146,7 +146,7 @@ export interface JoinOptions {
    * Which of the peers that know the key this member accepts. With a rule, peers that are not in
    * the catalog are refused. Default: all are accepted.
    */
-  readonly allow?: PeerRule;
+  readonly allow?: GroupRule;
   /**
    * A grant that every member and observer needs in addition to the key. It is checked on nodes
    * that have `admit` or `grants`. The key space's group requires `keep:data`, for example.

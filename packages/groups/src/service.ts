@@ -16,7 +16,7 @@ import { type GroupTuning, groupTimings, lowPriorityFactor } from "./config.ts";
 import { describeGroups } from "./diagnostics.ts";
 import { type GroupIdentity, type GroupKey, groupIdentity } from "./group-key.ts";
 import type { Group, Groups, JoinOptions, MemberWiring, Participation } from "./groups.ts";
-import type { MachineDefinition, RawDefinition } from "./machine/machine-definition.ts";
+import type { GroupRule, MachineDefinition, RawDefinition } from "./machine/machine-definition.ts";
 import { checkOutlines, outlinesOf } from "./machine/outline.ts";
 import { cannotContinue } from "./machine/signature.ts";
 import type { UntypedGroup } from "./member/handle/group-handle.ts";
@@ -259,13 +259,16 @@ class GroupsService implements Groups {
   ): Promise<void> {
     const me = { ...this.#discovery.catalog.value.me, rttMs: 0 };
     for (const right of ["read", "write"] as const) {
-      const needed = { rule: allow[right], outlastsErrors: true };
+      const needed = { rule: allow[right], needsUntil: true };
       if (needed.rule === undefined || (await this.#context.gate.decide(me, needed, "new")))
         continue;
       // An observer need not write. It has asked all the same, so that its commands can be refused at once.
       if (right === "write" && participation === "observer") continue;
       const remedy = right === "write" ? "; join as an observer to read only" : "";
-      const message = `this node may not ${right} the group of "${name}": it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
+      const reason =
+        this.#context.gate.explain(me, needed) ??
+        `it lacks what \`allow.${right}\` asks for, such as a ticket${remedy}`;
+      const message = `this node may not ${right} the group of "${name}": ${reason}`;
       throw new MosaikError("NOT_ALLOWED", message);
     }
   }
@@ -281,7 +284,7 @@ class GroupsService implements Groups {
     const { storage, machine, allow, prefer } = options;
     const definition: RawDefinition = this.#options.adaptMachine?.(machine) ?? machine;
     const preferred = prefer === undefined ? undefined : new PreferredPeers(prefer);
-    const read = allRules(definition.allow?.read, allow);
+    const read = allRules(definition.allow?.read, allow) as GroupRule | undefined; // the gate asks its parts
     const context = withFacts(this.#context, logFacts);
     const membership: JoinedGroup = new code.JoinedGroup({
       context,

@@ -326,7 +326,8 @@ describe("a peer that announces a group without being a member", () => {
       discovery.offer("group.member", identity.announced);
       const node = await cluster.node();
       await node.discovery.when.discovered({ atLeast: 1 });
-      const allow = async ({ peer }: PeerInfo) => peer !== stranger;
+      const allow = async ({ peer }: PeerInfo, now: number) =>
+        peer !== stranger && { until: new Date(now + 3_600_000) };
       const group = await node.groups.join(Counter, { ...asMember, allow });
       await cluster.until(() => group.status.value.online, 10_000);
     }));

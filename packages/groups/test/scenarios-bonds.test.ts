@@ -95,9 +95,9 @@ describe("bonds", () => {
     inCluster(async (cluster) => {
       const nodes = await cluster.nodes(3);
       const last = nodes.at(-1)?.peer;
-      const allow = async ({ peer }: PeerInfo): Promise<boolean> => {
+      const allow = async ({ peer }: PeerInfo, now: number) => {
         await cluster.sleep(100);
-        return peer !== last;
+        return peer !== last && { until: new Date(now + 3_600_000) };
       };
       const joined = await Promise.all(nodes.map((node) => cluster.join(node, { allow })));
       const bonds = (): number[] => joined.map(({ status: { value } }) => value.bonds.length);

@@ -10,7 +10,7 @@ import {
   tryParseSize,
 } from "@mosaik/primitives/internal";
 import { checkServedSpaces } from "@mosaik/store/internal";
-import { parseInvite, type TicketRule } from "@mosaik/transport";
+import { type AsyncTicketRule, parseInvite } from "@mosaik/transport";
 import { isInvite, looksLikeSecret, parseSecretKey } from "@mosaik/transport/internal";
 import { isServiceName, parseAddress } from "@mosaik/transport/internal/libp2p";
 import { libp2pTransport } from "@mosaik/transport/libp2p";
@@ -337,10 +337,10 @@ function ticketsOf(read: EnvReader): NodeOptions["tickets"] {
   return async () => parseTicketFile(decodeInput(await readFile(path), `the file ${given}`), given);
 }
 
-function joinRuleOf(text: string): TicketRule | undefined {
+function joinRuleOf(text: string): AsyncTicketRule | undefined {
   const issuers = splitList(text);
   if (issuers.length === 0 || !issuers.every(isId)) return undefined;
-  let loading: Promise<TicketRule> | undefined;
+  let loading: Promise<AsyncTicketRule> | undefined;
   return async (holder, now) => {
     loading ??= import("#platform").then(({ joinRule }) => joinRule(issuers));
     return (await loading)(holder, now);

@@ -168,8 +168,10 @@ describe.each([dayMs, -dayMs])("a page whose clock is %d ms ahead", (skewMs) => 
 describe("a page that checks tickets", () => {
   const ticketUntil = (ms: number): string =>
     `head.${Buffer.from(JSON.stringify({ exp: ms / 1_000 })).toString("base64url")}.signature`;
-  const admit: TicketRule = async ({ tickets: [ticket = ""] }, now) =>
-    now < JSON.parse(Buffer.from(ticket.split(".")[1] ?? "", "base64url").toString()).exp * 1_000;
+  const admit: TicketRule = async ({ tickets: [ticket = ""] }, now) => {
+    const { exp } = JSON.parse(Buffer.from(ticket.split(".")[1] ?? "", "base64url").toString());
+    return now < exp * 1_000 && { until: new Date(exp * 1_000) };
+  };
 
   test.each(["admit", "allow"])(
     "reports a problem while its wrong clock makes its %s rule refuse a valid ticket",

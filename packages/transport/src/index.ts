@@ -12,7 +12,13 @@ export type { Applicant, ConfiguredGrants, Gate, Right } from "./access/gate.ts"
 export { grant } from "./access/grant-tag.ts";
 export { type Grant, missingGrant } from "./access/grants.ts";
 export type { TicketLimits } from "./access/limits.ts";
-export type { PeerDecision, TicketGrants, TicketHolder, TicketRule } from "./access/rules.ts";
+export type {
+  AsyncTicketRule,
+  PeerDecision,
+  TicketGrants,
+  TicketHolder,
+  TicketRule,
+} from "./access/rules.ts";
 export type { ConnectionTuning } from "./config.ts";
 export type { DiagnosticsClient, ReadSectionOptions } from "./diagnostics/client.ts";
 export {

@@ -112,8 +112,8 @@ export interface ComposeNodeOptions<M = object> {
   /**
    * A rule that checks the tickets of peers, such as `jwtTickets()`. Peers without a valid ticket
    * are refused, and a peer is disconnected within a second after its last ticket has expired. It
-   * works with or without a `secret`. Give all nodes the same rule. **Default: none, so every peer
-   * that knows the secret can join.**
+   * works with or without a `secret`. Give all nodes the same rule. An asynchronous rule answers
+   * `false` or `{ until }`. **Default: none, so every peer that knows the secret can join.**
    */
   readonly admit?: TicketRule;
   /**

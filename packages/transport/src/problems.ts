@@ -22,6 +22,13 @@ export const RuleFailing = defineProblem("rule.failing", {
   remedy: "find the error in the node's log, and check the database or server that the rule asks",
 });
 
+/** An asynchronous `admit` or rule of a group has answered `true`. While that rule has admitted nobody, the node is not ready. */
+export const RuleLacksUntil = defineProblem<{ admitted: "nobody" | "others" }>("rule.lacks-until", {
+  severity: "error",
+  title: (_, node) => `A rule on ${node} does not say how long its yes lasts`,
+  remedy: "let an asynchronous `admit` or rule of a group answer `{ until }` instead of `true`",
+});
+
 /** The folder of the running node was removed, so its data ends with its process. */
 export const FilesRemoved = defineProblem<{ code: string }>("data.removed", {
   severity: "error",

@@ -10,7 +10,7 @@ import {
   equalBytes,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { TicketRule } from "@mosaik/transport";
+import type { AsyncTicketRule } from "@mosaik/transport";
 import { fromBase64Url } from "@mosaik/transport/internal";
 import { base64url, createLocalJWKSet, jwtVerify } from "jose";
 import { issuerKeySet, signTicket, type TicketContent } from "./issue-ticket.ts";
@@ -48,7 +48,7 @@ export interface EvidenceVerifier {
  * const Cards = defineStream("cards", { schema: z.string(), allow: { consume: isAttested } });
  * ```
  */
-export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): TicketRule {
+export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): AsyncTicketRule {
   for (const verifier of verifiers) {
     const isVerifier = typeof verifier?.verify === "function";
     checkType("each argument of attestedPeers()", "a verifier", verifier, isVerifier);
@@ -77,7 +77,7 @@ export function attestedPeers(...verifiers: readonly EvidenceVerifier[]): Ticket
       };
     }
   });
-  const rule: TicketRule = async (holder, now) => {
+  const rule: AsyncTicketRule = async (holder, now) => {
     const results = await Promise.allSettled(
       holder.tickets.map((ticket) => verdictOn(ticket, holder, now)),
     );

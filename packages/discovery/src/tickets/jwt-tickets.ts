@@ -6,7 +6,7 @@ import {
   isId,
   type OptionNames,
 } from "@mosaik/primitives/internal";
-import type { TicketGrants, TicketHolder, TicketLimits, TicketRule } from "@mosaik/transport";
+import type { AsyncTicketRule, TicketGrants, TicketHolder, TicketLimits } from "@mosaik/transport";
 import {
   createLocalJWKSet,
   decodeJwt,
@@ -95,7 +95,7 @@ const optionNames: OptionNames<JwtTicketsOptions> = {
  * });
  * ```
  */
-export function jwtTickets(options: JwtTicketsOptions): TicketRule {
+export function jwtTickets(options: JwtTicketsOptions): AsyncTicketRule {
   checkOptions("jwtTickets()", options, optionNames);
   const { issuer, audience, anyPeer = false } = options;
   // Without an issuer, jose would accept the tickets of every issuer that shares the keys.
@@ -138,7 +138,7 @@ export function jwtTickets(options: JwtTicketsOptions): TicketRule {
       return { value: undefined, until: invalidUntil(error, now) };
     }
   });
-  const rule: TicketRule = async (holder, now) => {
+  const rule: AsyncTicketRule = async (holder, now) => {
     const results = await Promise.allSettled(
       holder.tickets.map((ticket) => read(ticket, holder, now)),
     );

@@ -1,4 +1,4 @@
-import type { PeerRule } from "@mosaik/discovery";
+import type { PeerDecision, PeerInfo } from "@mosaik/discovery";
 import type { Codec } from "@mosaik/primitives";
 import type { MachineFiles, PersistentMachine } from "./persistent-machine.ts";
 import type { StateMachine } from "./state-machine.ts";
@@ -27,14 +27,33 @@ export interface MachineVersion {
 }
 
 /**
+ * A rule of a group. It is like a `PeerRule`, but if it returns a promise, that must give `false` or
+ * `{ until }`, and a bare `true` refuses the peer. While the rule throws or hangs, a peer stays up to
+ * the `until` of its last answer.
+ *
+ * @example
+ * ```ts
+ * import type { GroupRule } from "mosaik";
+ *
+ * const subscribers = await node.open(defineMap("subscribers", { schema: z.string() }));
+ * const isSubscriber: GroupRule = async ({ peer }, now) =>
+ *   (await subscribers.has(peer)) && { until: new Date(now + 3_600_000) };
+ * ```
+ */
+export type GroupRule = (
+  peer: PeerInfo,
+  now: number,
+) => PeerDecision | PromiseLike<Exclude<PeerDecision, true>>;
+
+/**
  * Which of the peers that know a group's key may read and write its state. Each member checks the
  * other members. A peer that may not write can only be an observer, and its commands are refused.
  */
 export interface GroupPolicy {
   /** The peers that may read the state. Default: all. */
-  readonly read?: PeerRule;
+  readonly read?: GroupRule;
   /** The peers that may execute commands. They must also pass `read`. Default: all. */
-  readonly write?: PeerRule;
+  readonly write?: GroupRule;
 }
 
 /**

@@ -135,8 +135,8 @@ export class PeerLinks {
     this.#plan = new BondDialer(context.peer, context.random, memberKind === "observer");
     this.#problems = context.diagnostics.problems();
     this.#signatures = new SignatureCheck(context, identity.id, init.machine);
-    this.#toRead = { grant, rule: allow.read, outlastsErrors: true };
-    this.#toWrite = { grant, rule: allow.write, outlastsErrors: true };
+    this.#toRead = { grant, rule: allow.read, needsUntil: true };
+    this.#toWrite = { grant, rule: allow.write, needsUntil: true };
   }
 
   /** Announces this member in the catalog, and begins to dial the others. */

@@ -227,14 +227,26 @@ describe("the renewal of an answer", () => {
     expect(allows(peer())).toBe(false);
   });
 
-  it("ends a bare yes only for the right that does not outlast errors, if two share a rule", async () => {
-    const { world, gate, state, right, allows } = await allowed(async () => true);
-    const lasting = { ...right, outlastsErrors: true };
-    await gate.decide(peer(), lasting);
-    gate.onReview(() => gate.allows(peer(), lasting));
-    state.rule = reject;
-    await world.run(900_000);
-    expect([allows(peer()), gate.allows(peer(), lasting)]).toEqual([false, true]);
+  it("refuses a bare yes only for the right that needs an until, if two share a rule", async () => {
+    const { gate, right, allows } = await allowed(async () => true);
+    const strict = { ...right, needsUntil: true };
+    expect([allows(peer()), await gate.decide(peer(), strict)]).toEqual([true, false]);
+    expect(gate.explain(peer(), right)).toBeUndefined();
+    expect(gate.explain(peer(), strict)).toMatch(/own store needs a distant `until`/);
+  });
+
+  it("ends a synchronous yes from a cache once the lookups have kept throwing, also if it needs an until", async () => {
+    let isCached = true;
+    const rule = () => isCached || Promise.reject(new Error("no such row"));
+    const { world, gate } = decide(rule);
+    const allows = () => gate.allows(peer(), { rule, needsUntil: true });
+    gate.onReview(allows);
+    expect(allows()).toBe(true);
+    isCached = false;
+    await world.run(200_000);
+    expect(allows()).toBe(true);
+    await world.run(100_000);
+    expect(allows()).toBe(false);
   });
 
   it("does not interrupt a peer whose rule answers from a cache at first", async () => {
@@ -397,7 +409,6 @@ it("a synchronous `admit` keeps no refused peer in memory, and no peer that has 
     clock: new World({ seed: 1 }).clock(),
     watch,
     keepsUnused: true,
-    outlastsErrors: true,
     answered: () => {},
   });
   const ask = (name: string, ticket: string): PeerId => {

@@ -7,7 +7,8 @@
 //                    waits for it, and after a failure the last answer stands.
 //
 // Many lookups say no by throwing, as `findUniqueOrThrow` does, and such an error looks like an outage. So a bare `true`,
-// which has no end of its own, stands only for five minutes of errors.
+// which has no end of its own, stands only for five minutes of errors. That limit would dissolve a cluster whose
+// `admit` or rule of a group reads its own store, so those rules must name the end of an asynchronous yes themselves.
 //
 // No timer starts a renewal. It begins when somebody uses an answer that is due, and the services use the answers about
 // their open links in every review. So a rule is left alone once its producer, function or group has closed.
@@ -31,6 +32,7 @@ import { GrantSet } from "./grants.ts";
 import { checkTicketLimits, type TicketLimits } from "./limits.ts";
 import type { RenewalWatch } from "./renewal-watch.ts";
 import { endOf, type PeerDecision, type Rule, type TicketHolder } from "./rules.ts";
+import type { UntilWatch } from "./until-watch.ts";
 
 /** What a rule is asked about: a peer's tickets, and all fields of its catalog entry if the rule sees the entry. */
 export interface Question extends TicketHolder {
@@ -57,6 +59,9 @@ export interface Answer {
 
 /** Refuses a peer about which the rule has given no usable answer. */
 const noAnswer: Answer = { tickets: [], until: 0, grants: [] };
+
+/** Refuses a peer about which the rule has promised a bare `true`, although it must say how long that lasts. */
+const lacksUntil: Answer = { ...noAnswer };
 
 /** A time by both clocks, because the wall clock can be set, and the monotonic clock stops while a machine sleeps. */
 interface Moment {
@@ -103,8 +108,8 @@ interface AnswersInit {
   readonly watch: RenewalWatch;
   /** True if asynchronous answers are remembered although nobody uses them. */
   readonly keepsUnused: boolean;
-  /** True if a bare `true` stands for as long as its renewals fail. */
-  readonly outlastsErrors: boolean;
+  /** Present if an asynchronous yes needs an `until`. */
+  readonly untilWatch?: UntilWatch | undefined;
   /** Called after an asynchronous answer, unless that has only confirmed a yes or a no. */
   readonly answered: () => void;
 }
@@ -150,6 +155,11 @@ export class Answers {
   /** True if a question about this peer is remembered. */
   has(peer: PeerId): boolean {
     return this.#standings.has(peer);
+  }
+
+  /** True if a peer is refused because the rule's yes has no `until`. */
+  lacksUntil(peer: PeerId): boolean {
+    return this.#standings.get(peer)?.answer === lacksUntil;
   }
 
   /** True if a link may rely on the latest answer about its peer, because that is recent or the link is not new. */
@@ -273,7 +283,7 @@ export class Answers {
     // then counts only until that question is answered, and its failure does not count at all.
     const succeed = (value: unknown): void => {
       const isNewest = standing.latest === evaluation || standing.answerAt === answerAt;
-      if (isNewest) this.#accept(standing, evaluation, this.#read(question, value, log));
+      if (isNewest) this.#accept(standing, evaluation, this.#readPromised(question, value, log));
     };
     const fail = (error: unknown): void => {
       if (standing.latest === evaluation) this.#fail(standing, error, log);
@@ -301,12 +311,13 @@ export class Answers {
   }
 
   #accept(standing: Standing, { kind, at }: Evaluation, answer: Answer): void {
-    const { clock, watch } = this.#init;
+    const { clock, watch, untilWatch } = this.#init;
     // The end of an answer causes a first question. If that is too late as well, it must not cause another.
     const isTooLate = kind === "first" && answer.until > 0 && answer.until <= clock.now();
     standing.answer = isTooLate ? { ...answer, until: 0 } : answer;
     standing.answerAt = at;
     standing.firstError = undefined;
+    if (standing.answer.until > at.wallMs) untilWatch?.allowed(this, standing.question.peer);
     if (answer.failure === undefined) watch.answered(standing);
     else watch.failed(standing, { peer: standing.question.peer, error: answer.failure });
   }
@@ -329,10 +340,17 @@ export class Answers {
 
   /** True if an answer must end with this error, because the next error could come after its time. */
   #hasWornOut({ until }: Answer, firstError: Evaluation): boolean {
-    if (this.#init.outlastsErrors || until !== Number.POSITIVE_INFINITY) return false;
+    if (until !== Number.POSITIVE_INFINITY) return false;
     // The rule may have begun to throw right after the question before.
     const throwingMs = firstError.gapMs + elapsedMs(firstError.at, this.#now());
     return throwingMs + renewals.lapseMs + 2 * reviewIntervalMs >= renewals.errorsMs;
+  }
+
+  #readPromised(question: Question, decision: unknown, log: ErrorLogger): Answer {
+    const { untilWatch } = this.#init;
+    if (decision !== true || untilWatch === undefined) return this.#read(question, decision, log);
+    untilWatch.refused(this, question.peer);
+    return lacksUntil;
   }
 
   #read({ peer, tickets }: Question, decision: unknown, log: ErrorLogger): Answer {

@@ -7,7 +7,7 @@ import { signedTicket } from "../../test/signed-ticket.ts";
 import { decisionsMax, doubtMsMax } from "../config.ts";
 import { type GateInit, NodeGate } from "./gate.ts";
 import { decodeRevocation, Revocations, signRevocation, ticketId } from "./revocations.ts";
-import type { TicketRule } from "./rules.ts";
+import type { Rule, TicketHolder, TicketRule } from "./rules.ts";
 
 const network = networkId("test");
 const authority = ed25519.identity(new Uint8Array(32).fill(1));
@@ -105,7 +105,9 @@ describe("grants", () => {
 describe("rules", () => {
   it("no cached yes outlives a revocation, even if the peer was idle", async () => {
     const { gate, revoke } = setUp();
-    const right = { rule: (async ({ tickets }) => tickets.includes("a")) satisfies TicketRule };
+    const right = {
+      rule: (async ({ tickets }) => tickets.includes("a")) satisfies Rule<TicketHolder>,
+    };
     gate.show(ada.peer, ["a"]);
     expect(await gate.decide(ada, right)).toBe(true);
     revoke({ ticket: "a" });
@@ -115,7 +117,9 @@ describe("rules", () => {
 
   it("a yes that arrives after the revocation of its ticket does not count", async () => {
     const { gate, revoke } = setUp();
-    const right = { rule: (async ({ tickets }) => tickets.includes("a")) satisfies TicketRule };
+    const right = {
+      rule: (async ({ tickets }) => tickets.includes("a")) satisfies Rule<TicketHolder>,
+    };
     gate.show(ada.peer, ["a"]);
     const deciding = gate.decide(ada, right);
     revoke({ ticket: "a" });
@@ -124,7 +128,7 @@ describe("rules", () => {
 
   it("running work waits only briefly for a slow rule after a revocation", async () => {
     const { world, gate, revoke } = setUp();
-    const rule: TicketRule = ({ tickets }) =>
+    const rule: Rule<TicketHolder> = ({ tickets }) =>
       tickets.length === 2 ? Promise.resolve(true) : new Promise(() => {});
     gate.show(ada.peer, ["a", "b"]);
     await gate.decide(ada, { rule });

@@ -10,6 +10,7 @@ import { RenewalWatch } from "./renewal-watch.ts";
 import type { Revocations } from "./revocations.ts";
 import type { Rule, TicketRule } from "./rules.ts";
 import type { TicketClock } from "./ticket-clock.ts";
+import { lacksUntilText, UntilWatch } from "./until-watch.ts";
 
 /** A peer that asks for something: its id, or its catalog entry. A rule gets the same object. */
 export interface Applicant {
@@ -34,10 +35,10 @@ export interface Right<Peer = Applicant> {
    */
   readonly throws?: boolean;
   /**
-   * @internal If true, a bare `true` of the rule outlasts errors for any time, and not only for five minutes. It is for
-   * rules that may read the data that they guard, because a cluster that they had dissolved would never heal.
+   * @internal If true, an asynchronous bare `true` of the rule refuses the peer. It is for rules that may read the data
+   * that they guard: no default suits them, because a cluster that they had dissolved would never heal.
    */
-  readonly outlastsErrors?: boolean;
+  readonly needsUntil?: boolean;
 }
 
 /**
@@ -93,6 +94,8 @@ export interface Gate {
     right: Right<Peer>,
     link?: object | "new",
   ): Promise<boolean>;
+  /** @internal Call this after a refusal. It says what to mend if the rule's yes has no `until`, although it needs one. */
+  explain<Peer extends Applicant>(who: Peer, right: Right<Peer>): string | undefined;
   /**
    * Like {@link Gate.allows}, for something that is already running, such as a subscription. After one of the peer's
    * tickets was revoked, it gives an asynchronous rule 400 ms to find that the remaining tickets suffice.
@@ -164,11 +167,12 @@ export class NodeGate implements Gate {
   /** The tickets that this node and its connected peers have last shown. */
   readonly #shown = new Map<PeerId, readonly string[]>();
   readonly #answers = new WeakMap<Rule<never>, Answers>();
-  /** The answers for rights with `outlastsErrors`. They are apart, because one function may serve both kinds of rights. */
-  readonly #lastingAnswers = new WeakMap<Rule<never>, Answers>();
+  /** The answers for rights with `needsUntil`. They are apart, because one function may serve both kinds of rights. */
+  readonly #answersWithUntil = new WeakMap<Rule<never>, Answers>();
   /** The answers of `admit`. */
   readonly #admissions: Answers | undefined;
   readonly #watch: RenewalWatch;
+  readonly #untilWatch: UntilWatch;
   /**
    * For each ticket that a peer shows, the time until which it makes the peer an operator. This
    * way, signatures are verified only once.
@@ -182,9 +186,10 @@ export class NodeGate implements Gate {
     const { admit, grants } = init;
     this.#init = init;
     this.#watch = new RenewalWatch(init.problems);
+    this.#untilWatch = new UntilWatch(init.local, init.problems);
     this.checksGrants = admit !== undefined || grants !== undefined;
     const rule = admit as Rule<Applicant> | undefined; // the gate adds the tickets
-    this.admission = { rule, outlastsErrors: true };
+    this.admission = { rule, needsUntil: true };
     this.#configured = new Map(
       Object.entries(grants ?? {}).map(([peer, given]) => [peer, new GrantSet(given)]),
     );
@@ -241,6 +246,12 @@ export class NodeGate implements Gate {
       await pending;
     }
     return true;
+  }
+
+  explain<Peer extends Applicant>({ peer }: Peer, right: Right<Peer>): string | undefined {
+    const answers = this.#answersFor(right);
+    const lacksUntil = partsOf(right.rule).some((part) => answers.get(part)?.lacksUntil(peer));
+    return lacksUntil ? lacksUntilText : undefined;
   }
 
   givesEveryPeer(grant: Grant): boolean {
@@ -383,16 +394,16 @@ export class NodeGate implements Gate {
     return this.#init.revocations?.withoutRevoked(tickets, now) ?? tickets;
   }
 
-  #answersFor({ outlastsErrors }: Right<never>): WeakMap<Rule<never>, Answers> {
-    return outlastsErrors ? this.#lastingAnswers : this.#answers;
+  #answersFor({ needsUntil }: Right<never>): WeakMap<Rule<never>, Answers> {
+    return needsUntil ? this.#answersWithUntil : this.#answers;
   }
 
   #answersOf(rule: Rule<never>, right: Right<never>): Answers {
     const known = this.#answersFor(right).get(rule);
     if (known !== undefined) return known;
     const { clock, admit } = this.#init;
-    const { log = this.#init.log, outlastsErrors = false } = right;
-    const isNew = !this.#answers.has(rule) && !this.#lastingAnswers.has(rule);
+    const { log = this.#init.log, needsUntil = false } = right;
+    const isNew = !this.#answers.has(rule) && !this.#answersWithUntil.has(rule);
     if (isNew && rule.warning !== undefined) log.error(rule.warning, {});
     this.#startReviews();
     const asked = rule as Rule<Question>; // it gets the applicant that came with it
@@ -401,8 +412,8 @@ export class NodeGate implements Gate {
       clock,
       watch: this.#watch,
       // Clients choose whom to dial by the grants of peers that are not connected, and cannot wait for those.
-      keepsUnused: outlastsErrors && rule === admit,
-      outlastsErrors,
+      keepsUnused: needsUntil && rule === admit,
+      untilWatch: needsUntil ? this.#untilWatch : undefined,
       answered: () => this.#nextReview.schedule(),
     });
     this.#answersFor(right).set(rule, answers);

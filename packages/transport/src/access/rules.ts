@@ -38,9 +38,9 @@ export interface TicketHolder {
   readonly tickets: readonly string[];
 }
 
-/** A rule that decides about a peer. `Peer` is what the rule is told about it. */
-export interface Rule<Peer> {
-  (peer: Peer, now: number): PeerDecision | PromiseLike<PeerDecision>;
+/** A rule that decides about a peer. `Peer` is what the rule is told about it, and `Promised` what it may answer asynchronously. */
+export interface Rule<Peer, Promised extends PeerDecision = PeerDecision> {
+  (peer: Peer, now: number): PeerDecision | PromiseLike<Promised>;
   /** Describes a risk of this rule. A node logs it when it first uses the rule. */
   readonly warning?: string;
   /** @internal The rules that this rule combines. The gate asks each of them separately. */
@@ -52,13 +52,19 @@ export interface Rule<Peer> {
  * call. `jwtTickets()` creates such a rule, and you can write your own for other kinds of tickets.
  * It receives the peer and the current time in milliseconds since 1970.
  *
- * A rule may return a promise. A new or changed peer is refused if that promise rejects or takes
- * longer than 10 seconds. The rule is asked again every 15 seconds, and if it fails then, its last
- * answer stands. For streams, topics and functions, a bare `true` outlasts errors for at most five
- * minutes. As `admit` or in a group it has no such limit, so refuse a peer by returning `false`.
- * Return `{ until }` to choose how long access lasts when the rule cannot answer.
+ * A rule may return a promise of `false` or `{ until }`, but not of a bare `true`. A new or changed
+ * peer is refused if that promise rejects or takes longer than 10 seconds. The rule is asked again
+ * every 15 seconds, and if it fails then, the peer stays up to the `until` of its last answer. A rule
+ * that reads the cluster's own store needs a distant `until` for the data nodes.
  */
-export type TicketRule = Rule<TicketHolder>;
+export type TicketRule = Rule<TicketHolder, Exclude<PeerDecision, true>>;
+
+/** A {@link TicketRule} that always returns a promise, so that your own asynchronous rule can pass its answer on. */
+export interface AsyncTicketRule {
+  (peer: TicketHolder, now: number): Promise<Exclude<PeerDecision, true>>;
+  /** Describes a risk of this rule. A node logs it when it first uses the rule. */
+  readonly warning?: string;
+}
 
 /**
  * Returns when a rule's answer expires, in milliseconds since 1970. It returns 0 for a refusal, and

@@ -554,7 +554,9 @@ export class ManagedConnection implements LinkOwner {
   }
 
   #refuse(): void {
-    this.#end("not-admitted", this.#environment.ticketClock.explain(this.connection.peer));
+    const { gate, ticketClock } = this.#environment;
+    const { peer } = this.connection;
+    this.#end("not-admitted", gate.explain({ peer }, gate.admission) ?? ticketClock.explain(peer));
   }
 
   #reply({ send }: HandshakeStep): void {

@@ -4,7 +4,7 @@ import { checkOptions, type OptionNames } from "@mosaik/primitives/internal";
 import type { DataNode } from "@mosaik/store";
 import { defaultSpace } from "@mosaik/store/internal";
 import type { NodeHandle } from "@mosaik/transport";
-import { FilesRemoved } from "@mosaik/transport/internal";
+import { FilesRemoved, RuleLacksUntil } from "@mosaik/transport/internal";
 import { defaultAddresses } from "../config.ts";
 import { checkNode } from "../node.ts";
 import { type Endpoints, serveEndpoints, textResponse } from "./endpoints.ts";
@@ -45,7 +45,8 @@ const optionNames: OptionNames<ServeHealthOptions> = { listen: true, signal: tru
  *   that hangs. A data node must also be ready in the spaces that it holds, have reached the others
  *   that it lists, and still have its folder. Until it has first been ready, it also waits for all
  *   holders of those spaces. From then on the answer is about this node alone, so a rolling
- *   restart also runs `mosaik data can-stop` before each stop.
+ *   restart also runs `mosaik data can-stop` before each stop. No node is ready while a rule admits
+ *   nobody because its yes lacks `until`.
  *
  * There is no authentication, and requests from web pages are refused. Closing the node does not
  * close the server, so that probes can see the graceful shutdown.
@@ -102,6 +103,11 @@ function readiness(node: ProbedNode): HttpResponse {
   // Check this first: a closing node has left its groups, so none of them would count as unready.
   if (closing.aborted || node["~termination"]?.signal.aborted)
     return textResponse(503, "the node is closing");
+  const admitsNobody = status.value.problems.some(
+    ({ name, facts }) => name === RuleLacksUntil.name && facts["admitted"] === "nobody",
+  );
+  if (admitsNobody)
+    return textResponse(503, "a rule admits nobody, because it answers true instead of { until }");
   if (!discovery.joined.value) return textResponse(503, "no seed has been reached");
   // It goes on writing to the files that it has open, but they end with its process.
   if (dataNode && status.value.problems.some(({ name }) => name === FilesRemoved.name))

@@ -12,8 +12,6 @@ const failures: readonly Mood[] = ["throws", "unavailable", "hangs"];
 /** A rule, with the latest `until` that it has returned for each guest, in the time of the simulation. */
 export interface ModelledRule extends RulePlan {
   readonly until: number[];
-  /** True for `admit` and the rules of groups. */
-  readonly outlastsErrors: boolean;
 }
 
 /** One use of a right by a guest. */
@@ -34,7 +32,7 @@ export function judge(attempt: Attempt, pauses: readonly Period[]): string | und
       .filter(({ mood }) => moods.includes(mood));
   const hasLasted = (periods: readonly Period[], ms: number): boolean =>
     periods.some((period) => period.from < from - ms && to < period.to);
-  const bare = rules.filter((rule) => rule.lifetimeMs === undefined && !rule.outlastsErrors);
+  const bare = rules.filter((rule) => rule.lifetimeMs === undefined);
 
   if (isServed) {
     if (hasLasted(times(newFor, ...failures), newLinkMs))

@@ -8,6 +8,7 @@ import {
   defineStream,
   defineTopic,
   GroupKey,
+  type GroupRule,
   type Node,
   type PeerRule,
 } from "../../../src/index.ts";
@@ -27,7 +28,7 @@ interface Scene {
   readonly guest: Node;
   /** A name that no other pair of nodes uses. */
   readonly name: string;
-  readonly rules: readonly [PeerRule, PeerRule];
+  readonly rules: readonly [GroupRule, GroupRule];
 }
 
 /** Longer than a rule may take. */
@@ -58,7 +59,7 @@ function flow<Item>(
   };
 }
 
-function counter(name: string, allow?: { read: PeerRule; write: PeerRule }) {
+function counter(name: string, allow?: { read: GroupRule; write: GroupRule }) {
   return defineMachine(name, {
     initial: () => ({ sum: 0 }),
     commands: { add: schema },

@@ -37,8 +37,8 @@ export const plantedBugs: readonly PlantedBug<Plan>[] = [
   },
   {
     name: "errors-dissolve-a-cluster",
-    bug: "five minutes of errors also end the yes of `admit` and of the rules of groups",
-    patches: [{ from: "this.#init.outlastsErrors || until", to: "until" }],
+    bug: "five minutes of errors also end a yes with a distant `until`",
+    patches: [{ from: "if (until !== Number.POSITIVE_INFINITY) return false;", to: "" }],
     violation: /interrupted by a renewal/,
     seed: 4,
     needs: ({ hasLongOutages }) => hasLongOutages,

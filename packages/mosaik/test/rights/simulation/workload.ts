@@ -2,7 +2,13 @@ import { MosaikError } from "@mosaik/primitives";
 import { sleep } from "@mosaik/primitives/internal";
 import type { Dice, Machine, Simulation, Workload, WorkloadRun } from "@mosaik/simulator";
 import { z } from "zod";
-import { defineTopic, type PeerRule, type TicketRule } from "../../../src/index.ts";
+import {
+  defineTopic,
+  type PeerDecision,
+  type PeerRule,
+  type TicketHolder,
+  type TicketRule,
+} from "../../../src/index.ts";
 import { judge, type ModelledRule } from "./model.ts";
 import { type Probe, paths } from "./paths.ts";
 import { type Plan, planOf, rulePlanOf, runMs } from "./plan.ts";
@@ -11,8 +17,10 @@ import { plantedBugs } from "./planted-bugs.ts";
 /** A link for calls closes when it has been idle for this long. */
 const idleLinkMs = 60_000;
 
-/** The rules whose bare `true` outlasts errors for any time: `admit`, and those on the paths of groups. */
-const lastingRules = new Set(["admit", "observe", "bond"]);
+/** The rules that must answer `{ until }`: `admit`, and those on the paths of groups. */
+const rulesWithUntil = new Set(["admit", "observe", "bond"]);
+/** The lifetime of a yes that outlasts every run. */
+const distantMs = 86_400_000;
 
 const Unrelated = defineTopic("unrelated", { schema: z.number() });
 
@@ -88,15 +96,16 @@ class RulesRun implements WorkloadRun {
   }
 
   #createRule(name: string): TicketRule {
+    const plan = rulePlanOf(this.#dice, this.#plan);
     const model: ModelledRule = {
-      ...rulePlanOf(this.#dice, this.#plan),
+      ...plan,
+      lifetimeMs: plan.lifetimeMs ?? (rulesWithUntil.has(name) ? distantMs : undefined),
       until: [],
-      outlastsErrors: lastingRules.has(name),
     };
     this.#sim.trace(`a rule of ${name}: ${JSON.stringify(model)}`);
-    const rule: TicketRule = async ({ peer }, now) => {
+    const rule = async ({ peer }: TicketHolder, now: number): Promise<PeerDecision> => {
       const guest = this.#guests.findIndex((machine) => machine.peer === peer);
-      if (guest < 0) return true;
+      if (guest < 0) return { until: new Date(now + distantMs) };
       const askedAt = this.#sim.now;
       const { latencyMs, lifetimeMs, episodes } = model;
       const episode = episodes[guest]?.find(({ from, to }) => from <= askedAt && askedAt < to);
@@ -117,7 +126,7 @@ class RulesRun implements WorkloadRun {
       }
     };
     this.#models.set(rule, model);
-    return rule;
+    return rule as TicketRule; // it answers `true` only where that is allowed
   }
 
   async #keepChangingOffers(): Promise<void> {
