@@ -184,6 +184,41 @@ describe("a consumer whose connection is lost", () => {
     }));
 });
 
+describe("a producer that closes while a consumer is away", () => {
+  /** Returns what it logs about items that were sent before and after it has noticed the outage. */
+  async function linesOf(
+    cluster: Cluster,
+    options: ConsumeOptions<{ n: number }>,
+    [unnoticed, noticed]: readonly [number, number],
+  ) {
+    const { log, lines } = warningsAndErrors();
+    const [feed, trader] = [await cluster.nodeWith({ log }), await cluster.node()];
+    const producer = feed.streams.produce(Quotes, alwaysOnline);
+    read(trader.streams.consume(Quotes, options));
+    await producer.when.subscribed();
+    const cut = cluster.memory.partition([trader.peer]);
+    await producer.sendMany(range(0, unnoticed).map((n) => ({ n })));
+    await cluster.until(() => producer.consumers.length === 0, 10_000);
+    await producer.sendMany(range(0, noticed).map((n) => ({ n })));
+    await producer.close();
+    cut[Symbol.dispose]();
+    return lines
+      .filter(({ facts }) => facts?.["consumer"] === trader.peer)
+      .map(({ level, facts }) => `${level} ${facts?.["items"]}`);
+  }
+
+  it.each<[ConsumeOptions<{ n: number }>, [number, number], string[]]>([
+    [{}, [3, 4], ["error 7"]],
+    [{}, [3, 0], ["warn 3"]],
+    [{}, [0, 0], []],
+    [{ lag: { latestBy: "n" } }, [0, 4], ["error 4"]],
+    [{ recordsInto: "history" }, [0, 4], ["error 4"]],
+    [{ lag: "drop-oldest" }, [3, 4], []],
+  ])("counts what it has kept for %j of %j items", (options, counts, expected) =>
+    inCluster(async (cluster) => expect(await linesOf(cluster, options, counts)).toEqual(expected)),
+  );
+});
+
 describe("items that are missing after 30 seconds", () => {
   it("are logged with their count, and are a problem for five minutes", () =>
     inCluster(async (cluster) => {

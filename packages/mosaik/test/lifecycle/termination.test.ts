@@ -294,3 +294,19 @@ test("a data node serves its own program until the items of that program are sen
   expect(await prices.get("a")).toBe(1);
   await terminating;
 });
+
+test("a producer keeps nothing for the consumers of a terminated node, whose loops see no end", async (scene) => {
+  const { cluster, node, other } = scene;
+  const producer = other.streams.produce(Orders, { onlineWhen: { atLeast: 0 } });
+  const consumer = node.streams.consume(Orders);
+  node.streams.consume<unknown>(Orders, { lag: { latestBy: "customer" } });
+  await producer.when.subscribed({ atLeast: 2 });
+  await terminate(node);
+  await producer.send(1);
+  expect(await consumer.receive()).toBe(1);
+  cluster.network.kill(node.peer);
+  await cluster.until(() => producer.consumers.length === 0);
+  await producer.send(2);
+  await producer.close();
+  expect(cluster.lines).toEqual([]);
+});

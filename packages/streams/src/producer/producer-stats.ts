@@ -12,6 +12,7 @@ import type { LiveGroup } from "./assigning/live-group.ts";
 import type { MemberStream } from "./assigning/member-stream.ts";
 import { ConsumerLosses } from "./consumer-losses.ts";
 import { ItemAges } from "./item-ages.ts";
+import type { UnservedItems } from "./keeping/kept-items.ts";
 import type { OutgoingStream } from "./outgoing-stream.ts";
 
 /** Metrics and events of a producer, and the consumers that it refused. */
@@ -141,6 +142,16 @@ export class ProducerStats {
     const message =
       "data loss: the producer closed before a consumer had taken its last items, and has given them up: await flush() before close(), or use an event log";
     this.#context.log.child(this.#stream).error(message, { consumer, items });
+  }
+
+  /** Logs the items that a closing producer has kept for a consumer that is away, of which the first may have arrived. */
+  reportUnserved({ consumer, items, isLoss }: UnservedItems): void {
+    const log = this.#context.log.child(this.#stream);
+    const what =
+      "the producer closed while a consumer was away, and has given up the items that it kept for it";
+    const remedy = "if they must arrive, use work() with requiredGroups, or an event log";
+    if (isLoss) log.error(`data loss: ${what}: ${remedy}`, { consumer, items });
+    else log.warn(`${what}, which were sent but not confirmed: ${remedy}`, { consumer, items });
   }
 
   /** Warns of consumers that had not confirmed the last item when the producer closed. */

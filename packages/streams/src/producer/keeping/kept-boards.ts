@@ -8,7 +8,7 @@ import type { BudgetedItems } from "../../environment/kept-budget.ts";
 import type { EncodedPack } from "../../items/outgoing-queue.ts";
 import type { NewestQueue } from "../newest-queue.ts";
 import type { Selection, Selections } from "../selection.ts";
-import { type Claimant, isLinkLost } from "./kept-items.ts";
+import { type Claimant, isLinkLost, type UnservedItems } from "./kept-items.ts";
 
 /** The latest subscription of a board. */
 export interface Board {
@@ -95,6 +95,17 @@ export class KeptBoards implements BudgetedItems {
       queue.trim();
     }
     this.#updateBudget();
+  }
+
+  /** Returns the items that wait for the absent boards, or that may not have reached them. */
+  unserved(): UnservedItems[] {
+    return this.absent
+      .map(({ claimant, queue: { waiting, unconfirmed } }) => ({
+        consumer: claimant.peer,
+        items: waiting.items + unconfirmed.items,
+        isLoss: waiting.items > 0,
+      }))
+      .filter(({ items }) => items > 0);
   }
 
   /** Keeps nothing more for a consumer. */
