@@ -34,3 +34,37 @@ it("a score of one's own decides, and one that is not a number comes last", () =
     /expected "nearest", "least-busy" or a function/,
   );
 });
+
+it.each([
+  [10, 11],
+  [-11, -10],
+  [0.001, 0.0011],
+])("the fixed score %d beats %d, even if the other peer was preferred", (main, standby) => {
+  const peers = new PreferredPeers(({ peer }) => (peer === "main" ? main : standby));
+  expect(preferred(peers, [info("standby", 5)])).toEqual(["standby"]);
+  expect(preferred(peers, [info("main", 100), info("standby", 5)])).toEqual(["main"]);
+  expect(peers.scoreToBeat(info("standby", 5), standby)).toBe(standby);
+});
+
+it.each<[string, (peer: PeerInfo) => number]>([
+  ["as it is", ({ rttMs = 0 }) => rttMs],
+  ["on top of a priority", ({ estimatedRttMs = 0 }) => 1_000 + estimatedRttMs],
+  ["in seconds", ({ rttMs = 0 }) => rttMs / 1_000],
+])("a score that has the round trip %s has a margin of a fifth of that round trip", (_, score) => {
+  const peers = new PreferredPeers(score);
+  const at = (peer: string, ms: number) => info(peer, ms, ms);
+  expect(preferred(peers, [at("a", 100), at("b", 119), at("c", 121)])).toEqual(["a", "b"]);
+  expect(preferred(peers, [at("a", 100), at("b", 139), at("c", 121)])).toEqual(["a", "b"]);
+  expect(preferred(peers, [at("a", 100), at("b", 141), at("c", 121)])).toEqual(["a"]);
+  expect(peers.scoreToBeat(at("a", 100), score(at("a", 100)))).toBeCloseTo(score(at("a", 80)), 6);
+});
+
+it("a score that prefers distant peers has a margin too", () => {
+  const peers = new PreferredPeers(({ rttMs = 0 }) => -rttMs);
+  expect(preferred(peers, [info("a", 100), info("b", 90), info("c", 70)])).toEqual(["a", "b"]);
+});
+
+it("peers whose scores are all infinite are all preferred", () => {
+  const peers = new PreferredPeers(() => Number.POSITIVE_INFINITY);
+  expect(preferred(peers, [info("a", 1), info("b", 2)])).toEqual(["a", "b"]);
+});

@@ -9,7 +9,8 @@ import type { PeerInfo } from "./discovery.ts";
  *   connected.
  * - `"least-busy"`: the peers with the least work.
  * - A function that returns a score, where lower is better. It can read `tags`, `rttMs` and
- *   `estimatedRttMs`.
+ *   `estimatedRttMs`. Scores are compared exactly, so 10 beats 11. Only the round-trip times have a
+ *   margin of 20%, for which the function is also called with times that are that much off.
  */
 export type PeerPreference = "nearest" | "least-busy" | ((peer: PeerInfo) => number);
 
@@ -51,13 +52,20 @@ export class PreferredPeers {
    */
   review(peers: readonly PeerInfo[]): void {
     const scored = peers.map((info) => {
-      return { peer: info.peer, score: this.scoreOf(info) ?? Number.MAX_VALUE };
+      return { info, score: this.scoreOf(info) ?? Number.MAX_VALUE };
     });
-    const best = scored.reduce((least, { score }) => Math.min(least, score), Number.MAX_VALUE);
-    const margin = this.marginOf(best);
-    const isPreferred = ({ peer, score }: (typeof scored)[number]): boolean =>
-      score <= best + (this.#peers.has(peer) ? 2 * margin : margin);
-    this.#peers = new Set(scored.filter(isPreferred).map(({ peer }) => peer));
+    const best = scored.reduce(
+      (least, { score }) => Math.min(least, score),
+      Number.POSITIVE_INFINITY,
+    );
+    const isPreferred = ({ info, score }: (typeof scored)[number]): boolean => {
+      if (score <= best) return true;
+      const margins = this.#peers.has(info.peer) ? 2 : 1;
+      return typeof this.#prefer === "function"
+        ? this.#favouredScore(info, score, 1 / (1 + margins * better)) <= best
+        : score <= best + margins * this.#marginOf(best);
+    };
+    this.#peers = new Set(scored.filter(isPreferred).map(({ info }) => info.peer));
   }
 
   /**
@@ -73,8 +81,29 @@ export class PreferredPeers {
     return rttMs === undefined ? undefined : Number.MAX_VALUE;
   }
 
-  /** Returns how much better another peer must be than a peer with this score. */
-  marginOf(score: number): number {
+  /** Returns the score that another peer must stay below to replace this peer, which has `score`. */
+  scoreToBeat(info: PeerInfo, score: number): number {
+    return typeof this.#prefer === "function"
+      ? this.#favouredScore(info, score, 1 - better)
+      : score - this.#marginOf(score);
+  }
+
+  /**
+   * Returns the score that a peer would have if its round trip were off by a factor in its favour. A margin on the score
+   * itself would blur fixed priorities, and one in milliseconds would not fit a function that has another unit.
+   */
+  #favouredScore(info: PeerInfo, score: number, factor: number): number {
+    const scoreAt = (scale: number): number => {
+      const rttMs = info.rttMs && info.rttMs * scale;
+      const estimatedRttMs = info.estimatedRttMs && info.estimatedRttMs * scale;
+      return this.scoreOf({ ...info, rttMs, estimatedRttMs }) ?? score;
+    };
+    const ifNearer = scoreAt(factor);
+    // A function may prefer distant peers, for example for a backup.
+    return ifNearer <= score ? ifNearer : Math.min(score, scoreAt(1 / factor));
+  }
+
+  #marginOf(score: number): number {
     const margin = Math.abs(score) * better;
     return this.#prefer === "nearest" ? Math.max(margin, betterMs) : margin;
   }

@@ -74,6 +74,15 @@ describe("calls", () => {
     );
   });
 
+  it("all go to the handler with the lowest fixed score, however close the next score is", () =>
+    inCluster(async (cluster) => {
+      const { caller } = await start(cluster, 3, Where);
+      await caller.functions.callAll(Where, "");
+      const prefer = ({ tags }: PeerInfo) => (tags.has("h1") ? 10 : 11);
+      const calls = Array.from({ length: 40 }, () => caller.functions.call(Where, "", { prefer }));
+      expect(await tally(calls)).toEqual({ h1: 40 });
+    }));
+
   it("go only to handlers that `peers` matches and that accept the caller", () =>
     inCluster(async (cluster) => {
       const { caller, handlers } = await start(cluster, 3, Where);

@@ -61,6 +61,21 @@ describe("an observer that prefers near members", () => {
   });
 });
 
+describe("an observer with fixed scores", () => {
+  it("moves to the members with the lowest scores, however close the others are", () =>
+    inCluster(async (cluster) => {
+      const { nodes } = await cluster.group(3, { timings: {} });
+      const prefer = ({ tags }: { tags: ReadonlySet<string> }) => (tags.has("main") ? 10 : 11);
+      const group = await cluster.join(await cluster.node(), { participation: "observer", prefer });
+      const bonds = () => group.status.value.bonds;
+      await cluster.until(() => bonds().length === bondLimits.sourcesMax);
+      const [main] = nodes.filter(({ peer }) => !bonds().includes(peer));
+      main?.discovery.addTags("main");
+      await cluster.until(() => bonds().some((peer) => peer === main?.peer), 120_000);
+      expect(bonds()).toContain(main?.peer);
+    }));
+});
+
 describe("many observers", () => {
   it("have links to two members each, which share them evenly and do not list them", () =>
     inCluster(async (cluster) => {

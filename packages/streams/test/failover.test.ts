@@ -73,6 +73,17 @@ describe("a consumer of the best producers", () => {
     }),
   );
 
+  it("returns to a producer that has restarted, although its score is only a little lower", () =>
+    inCluster(async (cluster) => {
+      const { feed, main, story } = await setUp(cluster);
+      await main.producer.close();
+      feed.sources.delete(main);
+      await feed.run(1_000);
+      feed.sources.add({ node: main.node, producer: main.node.streams.produce(Ticks) });
+      await feed.run(2_000);
+      expect(story()).toBe("main gap standby gap main");
+    }));
+
   it("takes the third producer at once while it is still dialling the first", () =>
     inCluster(async (cluster) => {
       const { feed, main, standby, story, consumer } = await setUp(cluster);

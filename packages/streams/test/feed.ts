@@ -15,7 +15,7 @@ export const Ticks = defineStream<number>("ticks");
 /** Ranks a node by its tag `rank=N`. The tag `promoted` puts it before all nodes without it. */
 export function rankOf({ tags }: Pick<PeerInfo, "tags">): number {
   const rank = Number([...tags].find((tag) => tag.startsWith("rank="))?.slice(5));
-  return 2 ** (tags.has("promoted") ? rank : rank + 10);
+  return tags.has("promoted") ? rank : rank + 10;
 }
 
 /** A node that produces the feed. */

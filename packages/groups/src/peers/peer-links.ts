@@ -577,8 +577,9 @@ export class PeerLinks {
     const others = this.#plan.ready(this.#now).map((peer) => this.#scoreOf(peer));
     if (worst?.member === undefined) return;
     const score = this.#scoreOf(worst.link.peer);
-    const isClearlyBetter = Math.min(...others) < score - preferred.marginOf(score);
-    if (isClearlyBetter) this.replaceBond(worst.member);
+    const info = this.#init.discovery.info(worst.link.peer);
+    const scoreToBeat = info === undefined ? score : preferred.scoreToBeat(info, score);
+    if (Math.min(...others) < scoreToBeat) this.replaceBond(worst.member);
   }
 
   /**

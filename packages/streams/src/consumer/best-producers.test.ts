@@ -80,6 +80,13 @@ it("a score of one's own decides, without measuring", () => {
   expect(chosen(best, [candidate("a"), candidate("b")])).toEqual(["b"]);
 });
 
+it("a score that reads the round trip keeps its producer within a fifth of that round trip", () => {
+  const best = new BestProducers(1, ({ rttMs = 0 }) => 1_000 + rttMs);
+  expect(chosen(best, [candidate("a", 100), candidate("b", 110)])).toEqual(["a"]);
+  expect(chosen(best, [candidate("a"), candidate("b", 81)])).toEqual(["a"]);
+  expect(chosen(best, [candidate("a", 100), candidate("b", 79)])).toEqual(["b"]);
+});
+
 it("the producers with the fewest consumers are chosen, and replaced if another is clearly less busy", () => {
   const best = new BestProducers(1, "least-busy");
   const [a, b] = [candidate("a"), candidate("b")];

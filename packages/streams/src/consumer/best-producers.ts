@@ -120,9 +120,14 @@ export class BestProducers {
       const { peer } = info;
       const place = this.#chosen.indexOf(peer);
       if (place < 0) return { peer, isUnavailable, score, place: this.#chosen.length };
-      return { peer, isUnavailable, score: score - this.#scores.marginOf(score), place };
+      return {
+        peer,
+        isUnavailable,
+        score: this.#scores.scoreToBeat(this.#measured(info), score),
+        place,
+      };
     });
-    // A score of 0 has no margin, so equals keep their order.
+    // A fixed score has no margin, so equals keep their order.
     ranked.sort((a, b) => a.score - b.score || a.place - b.place);
     const chosen: PeerId[] = [];
     const counted: PeerId[] = [];
@@ -141,6 +146,11 @@ export class BestProducers {
    */
   #scoreOf(info: PeerInfo): number | undefined {
     if (this.needsLoads) return this.#loads.get(info.peer);
-    return this.#scores.scoreOf({ ...info, rttMs: info.rttMs ?? this.#rttMs.get(info.peer) });
+    return this.#scores.scoreOf(this.#measured(info));
+  }
+
+  /** Adds the last measured round-trip time to a producer that is not connected. */
+  #measured(info: PeerInfo): PeerInfo {
+    return { ...info, rttMs: info.rttMs ?? this.#rttMs.get(info.peer) };
   }
 }
