@@ -1,96 +1,108 @@
 /** @module-tag slow */
 import type { Node } from "mosaik";
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { Blocks, Relayed, readBlocks, relayBlocks } from "./relays.ts";
 import { simulateRegions } from "./simulated-regions.ts";
 
-const allNumbers = Array.from({ length: 400 }, (_, number) => number);
-
-/** Reads from a single relay, for comparison. */
-function readOneRelay(node: Node, start: "latest" | "first") {
-  const seen = { numbers: new Set<number>(), gaps: 0, relay: "" };
-  const consumer = node.streams.consume(Relayed, { best: 1, prefer: "nearest", start });
+/** Reads as the recipe does, and tells which relays it is subscribed to. */
+function read(node: Node) {
+  const consume = vi.spyOn(node.streams, "consume");
+  const seen = { numbers: [] as number[], missed: 0 };
   void (async () => {
-    for await (const delivery of consumer.deliveries()) {
-      seen.relay = delivery.producer;
-      if (delivery.kind === "gap") seen.gaps++;
-      if (delivery.kind === "item") seen.numbers.add(delivery.item.number);
-    }
+    for await (const { number } of readBlocks(node, (count) => (seen.missed += count)))
+      seen.numbers.push(number);
   })();
-  return seen;
+  const consumer: { producers: readonly { peer: string }[] } = consume.mock.results[0]?.value;
+  return { seen, relays: () => consumer.producers.map(({ peer }) => peer) };
 }
 
-/** Sends five blocks a second from Europe to a reader in Asia, whose relay fails after ten seconds. */
-async function run(
-  fault: "crashes" | "vanishes" | "loses the source" | "both lose the source",
-  start: "latest" | "first" = "latest",
-) {
+/** Has sent five blocks a second for ten seconds from Europe to a reader in Asia. Each region has two relays. */
+async function start() {
   const regions = simulateRegions(1, 150);
-  const { world, network } = regions;
+  const { world } = regions;
   const source = await regions.start("europe");
   const producer = source.streams.produce(Blocks);
-  const distant = [await regions.start("europe"), await regions.start("europe")];
-  const near = [await regions.start("asia"), await regions.start("asia")];
-  for (const relay of [...distant, ...near]) void relayBlocks(relay);
-  const reader = await regions.start("asia");
-  const one = readOneRelay(reader, start);
-  const two = { numbers: [] as number[], missed: 0 };
-  void (async () => {
-    for await (const { number } of readBlocks(reader, (count) => (two.missed += count)))
-      two.numbers.push(number);
-  })();
+  const distant = [await regions.start("europe"), await regions.start("europe")] as const;
+  const near = [await regions.start("asia"), await regions.start("asia")] as const;
+  const relaying = [...distant, ...near].map(relayBlocks);
+  const home = await regions.start("asia");
+  const reader = read(home);
   await world.run(20_000);
-
-  async function send(from: number, to: number): Promise<void> {
-    for (const number of allNumbers.slice(from, to)) {
-      await world.settle(producer.send({ number, data: "" }));
+  const sent: number[] = [];
+  async function send(count: number): Promise<void> {
+    for (let left = count; left > 0; left--) {
+      await world.settle(producer.send({ number: sent.length, data: "" }));
+      sent.push(sent.length);
       await world.run(200);
     }
   }
-  await send(0, 50);
-  const relay = near.find(({ peer }) => peer === one.relay);
-  if (relay === undefined) throw new Error("the reader has chosen a distant relay");
-  if (fault === "crashes") regions.crash(relay);
-  else if (fault === "vanishes") regions.vanish(relay);
-  else if (fault === "loses the source") network.stall(source.peer, relay.peer);
-  else for (const { peer } of near) network.stall(source.peer, peer);
-  await send(50, 250);
-  network.heal();
-  await send(250, 400);
-  return { one: { missed: allNumbers.length - one.numbers.size, gaps: one.gaps }, two };
+  await send(50);
+  const [relay, spare] = reader.relays().includes(near[0].peer) ? near : [near[1], near[0]];
+  return { ...regions, source, distant, near, relaying, relay, spare, home, reader, sent, send };
 }
 
-it.each(["crashes", "vanishes", "loses the source"] as const)(
-  "a reader of two relays gets every block once and in order if a relay %s",
+it.each(["crashes", "vanishes", "loses the source", "and its neighbour lose the source"] as const)(
+  "a reader gets every block once and in order if its relay %s",
   async (fault) => {
-    expect((await run(fault)).two).toEqual({ numbers: allNumbers, missed: 0 });
+    const { network, crash, vanish, source, near, relay, reader, sent, send } = await start();
+    if (fault === "crashes") crash(relay);
+    else if (fault === "vanishes") vanish(relay);
+    else if (fault === "loses the source") network.stall(source.peer, relay.peer);
+    else for (const { peer } of near) network.stall(source.peer, peer);
+    await send(200);
+    expect(reader.seen).toEqual({ numbers: sent, missed: 0 });
+    network.heal();
+    await send(150);
+    expect(reader.seen).toEqual({ numbers: sent, missed: 0 });
+    expect(near.map(({ peer }) => peer)).toEqual(expect.arrayContaining(reader.relays()));
   },
 );
 
-it("a reader of two relays counts what it has missed if both lose the source", async () => {
-  const { two } = await run("both lose the source");
-  expect(two.missed).toBeGreaterThan(0);
-  expect(two.missed).toBe(allNumbers.length - two.numbers.length);
+it("a consumer that does not count the blocks gets a gap and another relay if its relay loses the source", async () => {
+  const { network, source, near, home, sent, send } = await start();
+  const consumer = home.streams.consume(Relayed, { best: 1 });
+  const seen = { last: 0, gaps: 0 };
+  void (async () => {
+    for await (const delivery of consumer.deliveries()) {
+      if (delivery.kind === "gap") seen.gaps++;
+      else seen.last = delivery.item.number;
+    }
+  })();
+  await send(25);
+  seen.gaps = 0;
+  for (const { peer } of near) network.stall(source.peer, peer);
+  await send(100);
+  expect(seen.gaps).toBeGreaterThan(0);
+  expect(seen.last).toBe(sent.at(-1));
 });
 
-it("a reader of one relay misses blocks, with a gap, if the relay vanishes", async () => {
-  const { one } = await run("vanishes");
-  expect(one.missed).toBeGreaterThan(0);
-  expect(one.gaps).toBeGreaterThan(0);
+it("no reader takes blocks from another region after one relay of each region has crashed", async () => {
+  const { crash, distant, relay, spare, reader, send } = await start();
+  crash(relay);
+  crash(distant[0]);
+  await send(100);
+  expect(reader.relays()).toEqual([spare.peer]);
 });
 
-it.each(["crashes", "vanishes"] as const)(
-  "a reader of one relay that asks for recent blocks misses none if the relay %s",
-  async (fault) => {
-    expect((await run(fault, "first")).one.missed).toBe(0);
+it.each([
+  [20, false],
+  [60, true],
+])(
+  "a reader counts what it misses if no relay has the source for %i s",
+  async (seconds, misses) => {
+    const { network, source, distant, near, reader, sent, send } = await start();
+    source.streams.consume(Blocks); // so that the source goes on
+    for (const { peer } of [...distant, ...near]) network.stall(source.peer, peer);
+    await send(5 * seconds);
+    network.heal();
+    await send(200);
+    const { numbers, missed } = reader.seen;
+    expect([missed > 0, numbers.length + missed]).toEqual([misses, sent.length]);
   },
 );
 
-it.each(["latest", "first"] as const)(
-  "a relay that loses the source hides its gap from a reader that starts at the %s block",
-  async (start) => {
-    const { one } = await run("loses the source", start);
-    expect(one.missed).toBeGreaterThanOrEqual(200);
-    expect(one.gaps).toBe(0);
-  },
-);
+it("a relay ends without an error when its node closes", async () => {
+  const { world, distant, relaying } = await start();
+  await world.settle(distant[0].close());
+  await expect(relaying[0]).resolves.toBeUndefined();
+});
