@@ -171,6 +171,18 @@ export function looksTheSame(one: unknown, other: unknown): boolean {
   return isEqual(one, other, codecDepthMax, { ...byIdentity, compared: new Map() });
 }
 
+/**
+ * True if {@link looksTheSame} or {@link hasSameContent} holds, apart from fractions that differ by less than one part in
+ * 10¹². Functions such as `Math.pow` round differently from one version of an engine to the next.
+ */
+export function isNearlyTheSame(one: unknown, other: unknown): boolean {
+  const rules = { ...byIdentity, ignoresRounding: true };
+  return (
+    isEqual(one, other, codecDepthMax, { ...rules, compared: new Map() }) ||
+    isEqual(one, other, codecDepthMax, { ...rules, ignoresOrder: true })
+  );
+}
+
 /** Like {@link looksTheSame}, but a function, or an instance that shows nothing of its state, equals only itself. */
 export function isEquivalent(one: unknown, other: unknown): boolean {
   return isEqual(one, other, codecDepthMax, {
@@ -191,6 +203,7 @@ interface Rules {
   readonly comparesErrorsAsText?: boolean;
   readonly needsVisibleState?: boolean;
   readonly ignoresOrder?: boolean;
+  readonly ignoresRounding?: boolean;
   /** If true, an instance does not even equal itself. */
   readonly plainOnly: boolean;
   /** The pairs of instances that have been compared, or `undefined` if instances are compared by identity. */
@@ -205,6 +218,8 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
   const { compared } = rules;
   if (typeof one === "function")
     return compared !== undefined && !rules.needsVisibleState && typeof other === "function";
+  if (typeof one === "number" && typeof other === "number")
+    return rules.ignoresRounding === true && differsByRounding(one, other);
   if (typeof one !== "object" || typeof other !== "object") return false;
   if (one === null || other === null || depthLeft === 0) return false;
   const below = depthLeft - 1;
@@ -212,6 +227,8 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
   if (isRecord(one)) return isRecord(other) && haveEqualFields(one, other, below, rules);
   if (isBinary(one)) {
     if (!isBinary(other)) return false;
+    if (rules.ignoresRounding && one instanceof Float64Array && other instanceof Float64Array)
+      return haveEqualItems([...one], [...other], below, rules);
     // Some codecs do not record whether bytes were a Buffer.
     const areBytes = one instanceof Uint8Array && other instanceof Uint8Array;
     if (!areBytes && binaryTypeOf(one) !== binaryTypeOf(other)) return false;
@@ -232,6 +249,12 @@ function isEqual(one: unknown, other: unknown, depthLeft: number, rules: Rules):
     return haveEqualItems(appearanceOf(one), appearanceOf(other), below, rules);
   const state = visibleStateOf(one);
   return state !== undefined && isEqual(state, visibleStateOf(other), below, rules);
+}
+
+function differsByRounding(one: number, other: number): boolean {
+  // Two large counts or amounts that differ by one are different results.
+  if (Number.isSafeInteger(one) && Number.isSafeInteger(other)) return false;
+  return Math.abs(one - other) < 1e-12 * Math.min(Math.abs(one), Math.abs(other));
 }
 
 /** The state of an instance, or `undefined` if all of it is private. The fields beside a `toJSON` may be caches. */

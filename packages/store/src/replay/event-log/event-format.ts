@@ -53,8 +53,8 @@ export class EventFormat<Value> {
   /** The option `convertedFields`. */
   readonly converted: readonly string[];
   readonly schema: Schema<Value>;
+  readonly codec: Codec;
   readonly #log: string;
-  readonly #codec: Codec;
 
   constructor(
     log: string,
@@ -69,7 +69,7 @@ export class EventFormat<Value> {
     this.#log = log;
     this.schema = schema;
     this.converted = readConvertedFields(log, convertedFields);
-    this.#codec = codec ?? superjsonCodec;
+    this.codec = codec ?? superjsonCodec;
   }
 
   /**
@@ -78,9 +78,9 @@ export class EventFormat<Value> {
    */
   fallbacksIn(bytes: Uint8Array, output: Value): string[] {
     if (onlyChecks(this.schema)) return [];
-    const stored = decodeValue(this.#codec, bytes);
+    const stored = decodeValue(this.codec, bytes);
     if (!stored.ok || isSameValue(stored.value, output)) return [];
-    const fields = findUnknownFields(readingOf(this.#codec, stored.value, output, this.converted));
+    const fields = findUnknownFields(readingOf(this.codec, stored.value, output, this.converted));
     return fields.filter((field) => field.isReplaced).map((field) => field.path);
   }
 
@@ -100,12 +100,12 @@ export class EventFormat<Value> {
 
   /** The output of the schema, which {@link newEvent} would encode. @throws `INVALID_VALUE`. */
   outputOf(input: unknown): Value {
-    return prepareValue(this.schema, this.#codec, input);
+    return prepareValue(this.schema, this.codec, input);
   }
 
   /** Encodes a value as it is. @throws `INVALID_VALUE` or `TOO_LARGE`. */
   encodeWithoutSchema(value: unknown): Uint8Array {
-    return this.#checkSize(encodeValue(this.#codec, value));
+    return this.#checkSize(encodeValue(this.codec, value));
   }
 
   #checkSize(value: Uint8Array): Uint8Array {

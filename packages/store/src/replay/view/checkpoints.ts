@@ -7,6 +7,7 @@
  * | `h` | the {@link CheckpointHead}, which names the complete checkpoint |
  * | `c` id, number | a chunk of the entries of the checkpoint with this id |
  * | `c` id, `s` | its samples, if its writer has taken any |
+ * | `c` id, `se` | the events of those samples, if its writer has stored them |
  * | `c` id, `w` | when it was written, if its writer has noted that |
  * | `t` | nothing: whoever adds it may write the next checkpoint, and it expires when another one is due |
  * | `l` | nothing: whoever adds it may write a last checkpoint as its view closes, and then removes it |
@@ -93,6 +94,7 @@ const writerLeaseKey = "t";
 const closingLeaseKey = "l";
 const chunkKey = (id: number, at: number): Key => `c${counterKey(id)}${counterKey(at)}`;
 const samplesKey = (id: number): Key => `c${counterKey(id)}s`;
+const sampledEventsKey = (id: number): Key => `c${counterKey(id)}se`;
 const writtenKey = (id: number): Key => `c${counterKey(id)}w`;
 
 /** Reads and writes the checkpoint of one version of a view. Its callers decide when. */
@@ -170,8 +172,10 @@ export class ViewCheckpoints<Value> {
 
   /** Reads the samples of a checkpoint. Do so before {@link readEntries}, which tells if it has been deleted meanwhile. */
   async readSamples({ id }: CheckpointHead): Promise<readonly Sample[]> {
-    const stored = await this.#get(samplesKey(id));
-    return stored === undefined ? [] : decodeSamples(stored);
+    // Keys are deleted in order, so in this sequence no samples are found whose events have just been deleted.
+    const events = await this.#get(sampledEventsKey(id));
+    const samples = await this.#get(samplesKey(id));
+    return samples === undefined ? [] : decodeSamples(samples, events);
   }
 
   /** Passes each entry to `take`. Returns false if a chunk is missing, as it is once the checkpoint has been replaced. */
@@ -278,8 +282,12 @@ export class ViewCheckpoints<Value> {
       await this.#write(calls);
     }
     const written = layout.encode(writtenLayout, { atMs: this.#wallMs() });
-    const sampled = samples.length > 0 ? [[samplesKey(id), encodeSamples(samples)] as const] : [];
-    await this.#write([add([...sampled, [writtenKey(id), written]])]);
+    const parts: [Key, Uint8Array][] = [[writtenKey(id), written]];
+    if (samples.length > 0) {
+      const encoded = encodeSamples(samples);
+      parts.push([samplesKey(id), encoded.samples], [sampledEventsKey(id), encoded.events]);
+    }
+    await this.#write([add(parts)]);
     return size;
   }
 

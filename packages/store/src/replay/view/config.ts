@@ -47,7 +47,7 @@ export const conversionPollMs = 500;
 export const sampleLimits = {
   /** The events with entries that a checkpoint has samples of. They are taken in a row, so that one page has them all. */
   events: 8,
-  /** The size of all samples of a checkpoint, as they are stored. */
+  /** The size of all samples of a checkpoint, as they are stored. Their events may take as much again. */
   bytes: 65_536,
   /** The time between two rows of samples, in milliseconds. Each checkpoint thus gets new samples, at little cost. */
   intervalMs: 5_000,

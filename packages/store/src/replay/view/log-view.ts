@@ -23,7 +23,7 @@ import { viewMetrics } from "./metrics.ts";
 import { isOutage } from "./problems.ts";
 import { eventsLacked, noProgress, pageAfter, type ViewProgress } from "./progress.ts";
 import { eventInfoOf } from "./sample-check.ts";
-import { Sampler } from "./samples.ts";
+import { Sampler, sampleCodecOf } from "./samples.ts";
 import { CheckpointSaver } from "./saver.ts";
 import { View, type ViewConditions } from "./view.ts";
 
@@ -127,7 +127,8 @@ export class LogView<Value> extends View<Value> {
       until: (test) => this.until(test, { signal: this.ended }),
     });
     const loader = new CheckpointLoader(this.#client, definition, saver, this.ended);
-    const sampler = new Sampler(this.#client.context.clock, saver.checkpoints.format);
+    const { clock } = this.#client.context;
+    const sampler = new Sampler(clock, saver.checkpoints.format, sampleCodecOf(definition.from));
     return { loader, saver, sampler };
   }
 
@@ -385,7 +386,7 @@ export class LogView<Value> extends View<Value> {
       // The entries may hold half the event.
       this.#fail(new MosaikError("HANDLER_FAILED", message, { cause, data: { offset } }));
     }
-    if (observer !== undefined) sampler?.keep(offset);
+    if (observer !== undefined) sampler?.keep(offset, event.value);
     this.#progress = { nextOffset: offset + 1, version, missed: this.#progress.missed };
   }
 

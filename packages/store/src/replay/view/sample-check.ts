@@ -5,16 +5,17 @@
  */
 
 import { isMosaikError } from "@mosaik/primitives";
-import { hasSameContent, looksTheSame } from "@mosaik/primitives/internal";
+import { isNearlyTheSame, looksTheSame } from "@mosaik/primitives/internal";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { thrownMessage } from "../../client/thrown-message.ts";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
+import { decodeValue } from "../../engine/encoding/value-format.ts";
 import type { EventInfo, LoggedEvent } from "../event-log/event-api.ts";
 import type { EntryFormat } from "./chunks.ts";
 import { sampleLimits } from "./config.ts";
-import type { LogViewDefinition } from "./define-view.ts";
+import type { LogViewDefinition, VersionedView } from "./define-view.ts";
 import { type AnyViewDefinition, Entries } from "./entries.ts";
-import type { Sample, SampledEntry } from "./samples.ts";
+import { type Sample, type SampledEntry, sampleCodecOf } from "./samples.ts";
 
 /** How the code of a view disagrees with a sample. It quotes entries, so it belongs into no log and no diagnostics. */
 export interface SampleDifference {
@@ -92,34 +93,25 @@ export async function findLastingDifference(
   });
 }
 
-/** Finds an event for which a view gives other keys or values than its sample has. */
+/**
+ * Finds an event for which a view gives other keys or values than its sample has, both as the event is read now and as the
+ * sample has stored it. If the stored event still gives its result, only the schema has changed, for example by a new field.
+ */
 export function findOtherResult<Value>(
-  view: AnyViewDefinition<Value>,
+  view: VersionedView<Value>,
   format: EntryFormat<Value>,
   sampled: readonly SampledEvent[],
 ): SampleDifference | undefined {
-  const decode = (bytes: Uint8Array | null) => (bytes === null ? undefined : format.decode(bytes));
-  return findDifference(sampled, (sample, event) => {
-    if (!sample.hasValues) return compareKeySets(view, sample, event);
-    const entries = new Entries(view);
-    const stored = new Map(sample.entries.map((entry) => [keyOf(entry), decode(entry.after)]));
-    for (const entry of sample.entries)
-      if (entry.before !== null) entries.set(keyOf(entry), format.decode(entry.before));
-    const keys = new Set(stored.keys());
-    entries.fold(
-      event.value,
-      () => eventInfoOf(event),
-      (key) => keys.add(key),
-    );
-    const results = new Map(entries.stored());
-    for (const key of keys) {
-      const [before, now] = [stored.get(key), results.get(key)];
-      if (looksTheSame(before, now) || hasSameContent(before, now)) continue;
-      const text = `gave the entry ${quote(key)} ${describe(before)}, and now gives it ${describe(now)}`;
-      return { text, data: { key, stored: before, computed: now } };
-    }
-    return undefined;
-  });
+  const find = (...pair: SampledEvent) =>
+    findDifference([pair], (sample, event) => compareResults(view, format, sample, event));
+  const codec = sampleCodecOf(view.from);
+  for (const [sample, event] of sampled) {
+    const difference = find(sample, event);
+    if (difference === undefined) continue;
+    const stored = codec && sample.event && decodeValue(codec, sample.event);
+    if (!stored?.ok || find(sample, { ...event, value: stored.value })) return difference;
+  }
+  return undefined;
 }
 
 /**
@@ -152,6 +144,33 @@ function findDifference(
         text: `was folded, and now makes its functions throw: ${thrownMessage(error)}`,
       };
     }
+  }
+  return undefined;
+}
+
+function compareResults<Value>(
+  view: AnyViewDefinition<Value>,
+  format: EntryFormat<Value>,
+  ...[sample, event]: SampledEvent
+): Disagreement {
+  if (!sample.hasValues) return compareKeySets(view, sample, event);
+  const decode = (bytes: Uint8Array | null) => (bytes === null ? undefined : format.decode(bytes));
+  const entries = new Entries(view);
+  const stored = new Map(sample.entries.map((entry) => [keyOf(entry), decode(entry.after)]));
+  for (const entry of sample.entries)
+    if (entry.before !== null) entries.set(keyOf(entry), format.decode(entry.before));
+  const keys = new Set(stored.keys());
+  entries.fold(
+    event.value,
+    () => eventInfoOf(event),
+    (key) => keys.add(key),
+  );
+  const results = new Map(entries.stored());
+  for (const key of keys) {
+    const [before, now] = [stored.get(key), results.get(key)];
+    if (isNearlyTheSame(before, now)) continue;
+    const text = `gave the entry ${quote(key)} ${describe(before)}, and now gives it ${describe(now)}`;
+    return { text, data: { key, stored: before, computed: now } };
   }
   return undefined;
 }

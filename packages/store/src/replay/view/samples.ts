@@ -5,10 +5,12 @@
  * @module
  */
 
-import type { Clock } from "@mosaik/primitives";
+import { type Clock, type Codec, superjsonCodec } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
+import { encodeValue, findCodec } from "../../engine/encoding/value-format.ts";
 import type { Key } from "../../engine/table.ts";
+import { logFormats } from "../event-log/define-event-log.ts";
 import type { EntryFormat } from "./chunks.ts";
 import { sampleLimits } from "./config.ts";
 import { isSurelyLarger } from "./copies.ts";
@@ -27,6 +29,14 @@ export interface Sample {
   /** False if the values were too large to keep. Only the keys of the entries count then. */
   readonly hasValues: boolean;
   readonly entries: readonly SampledEntry[];
+  /** The event as the view's functions got it. It is absent if it was ignored, too large, or not stored with the sample. */
+  readonly event?: Uint8Array | undefined;
+}
+
+/** Samples as they are stored. Their events have a key of their own, which a release that does not know them ignores. */
+interface EncodedSamples {
+  readonly samples: Uint8Array;
+  readonly events: Uint8Array;
 }
 
 const sampledValueLayout = layout.nullable(layout.bytes());
@@ -43,22 +53,42 @@ const samplesLayout: Layout<readonly Sample[]> = layout.list(
     ),
   }),
 );
+const sampledEventsLayout = layout.list(layout.tuple(layout.uint(), layout.bytes()));
 
-/** Encodes the latest of these samples, as many as fit into the limit. */
-export function encodeSamples(samples: readonly Sample[]): Uint8Array {
+/** Encodes the latest of these samples, as many as fit into the limits. */
+export function encodeSamples(samples: readonly Sample[]): EncodedSamples {
   const bytes = layout.encode(samplesLayout, samples);
-  return bytes.length <= sampleLimits.bytes ? bytes : encodeSamples(samples.slice(1));
+  const events = samples.flatMap(({ offset, event }) => (event ? [[offset, event] as const] : []));
+  const eventBytes = events.reduce((sum, [, event]) => sum + event.length, 0);
+  if (Math.max(bytes.length, eventBytes) > sampleLimits.bytes)
+    return encodeSamples(samples.slice(1));
+  return { samples: bytes, events: layout.encode(sampledEventsLayout, events) };
 }
 
-/** Decodes the result of {@link encodeSamples}. */
-export function decodeSamples(bytes: Uint8Array): readonly Sample[] {
-  return layout.decode(samplesLayout, bytes);
+/** Decodes the result of {@link encodeSamples}. Older checkpoints have no `events`. */
+export function decodeSamples(
+  samples: Uint8Array,
+  events: Uint8Array | undefined,
+): readonly Sample[] {
+  const byOffset = new Map(events && layout.decode(sampledEventsLayout, events));
+  return layout
+    .decode(samplesLayout, samples)
+    .map((sample) => ({ ...sample, event: byOffset.get(sample.offset) }));
+}
+
+/**
+ * The codec of the sampled events of a log. Of the built-in codecs, superjson keeps most of what a schema can return. An
+ * application's own codec is never bypassed, because it may encrypt the events.
+ */
+export function sampleCodecOf(log: { readonly codec: string }): Codec | undefined {
+  return findCodec(log.codec) === undefined ? logFormats.get(log)?.codec : superjsonCodec;
 }
 
 /** Takes samples while a view folds: a short row of events every few seconds, and the row with which it catches up. */
 export class Sampler<Value> {
   readonly #clock: Clock;
   readonly #format: EntryFormat<Value>;
+  readonly #eventCodec: Codec | undefined;
   /** The latest samples that have entries, oldest first. */
   #kept: readonly Sample[] = [];
   /** The offset of an event that the view has ignored since the oldest of those. */
@@ -70,9 +100,10 @@ export class Sampler<Value> {
   /** What the observed event has done so far. Its `bytes` become infinite if a value cannot be kept. */
   readonly #observed = { entries: new Map<string, Omit<SampledEntry, "key">>(), bytes: 0 };
 
-  constructor(clock: Clock, format: EntryFormat<Value>) {
+  constructor(clock: Clock, format: EntryFormat<Value>, eventCodec: Codec | undefined) {
     this.#clock = clock;
     this.#format = format;
+    this.#eventCodec = eventCodec;
   }
 
   /** The samples for a checkpoint of the view as it is now, in the order of their offsets. */
@@ -138,8 +169,8 @@ export class Sampler<Value> {
     return null;
   }
 
-  /** Makes a sample of what the observer has seen. */
-  keep(offset: number): void {
+  /** Makes a sample of what the observer has seen of this event. */
+  keep(offset: number, event: unknown): void {
     const observed = this.#observed;
     if (observed.entries.size === 0) {
       this.#ignored = offset;
@@ -149,9 +180,24 @@ export class Sampler<Value> {
     const sample = this.#sampleOf(offset);
     observed.entries.clear();
     observed.bytes = 0;
-    if (sample !== undefined) this.#kept = [...this.#kept, sample].slice(-sampleLimits.events);
+    if (sample !== undefined) {
+      const withEvent = { ...sample, event: this.#encodeEvent(event) };
+      this.#kept = [...this.#kept, withEvent].slice(-sampleLimits.events);
+    }
     // A distant offset would cost every loading view another page.
     if ((this.#ignored ?? offset) < (this.#kept[0]?.offset ?? 0)) this.#ignored = undefined;
+  }
+
+  /** What the codec loses of an event does no harm, because a stored event can only show that a result is the same. */
+  #encodeEvent(event: unknown): Uint8Array | undefined {
+    if (this.#eventCodec === undefined) return undefined;
+    try {
+      if (isSurelyLarger(event, sampleLimits.bytes)) return undefined;
+      const bytes = encodeValue(this.#eventCodec, event);
+      return bytes.length <= sampleLimits.bytes ? bytes : undefined;
+    } catch {
+      return undefined; // a schema may return what no codec takes
+    }
   }
 
   /** The sample with its values if they fit, and otherwise with its keys if those do. */
