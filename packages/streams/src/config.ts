@@ -167,6 +167,12 @@ export const absentRecorderMs = 10 * 60_000;
  */
 export const confirmDelayMs = 4_000;
 
+/**
+ * The cost of the newest items that a consumer holds beyond its window, if it conflates for a producer. If this is too
+ * low, a board with many keys reads a backlog. If it is too high, each such subscription can use that much memory.
+ */
+export const ownSelectionCostMax = 8 * 1024 * 1024;
+
 /** The shortest time between two log lines that count missed items, in milliseconds. */
 export const missedLogIntervalMs = 10_000;
 

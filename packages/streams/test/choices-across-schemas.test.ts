@@ -143,6 +143,15 @@ describe.each<[string, readonly [Definition, Definition], string, string]>([
     }),
   );
 
+  it("a board stays current although its keys do not fit into its window", () =>
+    inCluster(async (cluster) => {
+      const choice = { lag: { latestBy: key }, tuning: { windowBytes: 1_024 } };
+      const { producer, seen } = await pair(cluster, versions, choice, { readMs: 100 });
+      await producer.sendMany(range(0, 600).map((n) => ({ [sentKey]: `S${n % 30}`, n })));
+      await cluster.sleep(7_000);
+      expect(seen.items.slice(-30).map(({ n }) => n)).toEqual(range(570, 600));
+    }));
+
   it("a board gets the newest items of a producer that closes", () =>
     inCluster(async (cluster) => {
       const { producer, seen } = await pair(cluster, versions, { lag: { latestBy: key } }, slow);

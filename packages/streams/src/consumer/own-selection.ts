@@ -1,5 +1,6 @@
 import type { Clock, Timer } from "@mosaik/primitives";
-import { frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
+import { creditBatch, frameHeaderBytes, frameLength, itemCost } from "@mosaik/transport/internal";
+import { ownSelectionCostMax } from "../config.ts";
 import { joinBytes } from "../structures/join-bytes.ts";
 import type { RunListener } from "./item-positions.ts";
 
@@ -18,8 +19,8 @@ export interface SelectingStream extends RunListener {
   reportPosition(): void;
   /** Returns an item as the application would get it, and throws if it cannot be read. */
   decode(item: Uint8Array): unknown;
-  /** Called with the cost of items that will never be read, and with how many of them the filter has left out. */
-  discard(cost: number, filtered: number): void;
+  /** Called with a number of items that have arrived, and do not match the filter. */
+  countUnwanted(items: number): void;
 }
 
 /** A number of items since the subscription began, and how many of them a filter has left out. */
@@ -38,7 +39,7 @@ const leftOut = Symbol("left out");
  *
  * Invariants:
  * 1. Each item is passed on once and in order: as an item, as filtered, or as dropped.
- * 2. A held item keeps its credit, so the window limits the memory.
+ * 2. The held and the unread items cost at most the window, and {@link ownSelectionCostMax} more with conflation.
  */
 export class OwnSelection implements RunListener {
   readonly #stream: SelectingStream;
@@ -50,10 +51,16 @@ export class OwnSelection implements RunListener {
   readonly #told: Place = { items: 0, filtered: 0 };
   /** The cost of the items that were passed on, and that the application has not acknowledged. */
   #unreadCost = 0;
+  #heldCost = 0;
+  /** The cost of the items that have arrived, less the credit that was taken. */
+  #owedCost = 0;
+  /** With so much credit outstanding, a producer still sends undecided items of any size, but goes on conflating the others. */
+  readonly #reserveCost: number;
   /** Runs until `everyMs` has passed since the last item. */
   #interval: Timer | undefined;
 
-  constructor(stream: SelectingStream, choices: ItemChoices, clock: Clock) {
+  constructor(stream: SelectingStream, choices: ItemChoices, clock: Clock, windowBytes: number) {
+    this.#reserveCost = creditBatch(windowBytes) - 1;
     this.#stream = stream;
     this.#choices = choices;
     this.#clock = clock;
@@ -67,24 +74,36 @@ export class OwnSelection implements RunListener {
   items(frames: Uint8Array, count: number): void {
     const seen = this.#seen;
     const filteredBefore = seen.filtered;
-    let discardedCost = 0;
     for (let index = 0, at = 0; index < count; index++, seen.items++) {
       const length = frameHeaderBytes + frameLength(frames, at);
       const frame = new Uint8Array(frames.buffer, frames.byteOffset + at, length);
       at += length;
+      this.#owedCost += costOf(frame);
       const key = this.#keyOf(frame.subarray(frameHeaderBytes));
       if (key === leftOut) {
         seen.filtered++;
-        discardedCost += costOf(frame);
         continue;
       }
       const older = this.#held.get(key);
-      if (older !== undefined) discardedCost += costOf(older.frame);
+      this.#heldCost += costOf(frame) - (older ? costOf(older.frame) : 0);
       this.#held.delete(key); // the newer item goes to the end
       // A copy, because an item that waits for long would keep its whole pack in memory.
       this.#held.set(key, { ...seen, frame: frame.slice() });
     }
-    if (discardedCost > 0) this.#stream.discard(discardedCost, seen.filtered - filteredBefore);
+    this.#stream.countUnwanted(seen.filtered - filteredBefore);
+  }
+
+  /**
+   * Takes the credit that may go back to the producer. With conflation, that includes most of the credit for the items
+   * that wait here. Otherwise the newest items of many keys would fill the window, and keep newer items out.
+   */
+  takeCredit(): number {
+    const cost = this.#heldCost + this.#unreadCost;
+    const beyondReserve = Math.max(0, cost - this.#reserveCost);
+    const early = this.#choices.keyOf ? Math.min(beyondReserve, ownSelectionCostMax) : 0;
+    const credit = Math.max(0, this.#owedCost - (cost - early));
+    this.#owedCost -= credit;
+    return credit;
   }
 
   /** Counts items that the application has read. With conflation, it acknowledges them when it asks for more. */
@@ -105,6 +124,8 @@ export class OwnSelection implements RunListener {
   flush(): void {
     const held = [...this.#held.values()];
     this.#held.clear();
+    this.#unreadCost += this.#heldCost;
+    this.#heldCost = 0;
     if (held.length > 0) this.#beginInterval();
     let adjacent: Uint8Array[] = [];
     const passAdjacent = (): void => {
@@ -116,7 +137,6 @@ export class OwnSelection implements RunListener {
       this.#omitUpTo(item);
       adjacent.push(item.frame);
       this.#told.items++;
-      this.#unreadCost += costOf(item.frame);
     }
     passAdjacent();
     if (this.#seen.items === this.#told.items) return;
