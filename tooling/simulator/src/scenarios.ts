@@ -45,6 +45,7 @@ import { fleet } from "../../../packages/streams/test/fleet/simulation/workload.
 import { lifetimes } from "../../../packages/streams/test/lifetimes/simulation/workload.ts";
 import { outages } from "../../../packages/streams/test/outages/simulation/workload.ts";
 import { pipelines } from "../../../packages/streams/test/pipelines/simulation/workload.ts";
+import { schemas } from "../../../packages/streams/test/schemas/simulation/workload.ts";
 import { consumerGroups } from "../../../packages/streams/test/simulation/group-story.ts";
 import { streams } from "../../../packages/streams/test/simulation/workload.ts";
 import { topics } from "../../../packages/streams/test/topics/simulation/workload.ts";
@@ -124,6 +125,8 @@ const solitary: readonly Workload[] = [
   lifetimes,
   // It aims its own faults, because a longer outage or a crash would excuse a gap.
   outages,
+  // It aims its own faults, because its model must know which consumer may have missed items.
+  schemas,
   // It aims its own faults, because a crash of the feed would excuse a gap.
   recorderRestarts,
   // It times its own stops, because a fault that made one longer would excuse a lost view.

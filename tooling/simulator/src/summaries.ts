@@ -47,6 +47,7 @@ const summaries: Readonly<Record<string, string>> = {
   "retained-views": "Exact views under a retention, through crashes, migrations and a rollback",
   rollout: "The probes, the verdict and a rolling restart, with one sick data node",
   rules: "Asynchronous rules about peers that change their minds, throw and hang",
+  schemas: "Filtered and conflating consumers of producers with other schemas, through outages",
   sequencer:
     "Fenced and aborted commands, an overload, and observers beside a member that is catching up",
   shop: "A shop whose workflows go through deploys, a bad release and its rollback",
