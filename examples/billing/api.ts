@@ -77,7 +77,7 @@ app.get("/invoices/:id/progress", async (request, reply) => {
 async function* progressEvents(id: string, signal: AbortSignal) {
   try {
     for await (const job of invoices.follow(id, { signal })) {
-      const error = job?.state === "failed" ? job.error?.split("\n")[0] : undefined; // without its stack
+      const error = job?.state === "failed" ? job.error?.split("\n")[0] : undefined; // without its causes
       const status = { state: job?.state, progress: job?.progress, error };
       yield `data: ${JSON.stringify(status)}\n\n`;
     }

@@ -45,6 +45,7 @@ export const layers: Layers = {
       "schedule/",
       "config.ts",
       "error-chain.ts",
+      "error-stack.ts",
       "failure.ts",
       "idempotency-key.ts",
       "problems.ts",

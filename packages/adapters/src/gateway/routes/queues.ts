@@ -132,7 +132,7 @@ function jobSchema(value: JsonSchema, result: JsonSchema): JsonSchema {
   };
 }
 
-/** The job's error is left out. It has a stack and may hold secrets, like the undeclared error of a function. */
+/** The job's error is left out. Its message may hold secrets, like the undeclared error of a function. */
 function jobReply(status: number, job: Job<unknown>): HttpReply {
   const { id, state, key, value, result, progress, priority, attempt, failures, at } = job;
   return jsonReply(status, {

@@ -10,7 +10,7 @@ import { withNode } from "../../network/join.ts";
 import { type Column, factLines, Printer } from "../../output/printer.ts";
 import { firstLineOf, type Line, type Style } from "../../output/text.ts";
 import { printedValue, valueField } from "../../output/values.ts";
-import { type AnyJob, jobFacts, reachQueue } from "./show.ts";
+import { type AnyJob, jobFacts, reachQueue, withStack } from "./show.ts";
 
 /** Prints one job with its attempts, its signals, the timeline of its steps, its log and its last error. */
 export async function showJob(
@@ -26,8 +26,8 @@ export async function showJob(
     const wait = { signal: session.deadline };
     const [job, attempts, steps, log] = await Promise.all([
       queue.get(id, wait),
-      queue.attempts(id, wait),
-      queue.steps(id, { earlier, ...wait }),
+      queue.attempts(id, wait).then((all) => all.map(withStack)),
+      queue.steps(id, { earlier, ...wait }).then((all) => all.map(withStack)),
       queue.logs(id, wait),
     ]);
     if (job === undefined) {
@@ -52,7 +52,7 @@ export async function showJob(
       attempts.length > 0 ? printer.table(attempts, attemptColumns) : [],
       steps.length > 0 ? printer.table(steps, stepColumnsFor(steps)) : [],
       logLines(log),
-      errorLines(job.error),
+      errorLines(job.errorStack),
     ];
     printer.one(facts, () =>
       parts().flatMap((part, at) => (at === 0 || part.length === 0 ? part : [[], ...part])),

@@ -42,8 +42,17 @@ export async function reachQueue(
   }
 }
 
+/** A copy of a job, an attempt or a step whose `error` has its stacks, which an operator needs. */
+export function withStack<Snapshot extends Pick<AnyJob, "errorStack">>(
+  snapshot: Snapshot,
+): Snapshot {
+  const { errorStack } = snapshot;
+  return errorStack === undefined ? snapshot : { ...snapshot, error: errorStack };
+}
+
 /** Turns the values of a job into their printed form, because JSON cannot express all of them. */
-export function jobFacts({ value, progress, result, ...facts }: AnyJob): JobFacts {
+export function jobFacts(job: AnyJob): JobFacts {
+  const { value, progress, result, ...facts } = withStack(job);
   return {
     ...facts,
     ...valueField("value", value),

@@ -59,8 +59,8 @@ async function readCauses(
   let cursor: string | undefined;
   do {
     const page = await queue.page({ failure: group.id }, { limit: jobsPerRead, cursor, signal });
-    for (const { error = "", at } of page.jobs) {
-      const texts = causeOfFailure(error);
+    for (const { errorStack = "", at } of page.jobs) {
+      const texts = causeOfFailure(errorStack);
       const id = `${group.id}.${hashOf(texts)}`;
       const { jobs = 0, lastAt = at } = causes.get(id) ?? {};
       const latest = new Date(Math.max(at.getTime(), lastAt.getTime()));
@@ -76,12 +76,13 @@ async function readCauses(
 /** The stored group that the id of a cause belongs to, and the test for those of its jobs that have the cause. */
 export function selectCause(id: string): {
   readonly failure: string;
-  readonly matches: (job: { readonly error?: string | undefined }) => boolean;
+  readonly matches: (job: { readonly errorStack?: string }) => boolean;
 } {
   const [failure = "", hash] = id.split(".");
   return {
     failure,
-    matches: ({ error = "" }) => hash === undefined || hashOf(causeOfFailure(error)) === hash,
+    matches: ({ errorStack = "" }) =>
+      hash === undefined || hashOf(causeOfFailure(errorStack)) === hash,
   };
 }
 

@@ -19,7 +19,7 @@ const signalsMax = 100;
 const restartPointsMax = 200;
 
 /** A step with its result as text, and its error taken apart. */
-export interface ShownStep extends Omit<JobStep, "result" | "error"> {
+export interface ShownStep extends Omit<JobStep, "result" | "error" | "errorStack"> {
   readonly result: ShownValue | undefined;
   readonly error: ErrorChain | undefined;
 }
@@ -39,7 +39,7 @@ export const jobProcedures = {
       queue.steps(id, options),
     ]);
     if (job === undefined) return null;
-    const { value, result, progress, error, ...facts } = job;
+    const { value, result, progress, error: _, ...facts } = job;
     const show = (part: unknown) =>
       part === undefined ? undefined : showValue(part, valueLengthMax);
     const signals = signalsOf(steps);
@@ -47,7 +47,7 @@ export const jobProcedures = {
     const discardable = steps.filter(isDiscardable).map(({ name }) => name);
     const failing = steps.findLast(isFailing);
     // A job does not show the error of a compensation, and has room for only one of its parallel steps.
-    const lastError = failing?.state === "waiting" ? failing.error : error;
+    const lastError = failing?.state === "waiting" ? failing.errorStack : job.errorStack;
     return {
       ...facts,
       value: showValue(value, valueLengthMax),
@@ -60,7 +60,7 @@ export const jobProcedures = {
           : undefined,
       attempts: attempts.map((attempt) => ({
         ...attempt,
-        error: attempt.error ? parseErrorChain(attempt.error) : undefined,
+        error: attempt.errorStack ? parseErrorChain(attempt.errorStack) : undefined,
       })),
       log,
       waiting: job.state === "sleeping" ? waitsAmong(steps) : undefined,
@@ -98,7 +98,7 @@ export const jobProcedures = {
         (step): ShownStep => ({
           ...step,
           result: showStepValue(step.result),
-          error: step.error ? parseErrorChain(step.error) : undefined,
+          error: step.errorStack ? parseErrorChain(step.errorStack) : undefined,
         }),
       );
       return { steps, total: all.length, next: end < all.length ? end : undefined };

@@ -165,7 +165,7 @@ export const queueProcedures = {
       const waiting = await readWaits(context, name, sleeping);
       const jobs = page.jobs.map((job) => {
         const { id, state, key, at, attempt, value, declineReason } = job;
-        const error = isErrorOutdated(job) ? undefined : job.error;
+        const error = isErrorOutdated(job) ? undefined : job.errorStack;
         const reason = declineReason ?? (error && summarizeError(error));
         const shown = showValue(value, valueLengthMax, "line");
         return {
@@ -329,7 +329,9 @@ async function findRetrying(queue: NamedQueue, signal: AbortSignal) {
   const job =
     (await sample("delayed")).find(({ failures }) => failures > 0) ??
     (await sample("sleeping")).find(({ attempt, error }) => attempt === 1 && error !== undefined);
-  return job?.error === undefined ? undefined : { id: job.id, cause: summarizeError(job.error) };
+  return job?.errorStack === undefined
+    ? undefined
+    : { id: job.id, cause: summarizeError(job.errorStack) };
 }
 
 /** The most characters of a root cause in a table. */

@@ -16,6 +16,7 @@ import { type CollectionRef, call, type Operation } from "../../engine/operation
 import type { Key } from "../../engine/table.ts";
 import { withSpanContext } from "../../items/span-context.ts";
 import { historyMinutesDefault, pageJobsDefault } from "../config.ts";
+import { hideStack } from "../error-stack.ts";
 import {
   type CronOptions,
   listSchedules,
@@ -180,7 +181,7 @@ export class BaseQueue<Value, Result, Input> {
     const sent = withSpanContext(job, span);
     try {
       const output = await addOne(this.#client, this.#queue, sent, options?.signal);
-      if ("record" in output) return { ...this.#format.job(output), isNew: false };
+      if ("record" in output) return Object.assign(this.#format.job(output), { isNew: false });
       return this.#format.added(job, output);
     } catch (error) {
       span?.fail(error);
@@ -330,11 +331,13 @@ export class BaseQueue<Value, Result, Input> {
   async attempts(job: JobOrId, options?: WaitOptions): Promise<JobAttempt[]> {
     checkOptions("attempts()", options, waitOptions);
     const attempts = await this.#run(getJobAttempts, encodeJobId(idOfJob(job)), options);
-    return attempts.map(({ startedAtMs, endedAtMs, ...attempt }) => ({
-      ...attempt,
-      ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
-      ...(endedAtMs !== undefined && { endedAt: new Date(endedAtMs) }),
-    }));
+    return attempts.map(({ startedAtMs, endedAtMs, ...attempt }) =>
+      hideStack({
+        ...attempt,
+        ...(startedAtMs !== undefined && { startedAt: new Date(startedAtMs) }),
+        ...(endedAtMs !== undefined && { endedAt: new Date(endedAtMs) }),
+      }),
+    );
   }
 
   /**

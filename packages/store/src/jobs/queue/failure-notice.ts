@@ -1,4 +1,5 @@
 import type { Schema } from "@mosaik/primitives";
+import { withoutStacks } from "../error-stack.ts";
 
 /**
  * Says that a job has become a dead letter. {@link Queue.sendFailuresTo} adds it to another queue.
@@ -11,7 +12,7 @@ export interface FailureNotice {
   readonly id: string;
   /** The `key` of the job, if it has one. */
   readonly key?: string;
-  /** Its last error, with the stack and the causes, cut to 4,096 characters. */
+  /** Its last error, with the causes. The stacks are only in the `errorStack` of the job. */
   readonly error: string;
   /** When it failed. This is the job's `at` until it is retried or replaced. */
   readonly failedAt: Date;
@@ -32,7 +33,7 @@ export const failureNoticeSchema: Schema<FailureNotice, FailureNotice> = {
     vendor: "mosaik",
     validate: (value) =>
       isFailureNotice(value)
-        ? { value }
+        ? { value: { ...value, error: withoutStacks(value.error) } }
         : { issues: [{ message: "expected { queue, id, key?, error, failedAt }" }] },
   },
 };

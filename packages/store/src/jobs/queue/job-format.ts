@@ -13,6 +13,7 @@ import { Values } from "../../engine/encoding/values.ts";
 import type { Key } from "../../engine/table.ts";
 import { itemLimits } from "../../items/limits.ts";
 import { encodeName } from "../../items/names.ts";
+import { hideStack } from "../error-stack.ts";
 import { describeFailure, firstLine } from "../failure.ts";
 import { type QueueSpans, queueSpans } from "../spans.ts";
 import type { AddedJob, Job, JobOptions, JobOrId, JobStatus } from "./job.ts";
@@ -174,7 +175,15 @@ export class JobFormat<Value, Result> {
   }
 
   /** Never fails for a result that cannot be read. */
-  status({ id: encodedId, record: job, version }: Omit<StoredJob, "value">): JobStatus<Result> {
+  status(stored: Omit<StoredJob, "value">): JobStatus<Result> {
+    return hideStack(this.#statusWithStack(stored));
+  }
+
+  #statusWithStack({
+    id: encodedId,
+    record: job,
+    version,
+  }: Omit<StoredJob, "value">): JobStatus<Result> {
     const id = decodeJobId(encodedId);
     const { state, key, priority, attempt, failures, losses, error, output, atMs, flow } = job;
     let status: JobStatus<Result> = {
@@ -212,8 +221,9 @@ export class JobFormat<Value, Result> {
 
   /** @throws `UNREADABLE_VALUE` if the value of the job cannot be read. */
   job(stored: StoredJob): Job<Value, Result> {
-    const status = this.status(stored);
-    return { ...status, ...parentOf(stored), value: this.decodeValue(stored.value, status.id) };
+    const status = this.#statusWithStack(stored);
+    const value = this.decodeValue(stored.value, status.id);
+    return hideStack({ ...status, ...parentOf(stored), value });
   }
 
   /** The snapshot of a job that has just been added. */
@@ -247,12 +257,12 @@ export class JobFormat<Value, Result> {
     try {
       return this.job(stored);
     } catch (cause) {
-      return {
-        ...this.status(stored),
+      return hideStack({
+        ...this.#statusWithStack(stored),
         ...parentOf(stored),
         value: undefined,
         unreadable: thrownMessage(cause),
-      };
+      });
     }
   }
 

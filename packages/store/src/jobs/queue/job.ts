@@ -49,10 +49,15 @@ export interface JobStatus<Result = unknown> {
    */
   readonly unreceivedSignals?: number;
   /**
-   * The last error, with its stack and its causes, cut to 4,096 characters. {@link Queue.attempts}
+   * The name and the message of the last error and of its causes, without stacks. {@link Queue.attempts}
    * returns earlier errors. While a step is being retried, this is the error of that step.
    */
   readonly error: string | undefined;
+  /**
+   * The `error` with its stacks, cut to 4,096 characters. It is not enumerable, so JSON and a spread
+   * leave it out.
+   */
+  readonly errorStack?: string;
   /**
    * Why the last worker could not run the job, cut to 1,024 characters. It is set only in the state
    * `declined`.

@@ -2,6 +2,7 @@ import { MosaikError } from "@mosaik/primitives";
 import type { KeyspaceClient } from "../../client/client.ts";
 import { readPatiently } from "../../client/patient-read.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
+import { withoutStacks } from "../error-stack.ts";
 import { firstLine } from "../failure.ts";
 import { type End, JobEnds } from "./job-ends.ts";
 import { encodeJobId } from "./job-format.ts";
@@ -66,5 +67,7 @@ export async function waitForOutput(
     });
   }
   const message = `the job "${id}" in "${queue.name}" has failed: ${firstLine(job.error)}`;
-  throw new MosaikError("JOB_FAILED", message, { data: { ...data, error: job.error } });
+  throw new MosaikError("JOB_FAILED", message, {
+    data: { ...data, error: withoutStacks(job.error) },
+  });
 }

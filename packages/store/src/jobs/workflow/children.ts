@@ -6,6 +6,7 @@ import { workerBackoff } from "../../config.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
 import { withSpanContext } from "../../items/span-context.ts";
+import { withoutStacks } from "../error-stack.ts";
 import { describeFailure, firstLine } from "../failure.ts";
 import {
   commonJobOptions,
@@ -183,7 +184,7 @@ export class Children {
     invariant(failure != null, "the record of a child that has no result says why");
     const message = `the child "${name}" (job "${id}" in "${queue}") has no result: ${firstLine(error)}`;
     const code = failureCodes[failure];
-    const data = { queue, id, ...(code === "JOB_FAILED" && { error }) };
+    const data = { queue, id, ...(code === "JOB_FAILED" && { error: withoutStacks(error) }) };
     const thrown = new MosaikError(code, message, { data });
     if (failure === "uncompensated") this.#uncompensated.add(thrown);
     this.#init.steps.failures.add(thrown, key);

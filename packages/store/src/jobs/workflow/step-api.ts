@@ -352,8 +352,10 @@ export interface JobStep {
   readonly attempts: number;
   /** The result of a step, or the value of a signal. */
   readonly result: unknown;
-  /** The last error, with its stack and its causes. */
+  /** The last error with its causes, but without stacks. */
   readonly error: string | undefined;
+  /** The `error` with its stacks. It is not enumerable, so JSON and a spread leave it out. */
+  readonly errorStack?: string;
   /** The names of the signals that this waits for, or the name of the one that it has received. */
   readonly signals?: readonly string[];
   /**

@@ -2,6 +2,7 @@ import type { KeyspaceClient } from "../../client/client.ts";
 import { decodeKey } from "../../engine/encoding/key-format.ts";
 import { type Call, type CollectionRef, call } from "../../engine/operation.ts";
 import type { Key } from "../../engine/table.ts";
+import { hideStack } from "../error-stack.ts";
 import { decodeJobId, encodeJobId } from "../queue/job-format.ts";
 import { unstoredResultError } from "../queue/unstored-result.ts";
 import { childJob } from "./children.ts";
@@ -61,7 +62,8 @@ export async function readTimeline(
       } catch (error) {
         return { ...step, unreadable: String(error) };
       }
-    });
+    })
+    .map(hideStack);
 }
 
 /** Reads as many steps of a job as one read returns, without their results, for a list of many jobs. */
@@ -77,7 +79,7 @@ export async function sampleTimeline(
   const steps = page.records.map(([name, record]) =>
     describeStep(timelineName(name, record), record, page.hasEnded),
   );
-  return { steps, isCut: page.next !== undefined };
+  return { steps: steps.map(hideStack), isCut: page.next !== undefined };
 }
 
 /** The name under which a record is listed. A signal that no wait has received has only the name of its definition. */

@@ -10,6 +10,7 @@ import { collectionNameMax } from "../../config.ts";
 import { type CollectionRef, call, type Operation } from "../../engine/operation.ts";
 import { checkNoSeparator } from "../../engine/spaces/names.ts";
 import type { Key } from "../../engine/table.ts";
+import { hideStack } from "../../jobs/error-stack.ts";
 import { oneWrite } from "../../jobs/queue/batches.ts";
 import { decodeJobId } from "../../jobs/queue/job-format.ts";
 import { type ListingPlace, readJobPage } from "../../jobs/queue/operations/reads/listing.ts";
@@ -205,7 +206,7 @@ export class ConsumerGroup<Value> {
     } catch {
       // One event that this release cannot read must not hide the others.
     }
-    return {
+    return hideStack({
       offset,
       at: new Date(atMs),
       id: decodeName(id),
@@ -215,6 +216,6 @@ export class ConsumerGroup<Value> {
       gap: gapOf(offset, { key, gapEnd }),
       attempts: record.attempt,
       error: record.error,
-    };
+    });
   }
 }

@@ -103,6 +103,8 @@ export interface DeadLetter<Value> extends EventInfo {
   /** Set if it stands for events that the group has missed. */
   readonly gap: EventGap | undefined;
   readonly attempts: number;
-  /** The last error. */
+  /** The last error with its causes, but without stacks. */
   readonly error: string;
+  /** The `error` with its stacks. It is not enumerable, so JSON and a spread leave it out. */
+  readonly errorStack?: string;
 }

@@ -49,7 +49,8 @@ it("a failing job is logged and retried with growing delays, until it is a dead 
         attempt,
         outcome: "failed",
         ...timed,
-        error: expect.stringMatching(new RegExp(`^Error: broken ${attempt}\\n +at `)),
+        error: `Error: broken ${attempt}`,
+        errorStack: expect.stringMatching(new RegExp(`^Error: broken ${attempt}\\n +at `)),
       })),
       { attempt: 4, outcome: "completed", ...timed },
     ]);

@@ -24,12 +24,14 @@ export interface JobAttempt {
   readonly startedAt?: Date | undefined;
   /** It is missing while the attempt is unfinished. */
   readonly endedAt?: Date | undefined;
-  /** What was thrown, with its stack, its causes and the members of an `AggregateError`, cut to 4,096 characters. */
+  /** What was thrown, with its causes and the members of an `AggregateError`, but without stacks. */
   readonly error?: string | undefined;
+  /** The `error` with its stacks. It is not enumerable, so JSON and a spread leave it out. */
+  readonly errorStack?: string;
 }
 
-/** A {@link JobAttempt} as the data nodes have it, with times in milliseconds since 1970. */
-export interface RawJobAttempt extends Omit<JobAttempt, "startedAt" | "endedAt"> {
+/** A {@link JobAttempt} as the data nodes have it, with stacks in `error`, and times in milliseconds since 1970. */
+export interface RawJobAttempt extends Omit<JobAttempt, "startedAt" | "endedAt" | "errorStack"> {
   readonly startedAtMs?: number | undefined;
   readonly endedAtMs?: number | undefined;
 }
