@@ -63,6 +63,7 @@ export {
   isBinary,
   type OptionNames,
   onAbort,
+  outside,
   type PollerHost,
   parseIsoTime,
   parseJson,

@@ -416,11 +416,13 @@ export interface NodeHandle {
    */
   beforeClose(hook: CloseHook, options?: { readonly name?: string | undefined }): Disposable;
   /**
-   * Runs a function that belongs to no leadership, and returns what it returns. Use it inside the function of
-   * `node.elect` or `group.lead`, or inside a handler of their work:
+   * Runs a function that belongs to no leadership and no transaction, and returns what it returns. Use it inside the
+   * function of `node.elect` or `group.lead`, a handler of their work, or the callback of a transaction:
    *
    * - A worker or a served function that it opens stays open when the leadership ends.
    * - A command that it sends to the leader's group is accepted in any term.
+   * - The callback may await its writes through handles from `node.open`. They are repeated if the callback runs
+   *   again, and they stay if the transaction fails.
    *
    * That also holds for the promises and timers that it starts. Your own `AsyncLocalStorage` values are kept.
    *

@@ -8,6 +8,7 @@ import {
   defineMap,
   type Logger,
   type OptionNames,
+  outside,
   parseJson,
   type SharedMap,
   type SpaceOptions,
@@ -345,7 +346,8 @@ export class SessionStore extends expressSession.Store {
 
   /** The callback continues the request that passed it, so it keeps that request's `AsyncLocalStorage`. */
   #answer<Value>(callback: Callback<Value> | undefined, work: () => Promise<Value>): void {
-    work().then(
+    // A session is no part of a transaction whose callback saves it.
+    outside(work).then(
       (value) => callback?.(null, value),
       (error: unknown) => {
         if (callback !== undefined) callback(error);

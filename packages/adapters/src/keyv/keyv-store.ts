@@ -12,6 +12,7 @@ import {
   isMosaikError,
   type Logger,
   type OptionNames,
+  outside,
   pageEntriesMax,
   type SharedMap,
   type SpaceOptions,
@@ -129,7 +130,9 @@ export class KeyvStore {
     const { clock, log } = node.data.client.context;
     this.#name = name;
     this.#withinTime = createTimeLimit(clock, name, timeoutMs);
-    this.#stale = StaleKeys.of(node, name, async (keys) => (await this.#open()).deleteMany(keys));
+    this.#stale = StaleKeys.of(node, name, (keys) =>
+      outside(async () => (await this.#open()).deleteMany(keys)),
+    );
     this.#staleWaitMs = timeoutMs ?? staleWaitMsDefault;
     this.#clock = clock;
     this.#log = log.child("keyv");
@@ -322,7 +325,8 @@ export class KeyvStore {
 
   async #logFailure<Result>(work: () => Promise<Result>): Promise<Result> {
     try {
-      return await work();
+      // The callback of a transaction may wait for `clear` too, which has no time limit.
+      return await outside(work);
     } catch (error) {
       // Keyv 5 drops the error of a `get` without even emitting it, so an outage would look like a cold cache.
       this.#warn("a call of a Keyv store has failed", error);

@@ -8,6 +8,7 @@ import {
   encodeHex,
   isMosaikError,
   MosaikError,
+  outside,
   type PeerId,
   sleep,
   WatchSource,
@@ -154,7 +155,8 @@ export class MessageLog {
       const part = bytes.subarray(index * answerPartBytes, (index + 1) * answerPartBytes);
       this.#queue.push({ ...name, peer, index, count, kind, bytes: part });
     }
-    this.#appending ??= this.#appendQueue();
+    // The loop also appends the messages of other callers, so it is no part of a transaction whose callback emits.
+    this.#appending ??= outside(() => this.#appendQueue());
   }
 
   /** Resolves when no message is waiting to be appended. It never rejects. */

@@ -4,13 +4,17 @@ import {
   checkInteger,
   Deadline,
   MosaikError,
+  outside,
   type WaitOptions,
 } from "mosaik/internal/adapters";
 
 /** What a call of a store does. A write that is late may still be applied, so it must not look retryable. */
 export type StoreAccess = "read" | "write";
 
-/** Runs one call of a store. The work passes `wait` to each of its reads and writes. */
+/**
+ * Runs one call of a store. The work passes `wait` to each of its reads and writes. A cache or a rate limit is no part of
+ * a transaction, so the callback of one may wait for the work.
+ */
 export type TimeLimit = <Result>(
   access: StoreAccess,
   work: (wait: WaitOptions) => Promise<Result>,
@@ -28,7 +32,7 @@ export function createTimeLimit(
   name: string,
   timeoutMs: number | undefined,
 ): TimeLimit {
-  if (timeoutMs === undefined) return (_access, work) => work({});
+  if (timeoutMs === undefined) return (_access, work) => outside(() => work({}));
   checkInteger("timeoutMs", timeoutMs, 1);
   const late = `the data nodes did not answer a request for "${name}" within the store's timeoutMs of ${timeoutMs}`;
   const reasons = {
@@ -40,6 +44,9 @@ export function createTimeLimit(
     using deadline = new Deadline(clock, timeoutMs, { reason: reasons[access] });
     const { signal } = deadline;
     // The work may be waiting for the map to open. All calls share that, so it cannot take the signal of one of them.
-    return await abortable(work({ signal }), signal);
+    return await abortable(
+      outside(() => work({ signal })),
+      signal,
+    );
   };
 }

@@ -67,8 +67,12 @@ export class Handles {
   }
 
   #awaitable<Value>(what: string, kind: CallKind, result: Promise<Value>): AwaitablePromise<Value> {
-    const promise = new AwaitablePromise<Value>((resolve, reject) => result.then(resolve, reject));
-    promise.onAwait = this.#driver.call(what, kind, this.#life, result);
+    // A second listener on the result would hide who waits for it, which a transaction has to know of a plain write.
+    let settled: Promise<unknown> = result;
+    const promise = new AwaitablePromise<Value>((resolve, reject) => {
+      settled = result.then(resolve, reject);
+    });
+    promise.onAwait = this.#driver.call(what, kind, this.#life, settled);
     return promise;
   }
 

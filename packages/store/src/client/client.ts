@@ -39,7 +39,11 @@ import {
 import { SpaceClient, type SpaceRead } from "./space-client.ts";
 import { SpaceLocator } from "./space-locator.ts";
 import type { ChangeListener, SubscribeOptions } from "./subscriptions.ts";
-import { StrayWrites } from "./transaction/stray-writes.ts";
+import {
+  type PlainWriteOptions,
+  StrayWrites,
+  type WriteCheck,
+} from "./transaction/stray-writes.ts";
 import { type EarlierWrites, type StepsKind, UnfinishedWrites } from "./unfinished-writes.ts";
 import { Usage } from "./usage.ts";
 import { logWarnings } from "./write-warnings.ts";
@@ -56,7 +60,7 @@ export interface Executor {
 }
 
 /** Options of a read or a write of a client. */
-export interface OrderOptions extends WaitOptions {
+export interface OrderOptions extends PlainWriteOptions {
   /**
    * If true, a read does not wait for the earlier writes of this client, and later reads do not wait for a write. That
    * is for the requests of transactions, for the reads that are a part of a write, and for readers that follow changes.
@@ -74,7 +78,10 @@ export interface OrderOptions extends WaitOptions {
 }
 
 /** The place of a call among the writes of its client, which all its requests share. */
-export type WriteOrder = Pick<RoutedWrite, "position" | "isSeries" | "isHeld">;
+export interface WriteOrder extends Pick<RoutedWrite, "position" | "isSeries" | "isHeld"> {
+  /** True once {@link StrayWrites} has seen the call, or need not see it. Only its first write can be refused. */
+  isChecked?: boolean;
+}
 
 /** The check of a write whose collections seem to be in different spaces. */
 interface SpaceCheck {
@@ -241,8 +248,11 @@ export class KeyspaceClient implements Executor {
     item: Item,
     bytes: number,
   ): Promise<Output> {
-    this.strayWrites.note(collection);
-    return this.#gatherer.add(collection, operation, item, bytes);
+    if (!this.strayWrites.suspects(collection))
+      return this.#gatherer.add(collection, operation, item, bytes);
+    // This item may be refused, so it cannot share a write.
+    const writing = this.run(call(collection, operation, [item]));
+    return writing.then(([output]) => output as Output); // each item has an output
   }
 
   /**
@@ -293,14 +303,18 @@ export class KeyspaceClient implements Executor {
     steps: (order: WriteOrder) => Promise<Result>,
   ): Promise<Result> {
     this.#gatherer.flush();
-    if (kind !== "start") this.strayWrites.note(collection);
     const position = ++this.#lastPosition;
     const isHeld = this.#unfinished.holdOn(collection.name, keys);
     const writes = this.#unfinished.beginSteps(kind, collection.name, keys);
     const ended = Promise.withResolvers<void>();
     if (kind === "write") this.#stepwiseWrites.add(ended.promise);
     try {
-      return await steps({ position, isSeries: kind === "series", isHeld });
+      return await steps({
+        position,
+        isSeries: kind === "series",
+        isHeld,
+        isChecked: kind === "start",
+      });
     } finally {
       this.#stepwiseWrites.delete(ended.promise);
       ended.resolve();
@@ -353,14 +367,17 @@ export class KeyspaceClient implements Executor {
    * `REJECTED` if their collections are in different spaces.
    */
   async write(calls: readonly Call[], options?: OrderOptions): Promise<Written> {
-    const { signal, deadline, order, isUnordered, isInternal } = options ?? {};
+    const { deadline, order, isUnordered, isInternal } = options ?? {};
     this.#gatherer.flush();
-    signal?.throwIfAborted();
+    options?.signal?.throwIfAborted();
     const bytes = encodeCheckedWrite(calls);
-    if (!isUnordered && !isInternal && !order) this.strayWrites.note(calls[0]?.collection);
+    const check = isUnordered || isInternal ? undefined : this.#beginCheck(calls, options);
+    const signal = check?.signal ?? options?.signal;
     const outcome = new Promise<Uint8Array>((answered, failed) => {
       const { isSeries = false, position = ++this.#lastPosition } = order ?? {};
-      const isHeld = order ? order.isHeld : this.#unfinished.holdOnCalls(calls);
+      const isBehind = order ? order.isHeld : this.#unfinished.holdOnCalls(calls);
+      // The later writes wait for the check too, so none overtakes this write.
+      const isHeld = check ? () => check.isPending || isBehind?.() === true : isBehind;
       this.#submit({
         calls,
         bytes,
@@ -376,7 +393,8 @@ export class KeyspaceClient implements Executor {
     });
     const writes = isUnordered ? [] : this.#unfinished.begin(calls);
     try {
-      const answer = await (signal === undefined ? outcome : abortable(outcome, signal));
+      const answering = signal === undefined ? outcome : abortable(outcome, signal);
+      const answer = await (check === undefined ? answering : check.decide(answering));
       const written = decodeWriteOutcome(answer, calls);
       this.usage.wrote(calls);
       logWarnings(this.context.log, calls, written.outputs);
@@ -474,6 +492,19 @@ export class KeyspaceClient implements Executor {
       Promise.all([...this.#clients.values()].map((one) => one.close(this.#stepwiseWrites)));
     this.#closing ??= closeAll().then(() => {});
     return this.#closing;
+  }
+
+  /** Begins the check of a plain write, if it needs one. The writes that the check holds up are sent when it ends. */
+  #beginCheck(calls: readonly Call[], options: OrderOptions | undefined): WriteCheck | undefined {
+    const first = calls[0];
+    const order = options?.order;
+    if (first === undefined || order?.isChecked) return undefined;
+    if (order !== undefined) order.isChecked = true;
+    const check = this.strayWrites.begin(first.collection, options);
+    void check?.ended.then(() => {
+      for (const client of this.#clients.values()) client.resume();
+    });
+    return check;
   }
 
   #submit(write: RoutedWrite): void {

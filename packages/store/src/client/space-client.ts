@@ -355,8 +355,8 @@ export class SpaceClient {
     }
   }
 
-  /** Sends the writes that have waited for the call at this position, which has now ended. */
-  resume(position: number): void {
+  /** Sends the writes that are no longer held, such as those behind the call at this position, which has now ended. */
+  resume(position?: number): void {
     this.#writes.resume(position);
   }
 

@@ -1,4 +1,5 @@
 import { createLogger } from "@mosaik/primitives";
+import { outside } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineList, defineMap, definePriorityQueue, defineSet } from "../../src/index.ts";
@@ -242,7 +243,7 @@ describe("configure", () => {
       await top.set("a", 0, { priority: 1 });
       await node.transaction(async (tx) => {
         await tx.open(Top).set("b", 0, { priority: 2 });
-        await top.configure({ keepHighest: 2 });
+        await outside(() => top.configure({ keepHighest: 2 }));
       });
       expect(await top.size()).toBe(2);
     }));

@@ -1,3 +1,4 @@
+import { outside } from "@mosaik/primitives/internal";
 import { describe, expect, it } from "vitest";
 import { z } from "zod";
 import { defineMap } from "../../src/index.ts";
@@ -63,7 +64,7 @@ describe("appending", () => {
             .open(Predicting)
             .appendMany(["a", "b", "b"].map((id) => ({ id, value: 1 })));
           predictions.push(outcomes.map(({ isNew }) => isNew));
-          await log.append(1, { id: "a" });
+          await outside(() => log.append(1, { id: "a" }));
         });
         expect(predictions).toEqual(expected);
       }),

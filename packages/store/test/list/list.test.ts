@@ -1,3 +1,4 @@
+import { outside } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { readListItem } from "../../src/collections/list/operations.ts";
@@ -213,7 +214,7 @@ describe("a list", () => {
       await list.pushMany([1, 2]);
       await node.transaction(async (tx) => {
         await tx.open(Numbers).shift();
-        await list.push(3);
+        await outside(() => list.push(3));
       });
       expect(await all(list)).toEqual([2, 3]);
     }));

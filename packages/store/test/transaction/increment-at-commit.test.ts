@@ -1,3 +1,4 @@
+import { outside } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import type { Transaction } from "../../src/client/transaction/transaction.ts";
@@ -65,7 +66,7 @@ describe("incrementAtCommit", () => {
       let attempts = 0;
       const results = await node.transaction(async (tx) => {
         const results = await Promise.all(calls(tx.open(Counts)));
-        if (++attempts === 1) await counts.increment("a", 100);
+        if (++attempts === 1) await outside(() => counts.increment("a", 100));
         return results;
       });
       expect([results.at(-1), await counts.get("a")]).toEqual([seen, stored]);
@@ -144,7 +145,7 @@ describe("incrementAtCommit", () => {
       const losing = node.transaction(
         async (tx) => {
           await Promise.all([tx.open(Counts).increment("a"), tx.open(Counts).get("b")]);
-          await counts.increment(key);
+          await outside(() => counts.increment(key));
         },
         { timeoutMs: 1_000 },
       );

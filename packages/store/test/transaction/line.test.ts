@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks";
+import { outside } from "@mosaik/primitives/internal";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { runTransaction } from "../../src/client/transaction/transaction.ts";
@@ -260,7 +261,7 @@ test("a callback may wait for those before and behind it, and for nested calls o
     const wait = async (): Promise<void> => {
       nested ??= Promise.all([
         node.transaction(numbered()),
-        counters.update("next", (number) => number + 1),
+        outside(() => counters.update("next", (number) => number + 1)),
       ]);
       await Promise.all([calls[1], calls[3], nested]);
     };

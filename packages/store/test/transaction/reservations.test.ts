@@ -1,3 +1,4 @@
+import { outside } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import type { Transaction } from "../../src/client/transaction/transaction.ts";
@@ -55,7 +56,7 @@ async function holdHome(node: Client): Promise<void> {
   let attempts = 0;
   const holding = node.transaction(async (tx) => {
     await tx.open(Views).increment("home");
-    await (++attempts <= 3 ? views.increment("home") : new Promise(() => resolve()));
+    await (++attempts <= 3 ? outside(() => views.increment("home")) : new Promise(() => resolve()));
   });
   holding.catch(() => {});
   return promise;
@@ -177,7 +178,7 @@ describe("a transaction that keeps losing", () => {
       const failing = node.transaction(async (tx) => {
         await tx.open(Views).increment("home");
         if (++attempts > 3) throw new Error("sold out");
-        await views.increment("home");
+        await outside(() => views.increment("home"));
       });
       await expect(failing).rejects.toThrow("sold out");
       await cluster.within(50, views.increment("home"));
@@ -190,7 +191,7 @@ describe("a transaction that keeps losing", () => {
       const views = await node.open(Views);
       const slow = async (tx: Transaction) => {
         await moveViews(tx);
-        await cluster.within(50, views.increment("home"));
+        await outside(() => cluster.within(50, views.increment("home")));
         await cluster.sleep(reservationMs);
       };
       await expect(node.transaction(slow)).rejects.toMatchObject({ code: "CONFLICT" });

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { MosaikError, seededRandom } from "@mosaik/primitives";
-import { layout, randomInteger } from "@mosaik/primitives/internal";
+import { layout, outside, randomInteger } from "@mosaik/primitives/internal";
 import { describe, expect, test, vi } from "vitest";
 import { z } from "zod";
 import { runTransaction } from "../../src/client/transaction/transaction.ts";
@@ -144,7 +144,7 @@ describe("a transaction", () => {
       await Promise.all([accounts.set("ann", 100), accounts.set("bob", 100)]);
       const isPaid = await node.transaction(async (tx) => {
         if ((await tx.open(Accounts).get("ann")) !== 100) return false;
-        await accounts.set("ann", 90); // another request
+        await outside(() => accounts.set("ann", 90)); // another request
         await transfer(tx, "ann", "bob", 50);
         return true;
       });
@@ -183,7 +183,7 @@ describe("a transaction", () => {
       const seen = node.transaction(async (tx) => {
         await tx.open(Accounts).get("absent");
         await write(2);
-        await accounts.delete("1");
+        await outside(() => accounts.delete("1"));
         const inside = tx.open(Accounts);
         return Promise.all([inside.page(), tx.open(Totals).get("last"), inside.size()]);
       });
@@ -196,7 +196,7 @@ describe("a transaction", () => {
       let attempts = 0;
       const seen = await node.transaction(async (tx) => {
         await tx.open(Totals).get("last");
-        if (++attempts === 1) await accounts.clear();
+        if (++attempts === 1) await outside(() => accounts.clear());
         return tx
           .open(Accounts)
           .size()
@@ -250,7 +250,7 @@ describe("a transaction", () => {
       let attempts = 0;
       await node.transaction(async (tx) => {
         await read(tx.open(Accounts), cluster);
-        if (++attempts === 1) await interfere(accounts, cluster);
+        if (++attempts === 1) await outside(() => interfere(accounts, cluster));
         await tx.open(Totals).set("attempts", attempts);
       });
       expect(await (await node.open(Totals)).get("attempts")).toBe(expected);
@@ -419,7 +419,7 @@ describe("a transaction", () => {
       const mistaken = node.transaction(
         async (tx) => {
           await tx.open(Accounts).add({ ann: 1, bob: 1 });
-          await accounts.set("ann", 0);
+          await outside(() => accounts.set("ann", 0));
         },
         { timeoutMs: 1_000 },
       );
@@ -515,7 +515,7 @@ describe("a transaction", () => {
       let attempts = 0;
       await node.transaction(async (tx) => {
         tx.open(Deferring)(`attempt ${++attempts}`);
-        if ((await tx.open(Accounts).size()) === 0) await accounts.set("other", 1);
+        if ((await tx.open(Accounts).size()) === 0) await outside(() => accounts.set("other", 1));
       });
       await runTransaction(node.data.client, () => {}, {}, [put("fence")]);
       expect((await accounts.page()).map(([key]) => key)).toEqual(["attempt 2", "fence", "other"]);
@@ -581,7 +581,7 @@ describe("a transaction", () => {
       await request.run("request 7", () =>
         node.transaction(async (tx) => {
           await tx.open(Accounts).add({ ann: 1 });
-          if (seen.push(request.getStore()) === 1) await accounts.set("ann", 5);
+          if (seen.push(request.getStore()) === 1) await outside(() => accounts.set("ann", 5));
         }),
       );
       expect(seen).toEqual(["request 7", "request 7"]);

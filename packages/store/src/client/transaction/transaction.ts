@@ -19,6 +19,7 @@ import { CallFailures } from "./call-failures.ts";
 import { checkCanGoOn, commitAttempt, type Fences } from "./commit.ts";
 import { Conflicts } from "./conflicts.ts";
 import { Contender } from "./line.ts";
+import type { StrayWrites } from "./stray-writes.ts";
 
 /** The argument of a `node.transaction` callback. It is valid until the callback ends. */
 export interface Transaction {
@@ -80,9 +81,11 @@ export interface Transact {
    * the data, which has the plain writes that this node made before the call, awaited or not.
    *
    * **The callback runs again if something that it has read changes before the commit**, so it
-   * should have no side effects. Only handles from `tx.open` belong to the transaction. A handle
-   * from `node.open` or a nested `node.transaction` writes immediately, in every attempt. The node
-   * logs a warning for its first such write through `node.open`.
+   * should have no side effects. Only handles from `tx.open` belong to the transaction. A write
+   * through a handle from `node.open` fails with a `TypeError` if the callback awaits it, unless it
+   * is in `node.outside()`, is a `setIfAbsent`, has a `ttlMs` or goes to a map that evicts. Those
+   * writes, the writes that it does not await at once, and a nested `node.transaction` take effect
+   * immediately, in every attempt.
    *
    * The transactions of one node that compete for a key line up and share their round trips. A
    * callback may then read what those before it are about to commit, and runs again if they do not.
@@ -148,8 +151,8 @@ export function runTransaction<Value>(
 ): Promise<Value> {
   return inTransactionSpan(client, async (span) => {
     checkArguments(callback, options);
-    const watched = (tx: Transaction) => client.strayWrites.watch(() => callback(tx));
-    return runAttempts(client, watched, options, fences, { span });
+    const { strayWrites } = client;
+    return runAttempts(client, callback, options, fences, { span, strayWrites });
   });
 }
 
@@ -171,17 +174,19 @@ const transactionSpan: SpanDescription = {
 /** Who follows the attempts of a transaction. */
 interface AttemptObserver {
   readonly span?: Span | undefined;
+  /** Is set if the callback is the application's. */
+  readonly strayWrites?: StrayWrites | undefined;
   /** Is called as soon as an attempt has lost, before the pause that follows it. */
   conflicted?(): void;
 }
 
-/** Does {@link runTransaction} for checked arguments, without starting a span or watching for stray writes. */
+/** Does {@link runTransaction} for checked arguments, without starting a span. */
 export async function runAttempts<Value>(
   client: KeyspaceClient,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   options: TransactionOptions,
   fences: Fences<Value>,
-  { span, conflicted }: AttemptObserver,
+  { span, strayWrites, conflicted }: AttemptObserver,
 ): Promise<Value> {
   const { timeoutMs = defaultTransactionTimeoutMs(client), signal, lock } = options;
   const { clock } = client.context;
@@ -193,7 +198,7 @@ export async function runAttempts<Value>(
     const { attempt, round } = scheduled;
     checkCanGoOn(terms);
     span?.set("mosaik.transaction.attempts", conflicts.count + 1);
-    const result = await runCallback(client, attempt, callback, deadline.signal);
+    const result = await runCallback(client, attempt, callback, deadline.signal, strayWrites);
     const ranMs = clock.monotonic() - scheduled.startedMs;
     if (round !== undefined) {
       round.ran.resolve(result.ok);
@@ -237,6 +242,7 @@ async function runCallback<Value>(
   attempt: Attempt,
   callback: (tx: Transaction) => Value | PromiseLike<Value>,
   signal: AbortSignal,
+  strayWrites: StrayWrites | undefined,
 ): Promise<Result<Value, unknown>> {
   const failures = new CallFailures();
   const tx: Transaction = {
@@ -247,7 +253,9 @@ async function runCallback<Value>(
     },
   };
   try {
-    const value = await abortable(Promise.resolve(callback(tx)), signal);
+    const value = await (strayWrites === undefined
+      ? abortable(Promise.resolve(callback(tx)), signal)
+      : strayWrites.watch(() => callback(tx), signal));
     failures.callbackReturned();
     await abortable(attempt.finish(), signal);
     // Committing without a call that has failed would write only a part of the transaction.

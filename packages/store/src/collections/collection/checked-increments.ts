@@ -3,6 +3,7 @@ import { abortable, Deadline } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, WriteOrder } from "../../client/client.ts";
 import { defaultTransactionTimeoutMs } from "../../client/patience.ts";
 import type { HeldReservation } from "../../client/reserver.ts";
+import type { WriteCheck } from "../../client/transaction/stray-writes.ts";
 import { lossesBeforeReserving } from "../../config.ts";
 import { encodeNumberValue } from "../../engine/encoding/value-format.ts";
 import { type Call, type CollectionRef, call, inCollection } from "../../engine/operation.ts";
@@ -17,6 +18,7 @@ import {
   swapEntry,
 } from "../map/operations.ts";
 import { checkedIncrementsMax } from "./config.ts";
+import type { TtlOptions } from "./options.ts";
 
 // If a schema has a rule that the data nodes cannot enforce, the client reads the counter, validates the result, and
 // swaps it in. The line of `update` cannot serve here: it commits transactions, which later reads and writes overtake.
@@ -24,12 +26,15 @@ import { checkedIncrementsMax } from "./config.ts";
 /** An increment whose result the schema has to accept before it is stored. */
 interface CheckedIncrement {
   readonly increment: Increment;
-  readonly signal: AbortSignal | undefined;
   /** @throws `REJECTED` if the schema refuses the result. */
   check(result: number): void;
 }
 
-type Member = CheckedIncrement & PromiseWithResolvers<number>;
+interface Member extends CheckedIncrement, PromiseWithResolvers<number> {
+  readonly signal: AbortSignal | undefined;
+  /** Set if the callback of a transaction may be waiting for it. */
+  readonly writeCheck: WriteCheck | undefined;
+}
 
 /** What the increments of a batch make of one stored value. */
 interface Plan {
@@ -46,15 +51,18 @@ export function incrementChecked(
   client: KeyspaceClient,
   collection: CollectionRef,
   checked: CheckedIncrement,
+  options: TtlOptions,
 ): Promise<number> {
-  const { increment, signal } = checked;
-  signal?.throwIfAborted();
-  client.strayWrites.note(collection);
-  const member = { ...checked, ...Promise.withResolvers<number>() };
+  options.signal?.throwIfAborted();
+  const mayFillCache = options.ttlMs !== undefined;
+  const writeCheck = client.strayWrites.begin(collection, { signal: options.signal, mayFillCache });
+  const signal = writeCheck?.signal ?? options.signal;
+  const member = { ...checked, signal, writeCheck, ...Promise.withResolvers<number>() };
   const open = openBatches.get(client);
-  if (open?.accepts(collection, increment.key)) open.add(member);
+  if (open?.accepts(collection, checked.increment.key)) open.add(member);
   else openBatches.set(client, new IncrementBatch(client, collection, member));
-  return signal === undefined ? member.promise : abortable(member.promise, signal);
+  const result = signal === undefined ? member.promise : abortable(member.promise, signal);
+  return writeCheck === undefined ? result : writeCheck.decide(result);
 }
 
 /** Consecutive increments of one key. They share a swap, and one place among the writes of their client. */
@@ -90,7 +98,8 @@ class IncrementBatch {
 
   async #run(): Promise<void> {
     const writing = this.#client.runSteps("write", this.#collection, [this.#key], (order) =>
-      this.#write(order),
+      // Each member has a check of its own, because only some of them may be refused.
+      this.#write({ ...order, isChecked: true }),
     );
     try {
       for (const [member, outcome] of (await writing).outcomes) {
@@ -105,7 +114,9 @@ class IncrementBatch {
   /** Returns the plan that has taken effect. */
   async #write(order: WriteOrder): Promise<Plan> {
     const client = this.#client;
-    const first = this.#plan(await this.#readInOrder(order));
+    const found = await this.#readInOrder(order);
+    for (const { writeCheck } of this.#members) if (writeCheck?.isPending) await writeCheck.ended;
+    const first = this.#plan(found);
     if (await this.#apply(first, order)) return first;
 
     const timeoutMs = defaultTransactionTimeoutMs(client);

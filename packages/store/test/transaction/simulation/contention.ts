@@ -1,5 +1,5 @@
 import { isMosaikError } from "@mosaik/primitives";
-import { sleep } from "@mosaik/primitives/internal";
+import { outside, sleep } from "@mosaik/primitives/internal";
 import {
   type Conditions,
   isCalm,
@@ -275,8 +275,10 @@ class ContentionRun implements WorkloadRun {
     const hoarding = node.transaction(async (tx) => {
       await (own === undefined ? moveViews(tx) : tx.open(Hoard).increment(own));
       // Its first attempts are quick, and the fourth has a reservation.
-      if (++attempts <= 3)
-        return own === undefined ? undefined : (await node.open(Hoard)).increment(own);
+      if (++attempts <= 3) {
+        if (own === undefined) return;
+        return outside(async () => (await node.open(Hoard)).increment(own));
+      }
       if (own === undefined && this.#plan.hog === "crashes") {
         this.#sim.count("crashes");
         return machine.crash();
