@@ -16,6 +16,44 @@ export type CommandHandlers<State, Schemas extends CommandSchemas> = {
   ) => unknown;
 } & Readonly<Record<string, (state: State, input: never, context: ApplyContext) => unknown>>;
 
+/**
+ * Marks the state that a handler gets, in the types alone. A spread copies the key but drops `readonly`, which tells
+ * `{ ...state }` both from the state itself and from a result that happens to have the same fields. The key is a
+ * well-known symbol that no state has, so that the declarations of an application can spell it out.
+ */
+type Original = { readonly [Symbol.species]?: never };
+
+/** The handlers of a machine whose state is plain data. */
+export type PlainCommandHandlers<State, Schemas extends CommandSchemas> = CommandHandlers<
+  State & Original,
+  Schemas
+>;
+
+/** Refuses the handlers that return a copy of the state, as a reducer does, because that would store nothing. */
+export type ChangesInPlace<State, Apply> = [Reducers<State, Apply>] extends [never]
+  ? unknown
+  : {
+      readonly apply: Record<
+        Reducers<State, Apply>,
+        "change the state in place: a handler that returns { ...state } stores nothing"
+      >;
+    };
+
+type Reducers<State, Apply> = {
+  [Name in keyof Apply]: true extends IsCopy<State, Returned<Apply[Name]>> ? Name : never;
+}[keyof Apply];
+
+/** A copy with further fields is a result. So is `any`, which has all keys. */
+type IsCopy<State, Result> = Result extends State
+  ? [keyof Original, keyof Result] extends [keyof Result, keyof (State & Original) | number]
+    ? IsSame<Pick<Result, keyof Original & keyof Result>, { [Symbol.species]?: never }>
+    : false
+  : false;
+
+/** Unlike `extends`, this comparison sees `readonly`. */
+type IsSame<One, Other> =
+  (<Any>() => Any extends One ? 1 : 0) extends <Any>() => Any extends Other ? 1 : 0 ? true : false;
+
 /** The handlers of queries, by name. */
 export type QueryHandlers<State> = Readonly<
   Record<string, (state: State, input: never) => unknown>
@@ -108,8 +146,11 @@ type UncheckedInput<Earlier, Kind extends Table, Name> = Earlier extends Machine
 
 type Output<Machine, Kind extends Table, Name> = Machine extends MachineDefinition
   ?
-      | (Name extends keyof Machine[Kind] ? Returned<Machine[Kind][Name]> : never)
+      | (Name extends keyof Machine[Kind] ? Unmarked<Returned<Machine[Kind][Name]>> : never)
       | Output<Machine["previous"], Kind, Name>
   : never;
+
+/** A handler may return its state, whose marker is of no concern to the caller. */
+type Unmarked<Result> = Result extends infer State & Original ? State : Result;
 
 type Returned<Handler> = Handler extends (...parameters: never) => infer Value ? Value : unknown;

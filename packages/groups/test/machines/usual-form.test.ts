@@ -14,7 +14,9 @@ it("the types of the state, commands, results, queries and answers are inferred"
       initial: () => ({ total: 0 }),
       apply: {
         add: (state, command) => {
-          expectTypeOf(state).toEqualTypeOf<{ total: number }>();
+          expectTypeOf(state).toEqualTypeOf<
+            { total: number } & { readonly [Symbol.species]?: never }
+          >();
           expectTypeOf(command).toEqualTypeOf<{ add: number }>();
           state.total += command.add;
           return state.total;
