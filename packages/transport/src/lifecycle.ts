@@ -42,6 +42,20 @@ export interface Lifecycle {
   /** True from the first step of the shutdown on, while the services still work as usual. */
   readonly isClosing: boolean;
   /**
+   * True if the node is closing, or waits for other nodes of its process before it closes. The signal that stops a
+   * process often ends its child processes too, so an error of a handler then says nothing about its work.
+   *
+   * @internal
+   */
+  readonly isStopping: boolean;
+  /**
+   * Resolves once the process has handled the signals that it has received so far. Await it between an error and
+   * {@link isStopping}, because the end of a child process can be seen before the signal that has caused it.
+   *
+   * @internal
+   */
+  afterPendingSignals(): Promise<void>;
+  /**
    * Registers something that runs the application's code, such as a worker. Dispose of the result when it has ended.
    *
    * @param finish - stops taking work, and resolves when the running work has ended, which it aborts after `withinMs`.
@@ -118,6 +132,7 @@ export class NodeLifecycle implements Lifecycle {
   readonly #hooks = new Set<{ readonly run: CloseHook; readonly name: string | undefined }>();
   readonly #work = new Set<Work>();
   #deadline: { readonly startMs: number; readonly timeoutMs: number } | undefined;
+  #isShutdownAnnounced = false;
   #isFinishing = false;
   /** Resolves when the hooks and the work of a terminating node have ended. */
   #finished: Promise<void> | undefined;
@@ -162,6 +177,20 @@ export class NodeLifecycle implements Lifecycle {
 
   get isClosing(): boolean {
     return this.#deadline !== undefined;
+  }
+
+  get isStopping(): boolean {
+    return this.#isShutdownAnnounced || this.isClosing;
+  }
+
+  /** Notes that the process has been told to stop, although it may not be this node's turn yet. */
+  announceShutdown(): void {
+    this.#isShutdownAnnounced = true;
+  }
+
+  afterPendingSignals(): Promise<void> {
+    // A signal that has arrived during a blocking call such as `execSync()` is read only after the first of these turns.
+    return new Promise((resolve) => this.#clock.soon(() => this.#clock.soon(resolve)));
   }
 
   get isTerminating(): boolean {

@@ -34,6 +34,11 @@ export class NodeTermination {
     return this.#begun.signal;
   }
 
+  /** Tells the node that its process has been told to stop. See `Lifecycle.isStopping`. */
+  announce(): void {
+    this.#init.lifecycle.announceShutdown();
+  }
+
   /** Runs all stages up to `last` that have not run yet. The `timeoutMs` of the first call applies. It never rejects. */
   async advance(last: TerminationStage, timeoutMs: number): Promise<void> {
     for (const stage of terminationStages(last)) {

@@ -15,6 +15,7 @@ export interface DefaultNode {
 /** A node that closes on SIGTERM and SIGINT. */
 export interface SignalledNode {
   readonly node: Pick<NodeHandle, "close">;
+  readonly termination: Pick<NodeTermination, "announce">;
   readonly isDataNode: boolean;
   readonly timeoutMs: number;
   /** True if the application has not chosen `timeoutMs`. */

@@ -29,6 +29,7 @@ function stopListening(): void {
 
 function onSignal(signal: NodeJS.Signals): void {
   const all = [...registry().signalledNodes];
+  for (const { termination } of all) termination.announce();
   const unprepared = all.find((node) => node.hasDefaultTimeout);
   const elapsedMs = beginShutdown({
     signals,

@@ -37,6 +37,7 @@ export function terminateOnSigterm(node: DefaultNode): Disposable | undefined {
 export async function terminateNodes(last: TerminationStage, leftMs: () => number): Promise<void> {
   const { defaultNodes: nodes, sigterm } = registry();
   if (sigterm !== "terminating") return;
+  for (const { termination } of nodes) termination.announce();
   // Clients go first, because their handlers may call functions of the data nodes in this process.
   await advanceAll(() => [...nodes].filter(({ isDataNode }) => !isDataNode), "work", leftMs);
   for (const stage of terminationStages(last)) await advanceAll(() => [...nodes], stage, leftMs);

@@ -6,6 +6,7 @@ import {
   every,
   inspectable,
   isAbortOf,
+  isPermanent,
   sleep,
 } from "@mosaik/primitives/internal";
 import { defineProblem, type ProblemReporter } from "@mosaik/transport";
@@ -66,6 +67,8 @@ export class ScheduleRunner {
   #running: PromiseWithResolvers<void> | undefined;
   /** The time of the first of the runs that have failed in a row while this node was elected. */
   #failingSinceMs: number | undefined;
+  /** True once a run has thrown while the node was stopping. Further runs might fare no better. */
+  #hasThrownInShutdown = false;
   readonly #problems: ProblemReporter;
 
   constructor(
@@ -95,6 +98,7 @@ export class ScheduleRunner {
     let record: StoredSchedule | null = null;
     for (;;) {
       signal.throwIfAborted();
+      if (this.#hasThrownInShutdown) await this.#client.context.lifecycle.untilExit(signal);
       // The expression and options of the elected node apply, whichever release it runs. They are
       // stored again if another node has changed the record.
       if (record === null) {
@@ -165,12 +169,20 @@ export class ScheduleRunner {
       await detached(() => this.#run({ ...leadership, scheduledAt, attempt, idempotencyKey }));
       this.#forgetFailures();
     } catch (error) {
-      const isInterrupted = !lease.isHeld || signal.aborted;
+      const { lifecycle, log } = this.#client.context;
+      const wasAborted = !lease.isHeld || signal.aborted;
+      if (!wasAborted && !isPermanent(error)) {
+        await lifecycle.afterPendingSignals();
+        // A shutdown ends the run's calls and often its child processes, which report that with any error.
+        this.#hasThrownInShutdown = lifecycle.isStopping;
+      }
       const { name } = this.#terms;
-      const message = `the run of the schedule "${name}" for ${new Date(atMs).toISOString()} failed`;
-      if (!isAbortOf(signal, error))
-        this.#client.context.log.error(message, { name, error: inspectable(error) });
-      if (isInterrupted) return null; // it stays unfinished
+      const subject = `the run of the schedule "${name}" for ${scheduledAt.toISOString()}`;
+      const facts = { name, error: inspectable(error) };
+      if (this.#hasThrownInShutdown && this.#retriesInterrupted)
+        log.info(`${subject} was interrupted by the shutdown`, facts);
+      else if (!isAbortOf(signal, error)) log.error(`${subject} failed`, facts);
+      if (wasAborted || this.#hasThrownInShutdown) return null; // it stays unfinished
       this.#failingSinceMs ??= atMs;
       this.#client.usage.countScheduleFailure(name);
       if (atMs - this.#failingSinceMs >= stallMs)

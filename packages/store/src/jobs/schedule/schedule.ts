@@ -24,9 +24,9 @@ import { type ScheduledRun, ScheduleRunner } from "./schedule-runner.ts";
 /** Options of `node.schedule`. */
 export interface ScheduledRunOptions extends Omit<ElectionOptions, "spread">, CronOptions {
   /**
-   * What happens to a run whose node dies, or that throws after its signal has aborted. With
-   * `"retry"`, the run starts again with the same `scheduledAt`, up to three times in total. With `"skip"`,
-   * a scheduled time never starts twice. Default: `"retry"`.
+   * What happens to a run whose node dies, or that throws after its signal has aborted or its node has begun to
+   * close. With `"retry"`, the run starts again with the same `scheduledAt`, up to three times in total. With
+   * `"skip"`, a scheduled time never starts twice. Default: `"retry"`.
    */
   readonly interrupted?: "retry" | "skip" | undefined;
 }
@@ -49,7 +49,7 @@ export interface Schedules {
    * the clock of this node.
    *
    * Runs neither overlap nor pile up: of the times that pass during a run, only the latest runs.
-   * A run that throws is logged and is not retried; use `queue.schedule` if you need retries.
+   * A run that throws is logged and is not retried, unless its node is closing; use `queue.schedule` if you need retries.
    *
    * A run that returns counts as finished, even if its signal has aborted. To have an aborted run
    * repeated on the next node, throw, for example with `signal.throwIfAborted()`. A closing node

@@ -34,8 +34,9 @@ interface DispatcherHost {
   readonly reports: PendingReports;
   readonly stuck: StuckHandlers;
   readonly startDeadline: StartDeadline;
-  /** False once the worker has begun to close. */
+  /** False once the worker has begun to close, or has stopped taking jobs. */
   isWorking(): boolean;
+  stopTakingJobs(): void;
   isClosed(): boolean;
   isCurrent(registrationId: number): boolean;
   emit(event: WorkerEvent): void;
@@ -183,6 +184,7 @@ export class Dispatcher<Value> {
       delivered: (registration, delivery) => this.#receive(registration, delivery, listener),
       revoked: (token, reason) => {
         const { run, waitingRun } = this.#held.get(token) ?? {};
+        run?.reportUndecided();
         waitingRun?.abort(reason);
         this.#giveBack(token);
         run?.abort(reason);
@@ -218,6 +220,7 @@ export class Dispatcher<Value> {
 
   /** Gives up all jobs without a report, and returns their number. */
   abortAll(reason: unknown): number {
+    for (const { run } of this.#held.values()) run?.reportUndecided();
     const held = [...this.#held.values()];
     const parked = this.#parked.takeAll();
     for (const token of this.#held.keys()) this.#circuit.released(token);
@@ -381,6 +384,7 @@ export class Dispatcher<Value> {
         host.changed();
       },
       emit: (event) => host.emit(event),
+      threwInShutdown: () => host.stopTakingJobs(),
       outlived: (token, id) => {
         if (this.#handlers.has(token)) host.stuck.add({ registrationId, token, id });
       },

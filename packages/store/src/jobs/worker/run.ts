@@ -1,4 +1,4 @@
-import { isMosaikError, MosaikError, type Span, type Timer } from "@mosaik/primitives";
+import { MosaikError, type Span, type Timer } from "@mosaik/primitives";
 import {
   checkType,
   detached,
@@ -43,6 +43,7 @@ import { formatLine, RunLog } from "./run-log.ts";
 import { RunProgress } from "./run-progress.ts";
 import { RunWorkflow } from "./run-workflow.ts";
 import { lateWrite, RunWrites, unlessAborted } from "./run-writes.ts";
+import { isTimeLimitError, timeLimitError } from "./time-limit.ts";
 import type { JobRun, WorkerEvent } from "./worker-api.ts";
 import type { WorkerCircuit } from "./worker-circuit.ts";
 import type { RunInit } from "./worker-init.ts";
@@ -53,7 +54,7 @@ const handedOver = new MosaikError(
   "the job was handed over, and another run will continue it",
 );
 
-/** A closing node still takes jobs during `beforeClose()`, so a job that it cannot run must not come back at once. */
+/** Other workers may be closing too, and still take jobs during `beforeClose()`, so the job must not come back at once. */
 const afterShutdown: Postponement = { delayMs: 1_000, pausesQueue: false };
 
 /** The phases of a run. They are drawn in docs/images/run-states.svg. */
@@ -96,6 +97,8 @@ export interface JobRunListener<Value> {
   /** The log has lines, which have to be sent no later than the next report of the run. */
   logged(log: RunLog): void;
   emit(event: WorkerEvent): void;
+  /** The handler or a step has thrown while the node is stopping, and further jobs might fare no better. */
+  threwInShutdown(): void;
   /** The run has ended, although its handler has not returned. */
   outlived(token: number, id: string): void;
   /** A step has timed out, and `returned` resolves when its function has ended. The run goes on meanwhile. */
@@ -134,6 +137,8 @@ export class Run<Value> {
   /** The span of the latest `running` phase. */
   #span: Span | undefined;
   #parkReason: ParkReason | undefined;
+  /** What has ended the run, until it is decided whether that counts as a failure. */
+  #undecided: { readonly thrown: unknown } | undefined;
   // Both can become true in any phase, and a workflow that is opened later has to learn of them.
   #isLeaving = false;
   #hasHandlerReturned = false;
@@ -246,9 +251,22 @@ export class Run<Value> {
         if (isFinal) await steps.failures.storeThrown(thrown);
       }
       if (this.#writes !== undefined) await this.#writes.settled();
-      this.#fail(thrown, severity);
+      if (severity !== "transient") this.#fail(thrown, severity);
+      else if (this.#end({ error: thrown })) {
+        this.#undecided = { thrown };
+        await this.#init.client.context.lifecycle.afterPendingSignals();
+        this.reportUndecided();
+      }
     }
     this.#freeSlot();
+  }
+
+  /** Reports the handler's error, if the run still waits to learn of a shutdown. Call it before its job is taken away. */
+  reportUndecided(): void {
+    if (this.#undecided === undefined) return;
+    const { thrown } = this.#undecided;
+    this.#undecided = undefined;
+    this.#reportFailure(thrown, "transient");
   }
 
   /** Notes that the job of this parked run has been assigned to its worker again. */
@@ -519,7 +537,7 @@ export class Run<Value> {
       fail: (error) => this.#failAndAbort(error, "final"),
       failWithoutCompensation: (error) => this.#failAndAbort(error, "final-without-compensation"),
       decline: (reason) => this.#decline(reason),
-      postponementFor: (thrown) => this.#postponementFor(thrown),
+      postponementFor: (thrown) => this.#decidePostponement(thrown),
       attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       isWorkerFailing: () => circuit.isFailing,
@@ -627,11 +645,7 @@ export class Run<Value> {
   }
 
   #timedOut(timeoutMs: number): void {
-    const error = new MosaikError(
-      "TIMEOUT",
-      `the job ran for longer than its timeoutMs of ${timeoutMs} ms`,
-    );
-    this.#failAndAbort(error, "transient");
+    this.#failAndAbort(timeLimitError("the job", timeoutMs), "transient");
   }
 
   #failAndAbort(error: Error, severity: Severity): void {
@@ -652,7 +666,10 @@ export class Run<Value> {
   }
 
   #fail(thrown: unknown, severity: Severity): void {
-    if (!this.#end({ error: thrown })) return;
+    if (this.#end({ error: thrown })) this.#reportFailure(thrown, severity);
+  }
+
+  #reportFailure(thrown: unknown, severity: Severity): void {
     const decision = this.#decideRetry(thrown, severity);
     if (decision.kind === "postponed") return this.#postpone(thrown, decision.postponement);
     const { retryInMs, pauseMs } = decision;
@@ -684,15 +701,19 @@ export class Run<Value> {
   #decideRetry(thrown: unknown, severity: Severity): RetryDecision {
     if (severity !== "transient") return { kind: "failed" };
     const { random } = this.#init.client.context;
-    return decideRetry(this.#retryBudget, this.#postponementFor(thrown), random);
+    return decideRetry(this.#retryBudget, this.#decidePostponement(thrown), random);
   }
 
-  #postponementFor(thrown: unknown): Postponement | undefined {
+  /** Decides whether an error of the handler or of a step is free. One that a shutdown may have caused stops the worker. */
+  #decidePostponement(thrown: unknown): Postponement | undefined {
     const { client, queue } = this.#init;
-    // If the shutdown has ended a call of the handler, that says nothing about the job.
-    const isShutdown = client.context.lifecycle.isClosing && isMosaikError(thrown, "CLOSED");
-    if (isShutdown && !this.#failsIfInterrupted) return afterShutdown;
-    return requestedPostponement(thrown, client.at(queue).time().wallMs);
+    const requested = requestedPostponement(thrown, client.at(queue).time().wallMs);
+    if (requested !== undefined) return requested;
+    // A shutdown ends the handler's calls and often its child processes, which report that with any error.
+    if (!client.context.lifecycle.isStopping || isPermanent(thrown) || isTimeLimitError(thrown))
+      return undefined;
+    this.#listener.threwInShutdown();
+    return this.#failsIfInterrupted ? undefined : afterShutdown;
   }
 
   #logFailure(thrown: unknown, severity: Severity, retryInMs: number | undefined): void {

@@ -37,7 +37,7 @@ import { WorkerEvents } from "./worker-events.ts";
 import type { RunInit, WorkerInit } from "./worker-init.ts";
 import { WorkerLease } from "./worker-lease.ts";
 
-/** A closing worker is `draining` while its runs may finish, and `aborting` if they have not finished in time. */
+/** A worker is `draining` while it starts nothing and its runs may finish, and `aborting` if they have not finished in time. */
 type Phase = "working" | "draining" | "aborting" | "closed";
 
 type Membership =
@@ -121,6 +121,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       stuck: this.#stuck,
       startDeadline: this.#startDeadline,
       isWorking: () => this.#phase === "working",
+      stopTakingJobs: () => this.#stopTakingJobs(),
       isClosed: () => this.#phase === "closed",
       isCurrent: (registrationId) => this.#registration?.id === registrationId,
       emit: (event) => this.#events.emit(event),
@@ -372,15 +373,19 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       if (isOutcome(pending.report)) this.#events.emit(unconfirmedEvent(pending, cause));
   }
 
+  #stopTakingJobs(): void {
+    if (this.#phase === "working") this.#phase = "draining";
+    this.#dispatcher.drain();
+    this.#changed();
+  }
+
   /** Lets the runs finish, stores their outcomes, and releases the lease. Each of the three has a time limit. */
   async #close(timeoutMs: number): Promise<void> {
     const { client, queue, threads, owned } = this.#init;
     const { clock, log } = client.context;
     owned?.closing();
     const endMs = clock.monotonic() + timeoutMs;
-    if (this.#phase === "working") this.#phase = "draining";
-    this.#dispatcher.drain();
-    this.#changed();
+    this.#stopTakingJobs();
     const isIdle = (): boolean => !this.#dispatcher.holdsJobs;
     if (owned !== undefined) {
       const idle = Promise.resolve(condition(this.#closeProgress, isIdle));

@@ -1,5 +1,5 @@
-import { isMosaikError, MosaikError, PermanentError } from "@mosaik/primitives";
-import { inSpan } from "@mosaik/primitives/internal";
+import { isMosaikError, PermanentError } from "@mosaik/primitives";
+import { inSpan, isPermanent } from "@mosaik/primitives/internal";
 import { callAs, currentCaller } from "../../../client/run-scope.ts";
 import {
   runTransaction,
@@ -9,6 +9,7 @@ import {
 import { call } from "../../../engine/operation.ts";
 import type { Key } from "../../../engine/table.ts";
 import { jobIdAttribute, stepSpan } from "../../spans.ts";
+import { timeLimitError } from "../../worker/time-limit.ts";
 import { commitStep } from "../operations/step-operations.ts";
 import { hasOnlyBegun, type SeenRecord } from "../outcomes.ts";
 import type { Step } from "../step-api.ts";
@@ -62,7 +63,7 @@ export class AttemptRunner {
       const attempt = new StepAttempt(this.#init.client.context.clock, step, key, before);
       await this.#callInSpan(attempt).then(
         (result) => this.#recorder.storeResult(attempt, result),
-        (thrown) => this.#recorder.storeFailure(attempt, thrown),
+        (thrown) => this.#storeFailure(attempt, thrown),
       );
     } finally {
       step.endAttempt();
@@ -72,6 +73,13 @@ export class AttemptRunner {
 
   abort(reason: unknown): void {
     for (const attempt of this.#running) attempt.abort(reason);
+  }
+
+  async #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
+    // An ordinary error costs no attempt if the process has just been told to stop.
+    if (!attempt.isAborted && !isPermanent(thrown))
+      await this.#init.client.context.lifecycle.afterPendingSignals();
+    return this.#recorder.storeFailure(attempt, thrown);
   }
 
   async #callInSpan(attempt: StepAttempt): Promise<unknown> {
@@ -102,8 +110,7 @@ export class AttemptRunner {
     const { step } = attempt;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const timer = this.#init.client.context.clock.after(timeoutMs, () => {
-      const message = `the step "${step.name}" ran for longer than its timeoutMs of ${timeoutMs} ms`;
-      const error = new MosaikError("TIMEOUT", message);
+      const error = timeLimitError(`the step "${step.name}"`, timeoutMs);
       step.isInDoubt = step.settings.hasCompensation;
       this.#init.timedOut(step.name, returned);
       reject(error);
