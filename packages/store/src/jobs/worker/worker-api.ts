@@ -270,7 +270,8 @@ export interface JobWorker<Value = unknown> extends AsyncDisposable {
    * stores their outcomes. A workflow is handed over at the next boundary between its steps.
    * After `timeoutMs`, it aborts the remaining runs with `CLOSED` and gives
    * their jobs back, which does not count as an attempt. It does not wait for a handler whose
-   * signal has aborted.
+   * signal has aborted. If the data nodes cannot be told of such a handler in time, the worker's
+   * runs count as lost instead, so that their keys stay held.
    *
    * The promise resolves at most two seconds after `timeoutMs`, even if the data nodes are
    * unavailable. Further calls wait for the first call. If one of the worker's own handlers calls

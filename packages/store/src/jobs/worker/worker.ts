@@ -279,8 +279,8 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     // If these reports arrive before the lease ends in the queue, the jobs do not become dead letters.
     this.#dispatcher.giveBackUnstarted("reported");
     const abortedRuns = this.#dispatcher.abortAll(reason);
-    // A lease is released only when the worker or its node closes.
-    if (isMosaikError(reason, "CLOSED")) return this.#end();
+    // A lease is released only when the worker or its node closes, and a closed worker does not register again.
+    if (isMosaikError(reason, "CLOSED") || this.#phase === "closed") return this.#end();
     // The queue holds the keys of all jobs that it has assigned, even of those that never arrived here.
     this.#stuck.markUnreported(id);
     if (!isMoving || abortedRuns > 0) {
@@ -407,7 +407,7 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     }
 
     const releaseMs = closeReleaseMs - Math.min(clock.monotonic() - reportedMs, closeInFlightMs);
-    const releasing = this.#releaseLease();
+    const releasing = this.#endLease();
     this.#end();
     await waitAtMost(clock, releaseMs, Promise.all([releasing, threads?.close()]));
   }
@@ -426,7 +426,11 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
       new MosaikError("CLOSED", "the worker was closed before the job had finished"),
     );
     if (this.#phase === "draining") this.#phase = "aborting";
-    if (this.#registration !== undefined) this.#stuck.markUnreported(this.#registration.id);
+    if (this.#registration !== undefined) {
+      this.#stuck.markUnreported(this.#registration.id);
+      // A closing node releases all leases as soon as no write is pending, so this cannot wait for its turn.
+      if (this.#requests.isSending) this.#reportLeaving(this.#registration.id);
+    }
     this.#changed();
     client.context.log.warn(
       "a worker has closed before its jobs had finished, so their runs were aborted",
@@ -449,15 +453,22 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
     return this.#reports.isAllConfirmed && !this.#dispatcher.holdsJobs;
   }
 
-  #releaseLease(): Promise<void> | undefined {
+  #endLease(): Promise<void> | undefined {
     switch (this.#membership.state) {
       case "unregistered":
         return undefined;
       case "registering":
         // An attempt that succeeds releases its own lease when it finds the worker closed.
         return this.#membership.latestAttempt.catch(() => {});
-      case "registered":
-        return this.#membership.registration.lease.release();
+      case "registered": {
+        const { id, lease } = this.#membership.registration;
+        // A release frees the keys of all handlers that the queue has not been told of. A lost lease keeps them.
+        if (!this.#hasReportedAll() && this.#stuck.toReport(id).length > 0) {
+          this.#phase = "closed";
+          lease.lose("its worker has closed before it could report its running handlers");
+        }
+        return lease.release();
+      }
     }
   }
 
@@ -481,18 +492,21 @@ export class Worker<Value, EventValue = Value> implements JobWorker<EventValue> 
 
   /** A closed worker tries only once to free the keys of its handlers. If that fails, they are free after a lease period. */
   #freeKeysAfterClose(): void {
+    for (const registrationId of this.#stuck.takeUnreported()) this.#reportLeaving(registrationId);
+  }
+
+  /** Names the handlers that still run under a registration whose runs were all aborted. Nobody waits for the answer. */
+  #reportLeaving(registrationId: number): void {
     const { client, queue } = this.#init;
-    for (const registrationId of this.#stuck.takeUnreported()) {
-      const report = call(queue, reportRuns, {
-        worker: registrationId,
-        state: this.#currentState(),
-        started: [],
-        reports: [],
-        steps: [],
-        stopping: this.#stuck.toReport(registrationId),
-        hasLeft: true,
-      });
-      client.run(report, { isInternal: true }).catch(() => {});
-    }
+    const report = call(queue, reportRuns, {
+      worker: registrationId,
+      state: this.#currentState(),
+      started: [],
+      reports: [],
+      steps: [],
+      stopping: this.#stuck.toReport(registrationId),
+      hasLeft: true,
+    });
+    client.run(report, { isInternal: true }).catch(() => {});
   }
 }

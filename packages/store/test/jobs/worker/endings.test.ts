@@ -5,7 +5,7 @@ import { defineMap } from "../../../src/index.ts";
 import type { JobOptions, JobRun, JobWorker, Queue, Step } from "../../../src/jobs/index.ts";
 import { reportRuns } from "../../../src/jobs/worker/operations.ts";
 import { defineEventLog } from "../../../src/replay/event-log/index.ts";
-import { type Client, type Cluster, inCluster } from "../../cluster.ts";
+import { type Client, type Cluster, inCluster, leaderOf } from "../../cluster.ts";
 import { hang, numbers, recordingLogger, untilWorkers, withQueue } from "../setup.ts";
 
 const Sums = defineMap("sums", { schema: z.number() });
@@ -196,6 +196,60 @@ describe("the key of an aborted handler", () => {
         expect(early).toBe(0);
       }),
   );
+
+  it.each([
+    ["aborts it", {}],
+    ["has timed it out", { timeoutMs: 1_000 }],
+  ])(
+    "stays taken if a worker that %s closes while its report is stuck at a paused leader",
+    (_, options) =>
+      inCluster(async (cluster) => {
+        const dataNodes = await cluster.dataNodes();
+        const clock = cluster.world.clock();
+        const [first, second] = [await cluster.client(), await cluster.client()];
+        const queue = await first.open(numbers());
+        let [abortedMs, startedMs] = [0, 0];
+        const worker = queue.work((_, { signal }) => {
+          signal.addEventListener("abort", () => (abortedMs = clock.monotonic()));
+          return hang();
+        });
+        await queue.add(0, { key: "ann", ...options });
+        await cluster.until(() => worker.running === 1);
+        (await second.open(numbers())).work(() => {
+startedMs ||= clock.monotonic();
+});
+        await cluster.sleep(950);
+        const leader = leaderOf(dataNodes);
+        cluster.pause(leader);
+        await worker.close({ timeoutMs: 60 });
+        await cluster.until(() => startedMs > 0, 60_000);
+        cluster.resume(leader);
+        expect(startedMs - abortedMs).toBeGreaterThanOrEqual(15_000);
+      }),
+  );
+
+  it("stays taken if its node closes while an earlier report of its worker is under way", () =>
+    withQueue({}, async (queue, cluster) => {
+      const clock = cluster.world.clock();
+      const node = await cluster.client();
+      let [abortedMs, startedMs] = [0, 0];
+      const worker = (await node.open(numbers())).work(async (_, { signal, progress }) => {
+        signal.addEventListener("abort", () => (abortedMs = clock.monotonic()));
+        for (let done = 0; !signal.aborted; await cluster.sleep(1)) progress(done++);
+        return hang();
+      });
+      await queue.add(0, { key: "ann" });
+      await cluster.until(() => worker.running === 1);
+      queue.work(() => {
+startedMs ||= clock.monotonic();
+});
+      await cluster.sleep(50);
+      void worker.close({ timeoutMs: 0 });
+      await cluster.sleep(0);
+      await node.data.client.close();
+      await cluster.until(() => startedMs > 0, 60_000);
+      expect(startedMs - abortedMs).toBeGreaterThanOrEqual(15_000);
+    }));
 
   it.each(["a cancellation", "a final timeout"])(
     "is free one lease period after %s, and the handler is reported",
