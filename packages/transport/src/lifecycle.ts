@@ -100,6 +100,12 @@ export interface Lifecycle {
    * @internal
    */
   untilExit(signal?: AbortSignal): Promise<never>;
+  /**
+   * Notes that a terminating node leaves a call such as `"send()"` pending. Only the first one is logged.
+   *
+   * @internal
+   */
+  warnOfPending(call: string): void;
 }
 
 interface Work {
@@ -137,6 +143,7 @@ export class NodeLifecycle implements Lifecycle {
   /** Resolves when the hooks and the work of a terminating node have ended. */
   #finished: Promise<void> | undefined;
   #isTerminating = false;
+  #hasWarnedOfPending = false;
   readonly #terminationSteps: { step: TerminationStep; run: () => Promise<unknown> }[] = [];
   /** The share of the deadline by which waits for peers must end. */
   #peersShare: "handOver" | "peers" = "peers";
@@ -229,6 +236,14 @@ export class NodeLifecycle implements Lifecycle {
 
   untilExit(signal?: AbortSignal): Promise<never> {
     return abortable(new Promise<never>(() => {}), signal);
+  }
+
+  warnOfPending(call: string): void {
+    if (this.#hasWarnedOfPending) return;
+    this.#hasWarnedOfPending = true;
+    this.#log.warn(
+      `a call of ${call} stays pending until the process ends, because the node has shut down after SIGTERM: if an HTTP request has made it, pass your server to drainOnClose(), so that its requests finish first`,
+    );
   }
 
   /** Begins to terminate: runs the hooks and finishes the work. */

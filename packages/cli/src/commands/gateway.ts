@@ -100,7 +100,7 @@ async function importExposed(environment: Environment, module: string): Promise<
     if (isVersionConflict(cause)) {
       throw new CliError("INVALID_CONFIG", `${module} cannot be imported: ${cause.conflict}`, {
         cause,
-        hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then run npx mosaik gateway MODULE",
+        hint: "use the project's own CLI: run `npm install mosaik@latest @mosaik/cli@latest` there, with any other @mosaik packages that it has, and then run node_modules/.bin/mosaik gateway MODULE",
       });
     }
     checkModuleEncoding(environment, module, cause);

@@ -48,7 +48,7 @@ class ShutdownRegistry {
   readonly topics: Members<Topics> = new Members();
   /** The listener of `closeOnSignals`, which terminates the default nodes too. */
   closer: object | undefined;
-  /** After the first SIGTERM, it says who has taken charge of it. */
+  /** After the first SIGTERM, or a SIGINT that counts as one, it says who has taken charge of it. */
   sigterm: "waiting" | "terminating" | "left-to-the-program" = "waiting";
 }
 
@@ -69,21 +69,32 @@ const echoMs = 500;
 /** When a slow shutdown warns, in milliseconds. `docker stop` kills the process a second later. */
 const slowShutdownMs = 9_000;
 
-/** Watches over a shutdown that begins now, and returns a function that says how many milliseconds it has taken. */
+/** A shutdown that is under way. */
+interface Shutdown {
+  elapsedMs(): number;
+  /** Stops listening for a second signal. */
+  stopListening(): void;
+}
+
+/** Watches over a shutdown that begins now. */
 export function beginShutdown(init: {
   readonly signals: readonly NodeJS.Signals[];
   /** Ends the process at once, because one of the signals has come again. */
   readonly onSecondSignal: (signal: NodeJS.Signals) => void;
   /** A killed process cannot say what has happened, so it warns beforehand. */
   readonly warnOfKill: () => void;
-}): () => number {
+}): Shutdown {
   const startMs = systemClock.monotonic();
   const elapsedMs = (): number => systemClock.monotonic() - startMs;
-  for (const signal of init.signals) {
-    process.on(signal, () => {
-      if (elapsedMs() >= echoMs) init.onSecondSignal(signal);
-    });
-  }
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (elapsedMs() >= echoMs) init.onSecondSignal(signal);
+  };
+  for (const signal of init.signals) process.on(signal, onSignal);
   systemClock.after(slowShutdownMs, init.warnOfKill);
-  return elapsedMs;
+  return {
+    elapsedMs,
+    stopListening: () => {
+      for (const signal of init.signals) process.off(signal, onSignal);
+    },
+  };
 }

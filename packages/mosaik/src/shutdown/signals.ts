@@ -4,6 +4,7 @@ import { waitAtMost } from "@mosaik/primitives/internal";
 import { systemClock } from "@mosaik/primitives/system";
 import { beginShutdown, registry, type SignalledNode } from "./registry.ts";
 import { isWatched, terminateNodes } from "./sigterm.ts";
+import { stopSignals } from "./supervisors.ts";
 
 const signals = ["SIGTERM", "SIGINT"] as const;
 /** How long `beforeExit` may take, in milliseconds. With the default deadline, that stays below 30 seconds. */
@@ -31,7 +32,7 @@ function onSignal(signal: NodeJS.Signals): void {
   const all = [...registry().signalledNodes];
   for (const { termination } of all) termination.announce();
   const unprepared = all.find((node) => node.hasDefaultTimeout);
-  const elapsedMs = beginShutdown({
+  const { elapsedMs } = beginShutdown({
     signals,
     onSecondSignal: (second) => process.exit(second === "SIGINT" ? 130 : 143),
     warnOfKill: () =>
@@ -45,7 +46,7 @@ function onSignal(signal: NodeJS.Signals): void {
   setInterval(() => {}, 60_000);
   void shutDown(all, elapsedMs).then((isClean) => {
     if (!isClean) process.exit(1);
-    process.exit(process.exitCode ?? (signal === "SIGINT" ? 130 : 0));
+    process.exit(process.exitCode ?? (stopSignals().includes(signal) ? 0 : 130));
   });
 }
 

@@ -1,4 +1,5 @@
 // What SIGTERM does by default: the nodes of the process terminate, and the process then ends by that signal.
+// Under some supervisors, SIGINT counts as SIGTERM.
 // Every node loads this module, so it imports nothing of Node.js. `signals.ts` has the option `closeOnSignals`.
 import { systemClock } from "@mosaik/primitives/system";
 import {
@@ -6,7 +7,10 @@ import {
   type TerminationStage,
   terminationStages,
 } from "@mosaik/transport/internal";
+import { exitHookCount, runExitHooks } from "./exit-hooks.ts";
+import { warnOfOpenNodesAtEnd } from "./exit-warning.ts";
 import { beginShutdown, type DefaultNode, registry } from "./registry.ts";
+import { stopSignals } from "./supervisors.ts";
 
 /** How long a process may outlast the default deadline, in milliseconds. Together, they stay below 30 seconds. */
 const overtimeMs = 3_000;
@@ -23,8 +27,10 @@ export function terminateOnSigterm(node: DefaultNode): Disposable | undefined {
   // A listener would keep a program that is stuck from being restarted.
   if (isWatched()) return undefined;
   return registry().defaultNodes.register(node, () => {
-    if (registry().sigterm === "waiting")
-      process.prependListener("SIGTERM", onSigterm).on("newListener", stayFirst);
+    if (registry().sigterm === "waiting") {
+      for (const signal of stopSignals()) process.prependListener(signal, onSignal);
+      process.on("newListener", stayFirst);
+    }
     return stopListening;
   });
 }
@@ -58,33 +64,39 @@ async function advanceAll(
 }
 
 function stopListening(): void {
-  process.off("SIGTERM", onSigterm).off("newListener", stayFirst);
+  process.off("SIGTERM", onSignal).off("SIGINT", onSignal).off("newListener", stayFirst);
 }
 
-function onSigterm(): void {
-  // We step aside before the other listeners run, because some end the process only if no other listener is left,
-  // as signal-exit does. We never come back, because others raise the signal again when they are done.
+function onSignal(signal: NodeJS.Signals): void {
+  // We step aside before the other listeners run, because some end the process only if no other listener is left.
+  // We never come back, because others raise the signal again when they are done.
   stopListening();
-  const others = process.listeners("SIGTERM");
-  const isOurs = others.every((other) => other === registry().closer);
+  const listeners = process.listeners(signal);
+  const others = listeners.filter((other) => other !== registry().closer);
+  const isOurs = others.length === 0 || others.length === exitHookCount();
   registry().sigterm = isOurs ? "terminating" : "left-to-the-program";
-  if (others.length === 0) void terminateProcess();
+  if (!isOurs) warnOfOpenNodesAtEnd(signal);
+  else if (others.length === listeners.length) void terminateProcess(signal);
 }
 
 /** A listener of `prependOnceListener()` would otherwise be gone by the time that we look for it. */
 function stayFirst(event: string | symbol, added: unknown): void {
-  if (event !== "SIGTERM" || added === onSigterm) return;
+  if ((event !== "SIGTERM" && event !== "SIGINT") || added === onSignal) return;
   queueMicrotask(() => {
-    if (process.listeners("SIGTERM").indexOf(onSigterm) > 0)
-      process.prependListener("SIGTERM", onSigterm).off("SIGTERM", onSigterm);
+    if (process.listeners(event).indexOf(onSignal) > 0)
+      process.prependListener(event, onSignal).off(event, onSignal);
   });
 }
 
-async function terminateProcess(): Promise<void> {
+async function terminateProcess(signal: NodeJS.Signals): Promise<void> {
   const timeoutMs = closeTimeoutOf("close()", undefined);
-  const elapsedMs = beginShutdown({
-    signals: ["SIGTERM"],
-    onSecondSignal: endBySigterm,
+  const end = (): void => {
+    shutdown.stopListening();
+    endBy(signal);
+  };
+  const shutdown = beginShutdown({
+    signals: stopSignals(),
+    onSecondSignal: end,
     warnOfKill: () =>
       [...registry().defaultNodes][0]?.log.warn(
         "the node is still closing after SIGTERM, and docker stop kills a process after 10 seconds: set timeoutMs of closeOnSignals to less than the time that your platform allows, or pass closeOnSignals: false to end at once",
@@ -92,14 +104,15 @@ async function terminateProcess(): Promise<void> {
       ),
   });
   // Only a node that the program is closing with a longer deadline can outlast the steps' own limits.
-  systemClock.after(timeoutMs + overtimeMs, endBySigterm);
-  await terminateNodes("leave", () => Math.max(0, timeoutMs - elapsedMs()));
-  endBySigterm();
+  systemClock.after(timeoutMs + overtimeMs, end);
+  await terminateNodes("leave", () => Math.max(0, timeoutMs - shutdown.elapsedMs()));
+  end();
 }
 
-function endBySigterm(): void {
-  process.removeAllListeners("SIGTERM");
-  process.kill(process.pid, "SIGTERM");
+function endBy(signal: NodeJS.Signals): void {
+  runExitHooks(signal);
+  process.removeAllListeners(signal);
+  process.kill(process.pid, signal);
   // The first process of a container has no default action for the signal.
-  process.exit(143);
+  process.exit(signal === "SIGINT" ? 130 : 143);
 }

@@ -20,6 +20,7 @@ const prelude = `
     node.beforeClose(() => pause(100).then(() => console.log(name)));
   const raise = (signal = "SIGTERM") => process.kill(process.pid, signal);
 `;
+const leftWarning = expect.stringMatching(/SIGTERM.* was left to another listener/);
 
 function start(source: string, env: Record<string, string> = {}, wrapper: string[] = []) {
   const [command = "", ...args] = [
@@ -88,8 +89,12 @@ test.for([
     end: "SIGTERM",
   },
   {
-    title: "is not what Ctrl-C does",
-    source: 'slowly(await createNode(options)); raise("SIGINT"); for (;;);',
+    title: "is not what Ctrl-C does, even in a program that has inherited the variables of pm2",
+    source: `
+      Object.assign(process.env, { pm_id: "0", NODE_APP_INSTANCE: "0" });
+      slowly(await createNode(options));
+      raise("SIGINT");
+      for (;;);`,
     lines: [],
     end: "SIGINT",
   },
@@ -117,17 +122,44 @@ test.for([
         raise();
       });
       raise();`,
-    lines: ["cleaned up"],
+    lines: ["cleaned up", leftWarning],
     end: "SIGTERM",
   },
   {
-    title: "is left to a listener that acts only if it is alone, as that of signal-exit",
+    title: "is left to a listener that acts only if it is alone",
     source: `
       process.on("SIGTERM", () => process.listenerCount("SIGTERM") === 1 && process.exit(7));
       slowly(await createNode(options));
       raise();`,
-    lines: [],
+    lines: [leftWarning],
     end: 7,
+  },
+  {
+    title: "is left without a warning to a listener that closes the node",
+    source: `
+      const node = await createNode(options);
+      process.once("SIGTERM", () => node.close().then(() => raise()));
+      slowly(node);
+      raise();
+      await pause(60_000);`,
+    lines: ["closed"],
+    end: "SIGTERM",
+  },
+  {
+    title: "closes the node before the hooks of signal-exit 3 and 4 run",
+    source: `
+      (await import("signal-exit-3")).default(() => console.log("hook 3"));
+      slowly(await createNode(options));
+      (await import("signal-exit")).onExit(() => console.log("hook 4"));
+      raise();`,
+    lines: ["closed", "hook 4", "hook 3"],
+    end: "SIGTERM",
+  },
+  {
+    title: "is what SIGINT means on Fly",
+    source: 'process.env.FLY_MACHINE_ID = "1"; slowly(await createNode(options)); raise("SIGINT");',
+    lines: ["closed"],
+    end: "SIGINT",
   },
   {
     title: "closes a default node beside one with closeOnSignals, which decides the exit code",
@@ -238,7 +270,8 @@ test("a rolling deploy loses no item, and does not stop a group in memory", {
   }
 
   const told = (word: string) => lines.flatMap((line) => line.split(`${word} `).slice(1));
-  expect(lines.filter((line) => !/^(ready|sent|counted)/.test(line))).toEqual([]);
+  // The endless loop may reach its next `send()` after the producer has stopped.
+  expect(lines.filter((line) => !/^(ready|sent|counted)|stays pending/.test(line))).toEqual([]);
   expect(told("sent").length).toBeGreaterThanOrEqual(600);
   expect(told("sent").filter((order) => !billed.has(order))).toEqual([]);
   const counts = told("counted").map(Number);

@@ -33,6 +33,7 @@ const Counter = defineMachine("counter", {
   query: { count: ({ count }) => count },
 });
 const key = createGroupKey();
+const pendingWarning = expect.stringMatching(/stays pending .* drainOnClose/);
 const { signal: never } = new AbortController();
 
 interface Scene {
@@ -247,8 +248,19 @@ test("a terminating node finishes its handlers, and sends all that it has accept
   await cluster.world.sleep(100);
   expect(other.discovery.catalog.value.peers.has(node.peer)).toBe(false);
   expect(await other.presence.list(Online, "a")).toHaveLength(0);
-  expect(cluster.lines).toEqual([]);
+  expect(cluster.lines.map(({ message }) => message)).toEqual([pendingWarning]);
 });
+
+for (const when of ["before", "after"]) {
+  test(`a send() from ${when} the termination that stays pending logs one warning`, async (scene) => {
+    const producer = scene.node.streams.produce(Orders);
+    if (when === "after") await terminate(scene.node);
+    expect(scene.cluster.lines).toEqual([]);
+    for (const n of [1, 2]) void producer.send(n);
+    await terminate(scene.node);
+    expect(scene.cluster.lines.map(({ message }) => message)).toEqual([pendingWarning]);
+  });
+}
 
 test("a terminating node keeps its lock for longer than a lease, and passes its election on", async (scene) => {
   const { cluster, node, other } = scene;

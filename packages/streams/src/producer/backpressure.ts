@@ -63,6 +63,10 @@ export class Backpressure {
     return this.#outcome;
   }
 
+  get isTerminated(): boolean {
+    return this.#isTerminated;
+  }
+
   /** Leaves no room for further items, also after the producer has closed, so that sends wait instead of failing. */
   terminate(): void {
     this.#isTerminated = true;

@@ -126,7 +126,10 @@ export class Topics {
       const packed = wanted?.encodeBorrowed(value, itemBytesMax);
       const bytes = packed ?? encodeTopicValue(definition, value);
       const form = packed && wanted;
-      if (this.#isTerminated) return this.context.lifecycle.untilExit();
+      if (this.#isTerminated) {
+        this.context.lifecycle.warnOfPending("publish()");
+        return this.context.lifecycle.untilExit();
+      }
       const publisher = this[exchange].publisher(definition);
       // This node's own loops cannot read before the caller yields, so their buffers hold a whole burst until then.
       const { burstBytes } = publisher.environment.tuning;

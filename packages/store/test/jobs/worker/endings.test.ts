@@ -216,8 +216,8 @@ describe("the key of an aborted handler", () => {
         await queue.add(0, { key: "ann", ...options });
         await cluster.until(() => worker.running === 1);
         (await second.open(numbers())).work(() => {
-startedMs ||= clock.monotonic();
-});
+          startedMs ||= clock.monotonic();
+        });
         await cluster.sleep(950);
         const leader = leaderOf(dataNodes);
         cluster.pause(leader);
@@ -241,8 +241,8 @@ startedMs ||= clock.monotonic();
       await queue.add(0, { key: "ann" });
       await cluster.until(() => worker.running === 1);
       queue.work(() => {
-startedMs ||= clock.monotonic();
-});
+        startedMs ||= clock.monotonic();
+      });
       await cluster.sleep(50);
       void worker.close({ timeoutMs: 0 });
       await cluster.sleep(0);
