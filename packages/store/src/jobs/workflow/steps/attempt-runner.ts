@@ -27,6 +27,8 @@ export class AttemptRunner {
   readonly #recorder: AttemptRecorder;
   /** The attempts that have neither ended nor timed out. */
   readonly #running = new Set<StepAttempt>();
+  /** Set while a failure waits to learn of a shutdown. */
+  #pendingSignals: Promise<void> | undefined;
 
   constructor(init: StepsInit, openSteps: OpenSteps, recorder: AttemptRecorder) {
     this.#init = init;
@@ -62,7 +64,7 @@ export class AttemptRunner {
         await this.#recorder.storeStart(step, key, before);
       const attempt = new StepAttempt(this.#init.client.context.clock, step, key, before);
       await this.#callInSpan(attempt).then(
-        (result) => this.#recorder.storeResult(attempt, result),
+        (result) => this.#inOrder(() => this.#recorder.storeResult(attempt, result)),
         (thrown) => this.#storeFailure(attempt, thrown),
       );
     } finally {
@@ -75,11 +77,21 @@ export class AttemptRunner {
     for (const attempt of this.#running) attempt.abort(reason);
   }
 
-  async #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
+  #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
     // An ordinary error costs no attempt if the process has just been told to stop.
-    if (!attempt.isAborted && !isPermanent(thrown))
-      await this.#init.client.context.lifecycle.afterPendingSignals();
-    return this.#recorder.storeFailure(attempt, thrown);
+    if (!attempt.isAborted && !isPermanent(thrown)) {
+      const pending = this.#init.client.context.lifecycle.afterPendingSignals();
+      this.#pendingSignals = pending;
+      void pending.then(() => {
+        if (this.#pendingSignals === pending) this.#pendingSignals = undefined;
+      });
+    }
+    return this.#inOrder(() => this.#recorder.storeFailure(attempt, thrown));
+  }
+
+  /** Stores an outcome behind the failures that have come before it, so that it cannot win a race against them. */
+  #inOrder(store: () => Promise<void>): Promise<void> {
+    return this.#pendingSignals?.then(store) ?? store();
   }
 
   async #callInSpan(attempt: StepAttempt): Promise<unknown> {
