@@ -311,6 +311,8 @@ test("a producer keeps nothing for the consumers of a terminated node, whose loo
   const { cluster, node, other } = scene;
   const producer = other.streams.produce(Orders, { onlineWhen: { atLeast: 0 } });
   const consumer = node.streams.consume(Orders);
+  await consumer.when.subscribed();
+  // This consumer learns that it is accepted only when its node is already terminating.
   node.streams.consume<unknown>(Orders, { lag: { latestBy: "customer" } });
   await producer.when.subscribed({ atLeast: 2 });
   await terminate(node);
