@@ -39,7 +39,7 @@ async function pair(
     }
   })();
   await producer.when.subscribed();
-  return { producer, consumer, seen, lines };
+  return { producer, consumer, seen, lines, peers: [feed.peer, page.peer] as const };
 }
 
 describe("a new field with a default", () => {
@@ -80,6 +80,22 @@ describe("a new field with a default", () => {
       await producer.sendMany(orders);
       await cluster.sleep(1_000);
       expect(consumer.totals).toMatchObject({ items: 2, filtered: 98, gaps: 0 });
+    }));
+
+  it("lets no delay of one sample make the later samples stale", () =>
+    inCluster(async (cluster) => {
+      const choice = { filter: { id: { $gte: 0 } }, lag: { sample: { everyMs: 1_000 } } };
+      const { producer, seen, peers } = await pair(cluster, [Old, New], choice);
+      const ages: number[] = [];
+      for (let id = 0; id < 200; id++) {
+        if (id === 39) cluster.memory.stall(...peers);
+        if (id === 54) cluster.memory.heal();
+        await producer.send({ id } as never);
+        await cluster.sleep(50);
+        for (const item of seen.items.splice(0)) ages.push(id - Number(item["id"]));
+      }
+      expect(Math.max(...ages)).toBeGreaterThan(10);
+      expect(ages.slice(-4)).toEqual([0, 0, 0, 0]);
     }));
 
   it("leaves equal Zod schemas their savings, also for items without the field", () =>

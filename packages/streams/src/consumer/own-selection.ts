@@ -21,6 +21,8 @@ export interface SelectingStream extends RunListener {
   decode(item: Uint8Array): unknown;
   /** Called with a number of items that have arrived, and do not match the filter. */
   countUnwanted(items: number): void;
+  /** Called when {@link OwnSelection.takeCredit} may have credit, although no item has arrived or was read. */
+  returnSelectionCredit(): void;
 }
 
 /** A number of items since the subscription began, and how many of them a filter has left out. */
@@ -58,6 +60,11 @@ export class OwnSelection implements RunListener {
   readonly #reserveCost: number;
   /** Runs until `everyMs` has passed since the last item. */
   #interval: Timer | undefined;
+  /**
+   * True during the interval after an item that had to wait for its turn. A producer that keeps the interval too would
+   * send each further item just as early, so it lacks one byte of credit until this interval has ended.
+   */
+  #isDelayingProducer = false;
 
   constructor(stream: SelectingStream, choices: ItemChoices, clock: Clock, windowBytes: number) {
     this.#reserveCost = creditBatch(windowBytes) - 1;
@@ -101,7 +108,8 @@ export class OwnSelection implements RunListener {
     const cost = this.#heldCost + this.#unreadCost;
     const beyondReserve = Math.max(0, cost - this.#reserveCost);
     const early = this.#choices.keyOf ? Math.min(beyondReserve, ownSelectionCostMax) : 0;
-    const credit = Math.max(0, this.#owedCost - (cost - early));
+    const withheld = Math.max(cost - early, this.#isDelayingProducer ? 1 : 0);
+    const credit = Math.max(0, this.#owedCost - withheld);
     this.#owedCost -= credit;
     return credit;
   }
@@ -148,6 +156,8 @@ export class OwnSelection implements RunListener {
   close(): void {
     this.flush();
     this.#interval?.cancel();
+    this.#isDelayingProducer = false;
+    this.#stream.returnSelectionCredit();
   }
 
   #beginInterval(): void {
@@ -156,7 +166,9 @@ export class OwnSelection implements RunListener {
     this.#interval?.cancel();
     this.#interval = this.#clock.after(everyMs, () => {
       this.#interval = undefined;
+      this.#isDelayingProducer = this.#held.size > 0;
       this.review();
+      this.#stream.returnSelectionCredit();
     });
   }
 
