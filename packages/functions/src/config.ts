@@ -254,4 +254,4 @@ export const askAgainMs = 1_000;
  * How long calls keep waiting at a leader after its successor has become known, beyond one round trip, in milliseconds.
  * News of the successor takes another path, and can overtake the old leader's word that it finishes its calls.
  */
-export const successorGraceMs = 200;
+export const successorGraceMs = 100;
