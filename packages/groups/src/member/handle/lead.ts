@@ -98,8 +98,8 @@ async function leadTerm<Value>(
     call.hasRun = true;
     work.addRun(group, leader, attempt.signal);
     let givesWay = false;
+    const hanging = watchForHang(init, leader, leadership.signal, signal);
     try {
-      using _hanging = watchForHang(init, leader, leadership.signal, signal);
       const value = await leader.call(() => run({ signal: attempt.signal, token: term }));
       // A function that returns because it was interrupted has not finished its work.
       return leadership.signal.aborted && !signal.aborted ? "interrupted" : { value };
@@ -108,6 +108,8 @@ async function leadTerm<Value>(
       if (![attempt.signal, signal, fence.signal].some((each) => isAbortOf(each, error)))
         log.error("the function of lead() failed", { group: group.id, term, failures, error });
       if (!leadership.signal.aborted) givesWay = throws.record(error) === "give-way";
+    } finally {
+      hanging[Symbol.dispose]();
     }
     if (!leadership.signal.aborted) onFailure?.();
     if (givesWay) {
