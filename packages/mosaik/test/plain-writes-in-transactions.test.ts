@@ -68,7 +68,7 @@ describe("a write through node.open in the callback of a transaction", () => {
       () => counts.compareAndSet("old", 1, 2),
       () => counts.delete("old"),
       () => counts.deleteMany(["old"]),
-      () => counts.expire("old", 1),
+      () => counts.expire("old", undefined),
       () => counts.clear(),
       () => refined.increment("a"),
       () => refined.increment("a", 1, { signal }),
@@ -155,7 +155,7 @@ describe("a write through node.open in the callback of a transaction", () => {
 
   test("is carried out if it may fill a cache, and only the first gets a warning", async () => {
     await using started = await startNode();
-    const { node, counts, refined, cache, once, set, heap } = started;
+    const { node, counts, refined, cache, once, set, list, heap } = started;
     await node.transaction(async () => {
       await counts.setIfAbsent("a", 1);
       await counts.set("b", 1, { ttlMs });
@@ -171,6 +171,9 @@ describe("a write through node.open in the callback of a transaction", () => {
       await heap.setIfAbsent("a", 1, { priority: 1 });
       await heap.set("b", 1, { priority: 1, ttlMs });
       await set.add(1, { ttlMs });
+      await list.push(1, { ttlMs });
+      await Promise.all([counts.expire("b", ttlMs), heap.expire("b", ttlMs)]);
+      await list.expire(0, ttlMs);
       await cache.set("a", 1);
       await cache.update("a", addOne);
     });
