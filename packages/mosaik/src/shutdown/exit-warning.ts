@@ -1,4 +1,5 @@
 import type { Topics } from "@mosaik/streams/topics";
+import { exitHookCount } from "./exit-hooks.ts";
 import { registry } from "./registry.ts";
 
 function warn(): void {
@@ -23,12 +24,15 @@ export function warnOfUnsentAtExit(topics: Topics): Disposable {
 /** Logs a warning if the process ends with a default node open, after the signal has been left to another listener. */
 export function warnOfOpenNodesAtEnd(signal: NodeJS.Signals): void {
   const name = signal === "SIGTERM" ? signal : `${signal}, which counts as SIGTERM here,`;
+  // A listener of `once()` is gone before it runs, so signal-exit finds no other listener, and ends the process.
+  const hint =
+    exitHookCount() > 0 ? ", and add it with process.on() instead of process.once()" : "";
   let hasWarned = false;
   const warnOnce = (): void => {
     if (hasWarned) return;
     hasWarned = true;
     [...registry().defaultNodes][0]?.log.warn(
-      `the process ends before this node has closed, because ${name} was left to another listener: await node.close() in that listener, so that running handlers finish and queued items are sent`,
+      `the process ends before this node has closed, because ${name} was left to another listener: await node.close() in that listener, so that running handlers finish and queued items are sent${hint}`,
     );
   };
   process.on("exit", warnOnce);

@@ -146,6 +146,18 @@ test.for([
     end: "SIGTERM",
   },
   {
+    title: "warns of a listener of once() that signal-exit cuts off",
+    source: `
+      const node = await createNode(options);
+      process.once("SIGTERM", () => node.close());
+      (await import("signal-exit")).onExit(() => {});
+      slowly(node);
+      raise();
+      await pause(60_000);`,
+    lines: [expect.stringContaining("process.on() instead of process.once()")],
+    end: "SIGTERM",
+  },
+  {
     title: "closes the node before the hooks of signal-exit 3 and 4 run",
     source: `
       (await import("signal-exit-3")).default(() => console.log("hook 3"));
