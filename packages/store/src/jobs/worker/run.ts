@@ -84,7 +84,10 @@ export interface Parking<Value> {
 export interface JobRunListener<Value> {
   /** Identifies the worker in the {@link RunScope}. */
   readonly worker: object;
-  readonly circuit: Pick<WorkerCircuit, "succeeded" | "passed" | "failed" | "isFailing">;
+  readonly circuit: Pick<
+    WorkerCircuit,
+    "succeeded" | "passed" | "failed" | "isFailing" | "untilVerdict"
+  >;
   mayPark(reason: ParkReason): boolean;
   /** Retains a run until `graceMs` after the end of its short sleep, if the worker can. */
   retain(token: number, run: Run<Value>, dueInMs: number, graceMs: number): void;
@@ -254,7 +257,7 @@ export class Run<Value> {
       if (severity !== "transient") this.#fail(thrown, severity);
       else if (this.#end({ error: thrown })) {
         this.#undecided = { thrown };
-        await this.#init.client.context.lifecycle.afterPendingSignals();
+        await this.#listener.circuit.untilVerdict();
         this.reportUndecided();
       }
     }
@@ -541,6 +544,7 @@ export class Run<Value> {
       attemptSucceeded: (step) => circuit.passed(step),
       attemptFailed: (step, isRetry, thrown) => circuit.failed(thrown, isRetry, step),
       isWorkerFailing: () => circuit.isFailing,
+      untilVerdict: () => circuit.untilVerdict(),
       timedOut: (step, returned) =>
         this.#listener.stepTimedOut(this.#token, this.#id, step, returned),
     });

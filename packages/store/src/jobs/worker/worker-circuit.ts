@@ -34,6 +34,8 @@ export class WorkerCircuit {
   readonly #workingSteps = new Set<string | undefined>();
   /** Unlike the count of the breaker, it includes failed retries. */
   #failuresInRow = 0;
+  /** Resolves when the latest error is judged, if one waits for that. */
+  #verdict: Promise<void> | undefined;
 
   constructor(context: ServiceContext, queue: string, host: CircuitHost) {
     this.#context = context;
@@ -75,9 +77,21 @@ export class WorkerCircuit {
     if (token === this.#trialToken) this.#breaker.release();
   }
 
+  /**
+   * Resolves when an error can be judged, because the process has learned of a shutdown that may have caused it. Later
+   * successes wait behind that error, or failures with successes between them would seem to come in a row.
+   */
+  untilVerdict(): Promise<void> {
+    const verdict = this.#context.lifecycle.afterPendingSignals();
+    this.#verdict = verdict;
+    void verdict.then(() => {
+      if (this.#verdict === verdict) this.#verdict = undefined;
+    });
+    return verdict;
+  }
+
   succeeded(): void {
-    this.#watch.succeed();
-    this.reset();
+    this.#inOrder(() => this.#succeed());
   }
 
   /**
@@ -85,10 +99,12 @@ export class WorkerCircuit {
    * steps of every job, so each name is a success only once, until it has failed again.
    */
   passed(step: string | undefined): void {
-    if (this.#workingSteps.has(step)) return;
-    if (this.#workingSteps.size >= workingStepsMax) this.#workingSteps.clear();
-    this.#workingSteps.add(step);
-    this.succeeded();
+    this.#inOrder(() => {
+      if (this.#workingSteps.has(step)) return;
+      if (this.#workingSteps.size >= workingStepsMax) this.#workingSteps.clear();
+      this.#workingSteps.add(step);
+      this.#succeed();
+    });
   }
 
   /** A job or step has thrown or timed out. If it has failed before, the fault is probably in its input. */
@@ -116,6 +132,16 @@ export class WorkerCircuit {
   close(): void {
     this.#trialTimer?.cancel();
     this.#watch[Symbol.dispose]();
+  }
+
+  #inOrder(count: () => void): void {
+    if (this.#verdict === undefined) count();
+    else void this.#verdict.then(count);
+  }
+
+  #succeed(): void {
+    this.#watch.succeed();
+    this.reset();
   }
 
   /** Lets the worker ask for its next trial in time. It looks at the clock again, because a timer may expire early. */

@@ -80,7 +80,7 @@ export class AttemptRunner {
   #storeFailure(attempt: StepAttempt, thrown: unknown): Promise<void> {
     // An ordinary error costs no attempt if the process has just been told to stop.
     if (!attempt.isAborted && !isPermanent(thrown)) {
-      const pending = this.#init.client.context.lifecycle.afterPendingSignals();
+      const pending = this.#init.untilVerdict();
       this.#pendingSignals = pending;
       void pending.then(() => {
         if (this.#pendingSignals === pending) this.#pendingSignals = undefined;

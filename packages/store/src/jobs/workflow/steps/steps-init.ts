@@ -25,6 +25,8 @@ export interface StepsInit {
   /** The token and the span of the run. They change whenever a suspended run is resumed. */
   token(): number;
   span(): Span | undefined;
+  /** Resolves when an error that has just been thrown can be judged. See `WorkerCircuit.untilVerdict`. */
+  untilVerdict(): Promise<void>;
   /** How long a step waits if what it has thrown costs no attempt. */
   postponementFor(thrown: unknown): Postponement | undefined;
   attemptSucceeded(step: string): void;
