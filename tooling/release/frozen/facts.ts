@@ -14,6 +14,9 @@ export function formatFacts(facts: unknown): string {
   return JSON.stringify(facts, (_, value: unknown) => {
     if (value === undefined) return null;
     if (typeof value === "bigint") return `${value}n`;
+    // The stored text of an error includes its stack, which JSON would leave out.
+    if (isObject(value) && value["errorStack"] !== undefined)
+      return { ...value, error: value["errorStack"] };
     const isList = value instanceof Map || value instanceof Set || value instanceof Uint8Array;
     return isList ? [...value] : value;
   });
