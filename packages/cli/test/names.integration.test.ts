@@ -57,7 +57,10 @@ test("commands accept ids as tables print them", async () => {
     item: 1,
   });
   expect(await json("streams", "pub", stream, "2")).toMatchObject({ stream: "orders", sent: 1 });
-  expect((await json("streams", "show", stream)).subscriptions[0].producer).toBe(shop.peer);
+  // The consumer has not read the item of `pub`, so that producer has a row too.
+  expect((await json("streams", "show", stream)).subscriptions).toContainEqual(
+    expect.objectContaining({ producer: shop.peer, consumer: other.peer }),
+  );
   expect((await json("peers", "ls", "--stream", stream)).peers).toMatchObject([{ name: "shop-1" }]);
   const [{ function: id }] = (await json("functions", "ls")).functions;
   expect(await json("functions", "call", printed(id), "--peer", peer)).toMatchObject({ output: 7 });
