@@ -33,7 +33,7 @@ function dialOutcome(error: unknown): FailedDial["outcome"] {
 const ownAddress = /dial self/;
 const noListener = /ECONNREFUSED/;
 const noAnswer = /ETIMEDOUT|TimeoutError|HandshakeTimeout/;
-const otherPeer = /UnexpectedPeer|Unexpected [Pp]eer|identity key/;
+const otherPeer = /UnexpectedPeer|Unexpected [Pp]eer|identity key|match expected remote peer/;
 
 /** Explains an error of libp2p in plain words. */
 export function dialReason(error: unknown): string {
