@@ -146,9 +146,9 @@ function withoutDocstrings(path: string, code: string): string {
   return applyEdits(code, edits);
 }
 
-/** Matches a constant that holds a layout, a Valibot schema or a definition, all of which are built without side effects. */
+/** Matches a constant that holds a layout, a Valibot schema, a kind or a definition, all of which are built without side effects. */
 const definition =
-  /\b(layout|v)\.\w|: Layout<|\bdefine(Action|Message|Problem|Protocol|Section)[<(]/;
+  /\b(layout|v)\.\w|: Layout<|: Kind =|\bdefine(Action|Message|Problem|Protocol|Section)[<(]/;
 
 /**
  * Marks those constants as pure, so that an application's bundler drops the ones that a page does not use. The function
