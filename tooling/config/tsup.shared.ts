@@ -150,6 +150,9 @@ function withoutDocstrings(path: string, code: string): string {
 const definition =
   /\b(layout|v)\.\w|: Layout<|: Kind =|\bdefine(Action|Message|Problem|Protocol|Section)[<(]/;
 
+/** Matches an object or array that spreads another and calls nothing. A bundler would keep it in case of a getter. */
+const spreadLiteral = /^[[{]\s*\.\.\.[^(]*$/;
+
 /**
  * Marks those constants as pure, so that an application's bundler drops the ones that a page does not use. The function
  * around each covers its arguments too, in which a bundler would keep every read of a property.
@@ -161,7 +164,9 @@ function withPureDefinitions(path: string, code: string): string {
   });
   const edits = constants.flatMap(({ start, end, init }) => {
     const isBuilt = init?.type === "CallExpression" || init?.type === "ObjectExpression";
-    if (!isBuilt || !definition.test(code.slice(start, end))) return [];
+    if (!init) return [];
+    const isDefinition = isBuilt && definition.test(code.slice(start, end));
+    if (!isDefinition && !spreadLiteral.test(code.slice(init.start, init.end))) return [];
     return [
       { start: init.start, end: init.start, text: "/* @__PURE__ */ (() => (" },
       { start: init.end, end: init.end, text: "))()" },

@@ -80,7 +80,8 @@ export function currentLeadership(): LeaderScope | undefined {
  * ```
  */
 export function adoptWork(work: AdoptedWork): OwnedWork | undefined {
-  return currentLeadership()?.leader.adopt(work);
+  const leader = currentLeadership()?.leader;
+  return leader?.adopt(new OwnedWork(leader, work));
 }
 
 /**
@@ -161,8 +162,7 @@ export class LeaderRun {
   }
 
   /** Use {@link adoptWork}. */
-  adopt(work: AdoptedWork): OwnedWork {
-    const owned = new OwnedWork(this, work);
+  adopt(owned: OwnedWork): OwnedWork {
     this.#open.add(owned);
     if (this.#state !== "leading") queueMicrotask(() => this.#closeWork());
     return owned;
