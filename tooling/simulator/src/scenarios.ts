@@ -6,6 +6,7 @@ import { calls } from "../../../packages/functions/test/simulation/workload.ts";
 import { sequencer } from "../../../packages/groups/test/machines/simulation/sequencer/workload.ts";
 import { machines } from "../../../packages/groups/test/machines/simulation/workload.ts";
 import { idleGroups } from "../../../packages/groups/test/storage/simulation/workload.ts";
+import { bulk } from "../../../packages/mosaik/test/bulk/simulation/workload.ts";
 import { leaders } from "../../../packages/mosaik/test/leaders/simulation/workload.ts";
 import { offers } from "../../../packages/mosaik/test/offers/simulation/workload.ts";
 import { rules } from "../../../packages/mosaik/test/rights/simulation/workload.ts";
@@ -145,6 +146,8 @@ const solitary: readonly Workload[] = [
   offers,
   // It measures each hand-over in a calm cluster.
   leaders,
+  // It aims its own faults at transfers of megabytes, and some of its seeds fill the key space.
+  bulk,
 ];
 
 /** What `pnpm sim` can run, by name. */

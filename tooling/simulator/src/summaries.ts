@@ -2,6 +2,7 @@
 const summaries: Readonly<Record<string, string>> = {
   all: "The workloads that can share a cluster, together",
   budgets: "The order of writes when most entries of the log are cut short",
+  bulk: "Bulk writes, scans, replays and recorders under faults, in a full space and on links that collapse",
   calls: "Calls that crash or block their handlers, streams that fail late, and deploys",
   "consumer-groups": "Up to a dozen producers that share the workers of one consumer group",
   contention: "Transactions that compete with each other and with busy writers",
