@@ -1,15 +1,29 @@
 import { noise } from "@libp2p/noise";
 import { yamux } from "@libp2p/yamux";
+import type { Transport, TransportContext } from "../transport.ts";
 import { isLocal, isWebRtcDirect, isWebSocket } from "./addressing/addresses.ts";
 import { coalesced } from "./connecting/coalesce.ts";
-import type { AddressFilter, Platform } from "./node.ts";
+import type { Libp2pSettings } from "./options.ts";
+import type { AddressFilter, Platform } from "./platform.ts";
+import { Circuits } from "./relays/circuits.ts";
 import { safeWebSockets } from "./sockets/websockets.ts";
+import { createLibp2pTransport } from "./transport.ts";
+
+/** Creates the transport of a page or a worker. One import reaches all its code, which so becomes one file of a bundle. */
+export function createBrowserTransport(
+  settings: Libp2pSettings,
+  context: TransportContext,
+): Promise<Transport> {
+  return createLibp2pTransport(settings, context, browserPlatform);
+}
 
 /** The platform of browsers and workers: WebSockets, encrypted with noise. */
-export const browserPlatform: Platform = {
+const browserPlatform: Platform = {
   transports: async (settings, log) => [safeWebSockets(settings, log)],
   encrypters: () => [coalesced(noise())],
   muxer: (limits) => yamux(limits),
+  // A page asks its first peer to be its relay, so loading this later would save nothing.
+  loadCircuits: async () => Circuits,
   reach,
   hosts: () => [],
   onExit,

@@ -50,10 +50,7 @@ export function libp2pTransport(options: Libp2pTransportOptions = {}): Transport
     throw new RangeError("listen is not supported in browsers: use viaRelays to be reachable");
   if (settings.mdns) throw new RangeError("mdns is not supported in browsers: use seeds");
   return async (context) => {
-    const [{ createLibp2pTransport }, { browserPlatform }] = await Promise.all([
-      import("./transport.ts"),
-      import("./browser-platform.ts"),
-    ]);
-    return createLibp2pTransport(settings, context, browserPlatform);
+    const { createBrowserTransport } = await import("./browser-platform.ts");
+    return createBrowserTransport(settings, context);
   };
 }

@@ -4,7 +4,7 @@ import { dnsNames } from "./addressing/names.ts";
 import { ownHosts } from "./addressing/own-hosts.ts";
 import { loadedOnUse } from "./connecting/coalesce.ts";
 import { socketTls } from "./connecting/tls.ts";
-import type { Platform } from "./node.ts";
+import type { Platform } from "./platform.ts";
 import { Tunnelling } from "./relays/tunnelling.ts";
 import { withOwnPorts } from "./sockets/own-ports.ts";
 import { withQueuedLookups } from "./sockets/queued-lookups.ts";
@@ -60,6 +60,7 @@ export const nodePlatform: Platform = {
     const { LanDiscovery } = await import("./addressing/lan.ts");
     return new LanDiscovery(init);
   },
+  loadCircuits: async () => (await import("./relays/circuits.ts")).Circuits,
   createRelay: async (init) => {
     const { Relay } = await import("./relays/relay.ts");
     return new Relay(init);

@@ -10,9 +10,6 @@ import type { Logger } from "@mosaik/primitives";
 import { multiaddr } from "@multiformats/multiaddr";
 import { createLibp2p, type Libp2p, type Libp2pInit } from "libp2p";
 import { HalfOpen } from "../connections/half-open.ts";
-import type { ReachabilityInit } from "../connections/reachability.ts";
-import type { AddressNames, ReachabilityWatch } from "../transport.ts";
-import type { LanDiscoveryInit } from "./addressing/lan.ts";
 import type { LibComponents } from "./components.ts";
 import { libp2pLoggers } from "./log.ts";
 import {
@@ -22,8 +19,6 @@ import {
   writeBufferBytesMax,
 } from "./options.ts";
 import { privateFields } from "./private-fields.ts";
-import type { Relay, RelayInit } from "./relays/relay.ts";
-import type { Tunnelling, TunnellingInit } from "./relays/tunnelling.ts";
 
 /** A libp2p node, as far as it is used here. */
 export interface LibNode {
@@ -46,7 +41,7 @@ interface DialOrigin {
 /** Options of {@link createLibp2pNode}. */
 export interface LibNodeInit {
   readonly settings: Libp2pSettings;
-  readonly platform: Platform;
+  readonly platform: LibParts;
   readonly privateKey: PrivateKey;
   readonly log: Logger;
   /** True for peers that were admitted to the network. */
@@ -175,36 +170,11 @@ function admission(
   };
 }
 
-/** The parts of libp2p that depend on the platform: Node or a browser. */
-export interface Platform {
+/** The parts of libp2p that differ between Node and a browser. */
+export interface LibParts {
   transports(settings: Libp2pSettings, log: Logger): Promise<NonNullable<Libp2pInit["transports"]>>;
   /** The encrypters, in order of preference. */
   encrypters(): NonNullable<Libp2pInit["connectionEncrypters"]>;
   /** Yamux. */
   muxer(limits: MuxerLimits): NonNullable<Libp2pInit["streamMuxers"]>[number];
-  /**
-   * Discovers nodes on the LAN, until it is closed. It is absent on platforms that cannot do that.
-   */
-  discovery?(init: LanDiscoveryInit): Promise<{ close(): Promise<void> }>;
-  /** Creates the relay server. It is absent on platforms that cannot listen. */
-  readonly createRelay?: (init: RelayInit) => Promise<Relay>;
-  /** Carries, accepts and opens tunnels. It is absent in browsers. */
-  tunnelling?(init: TunnellingInit): Tunnelling;
-  /** Watches whether others can dial this node. It is absent on platforms that cannot listen. */
-  watchReachability?(init: ReachabilityInit): Promise<ReachabilityWatch>;
-  /**
-   * The local port of an outbound connection, if further connections can be dialled from that port.
-   */
-  localPort?(connection: Connection): number | undefined;
-  /** Resolves DNS names. It is absent on platforms that resolve names only as part of a dial. */
-  readonly names?: AddressNames;
-  /** Creates the filter for addresses of one transport. */
-  reach(): AddressFilter;
-  /** The IP addresses of this machine, as far as the platform tells. */
-  hosts(): readonly string[];
-  /** Calls `exiting` when this process or page is about to end and can still send. */
-  onExit(exiting: () => void): Disposable;
 }
-
-/** Returns the reason why an address must not be dialled, or `undefined` if it may be dialled. */
-export type AddressFilter = (address: string, isSeed: boolean) => string | undefined;

@@ -28,9 +28,10 @@ import { orderAddresses } from "./addressing/announced-addresses.ts";
 import { limitBeforeAdmission } from "./connecting/before-admission.ts";
 import { Libp2pConnection } from "./connecting/connection.ts";
 import { dialFirst, listenFailure, routesTo } from "./connecting/dial.ts";
-import { type AddressFilter, createLibp2pNode, type LibNode, type Platform } from "./node.ts";
+import { createLibp2pNode, type LibNode } from "./node.ts";
 import { addressRefreshMs, type Libp2pSettings, unusedConnectionMs } from "./options.ts";
 import { fromLibPeer, privateKeyOf, toLibPeer } from "./peers.ts";
+import type { AddressFilter, Platform } from "./platform.ts";
 import { Relaying } from "./relays/relaying.ts";
 import type { Tunnelling } from "./relays/tunnelling.ts";
 import { WebRtcDirect } from "./sockets/webrtc-direct.ts";
@@ -111,6 +112,7 @@ class Libp2pTransport implements Transport {
       random,
       isAdmitted: (peer) => this.isAdmitted(fromLibPeer(peer)),
       changed: () => this.#reservationsChanged(),
+      loadCircuits: platform.loadCircuits,
       createRelay: platform.createRelay,
     });
     node.libp2p.addEventListener("connection:open", (event) => this.#connected(event.detail));

@@ -23,6 +23,8 @@ export interface RelayingInit {
   readonly isAdmitted: (peer: LibPeerId) => boolean;
   /** Called when the relayed addresses have changed. */
   readonly changed: () => void;
+  /** Loads the relay client. */
+  readonly loadCircuits: () => Promise<typeof Circuits>;
   /** Creates the relay server. It is absent on platforms that cannot listen. */
   readonly createRelay: ((init: RelayInit) => Promise<Relay>) | undefined;
 }
@@ -149,7 +151,7 @@ export class Relaying {
   }
 
   async #create(): Promise<Circuits> {
-    const { Circuits } = await import("./circuits.ts");
+    const Circuits = await this.#init.loadCircuits();
     const { node, settings, clock, log, isAdmitted } = this.#init;
     const makeWebRtc = (await settings.webrtc?.load())?.signalled;
     const connectTo = this.#connectTo;
