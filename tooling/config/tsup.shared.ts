@@ -146,9 +146,9 @@ function withoutDocstrings(path: string, code: string): string {
   return applyEdits(code, edits);
 }
 
-/** Matches a constant that holds a layout, a Valibot schema, a kind or a definition, all of which are built without side effects. */
+/** Matches a constant that holds a layout, a Valibot schema, a kind, an operation or a definition, none of which has side effects. */
 const definition =
-  /\b(layout|v)\.\w|: Layout<|: Kind =|\bdefine(Action|Message|Problem|Protocol|Section)[<(]/;
+  /\b(layout|v)\.\w|: Layout<|: Kind =|\b(define(Action|Message|Problem|Protocol|Section)|(define|remote)(Read|Write))[<(]/;
 
 /** Matches an object or array that spreads another and calls nothing. A bundler would keep it in case of a getter. */
 const spreadLiteral = /^[[{]\s*\.\.\.[^(]*$/;

@@ -12,7 +12,11 @@ import {
   quoteArguments,
   waitOptions,
 } from "@mosaik/primitives/internal";
-import { configureBounds, getBounds, raiseBounds } from "../engine/bound-operations.ts";
+import {
+  configureBoundsSignature,
+  getBounds,
+  raiseBoundsSignature,
+} from "../engine/bound-operations.ts";
 import {
   type BoundName,
   type Bounds,
@@ -24,7 +28,11 @@ import {
   whenFullValues,
 } from "../engine/bounds.ts";
 import { type CollectionRef, call } from "../engine/operation.ts";
+import { remoteWrite } from "../engine/signature.ts";
 import type { KeyspaceClient, WaitOptions } from "./client.ts";
+
+const raiseBounds = remoteWrite(raiseBoundsSignature);
+const configureBounds = remoteWrite(configureBoundsSignature);
 
 /** How many definitions and warnings a client remembers. Beyond that it forgets all, and compares or warns again. */
 const rememberedMax = 10_000;

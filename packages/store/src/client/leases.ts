@@ -3,21 +3,28 @@ import { encodeHex, interrupt } from "@mosaik/primitives/internal";
 import type { ServiceContext } from "@mosaik/transport";
 import { leaseSafeShare, renewalsPerLease } from "../config.ts";
 import {
-  abandonLease,
-  checkLease,
-  grantLease,
+  abandonLeaseSignature,
+  checkLeaseSignature,
+  grantLeaseSignature,
   type HeardLosses,
   type LeaseRef,
   type LeaseTerms,
   leasePrefix,
   leasesCollection,
   type Renewal,
-  releaseLease,
-  renewLeases,
+  releaseLeaseSignature,
+  renewLeasesSignature,
   termsPrefix,
 } from "../engine/lock/lease-operations.ts";
 import { type Call, call } from "../engine/operation.ts";
 import type { Written } from "../engine/requests.ts";
+import { remoteRead, remoteWrite } from "../engine/signature.ts";
+
+const grantLease = remoteWrite(grantLeaseSignature);
+const renewLeases = remoteWrite(renewLeasesSignature);
+const releaseLease = remoteWrite(releaseLeaseSignature);
+const abandonLease = remoteWrite(abandonLeaseSignature);
+const checkLease = remoteRead(checkLeaseSignature);
 
 /** A lease that this node holds, and renews until it is released or lost. */
 export interface Lease {

@@ -12,7 +12,12 @@ import {
 } from "../config.ts";
 import { inventoryCollection, probe } from "../engine/common-operations.ts";
 import { call } from "../engine/operation.ts";
-import { claimName, confirmName, wantName } from "../engine/spaces/claim-operations.ts";
+import { remoteWrite } from "../engine/signature.ts";
+import {
+  claimNameSignature,
+  confirmNameSignature,
+  wantNameSignature,
+} from "../engine/spaces/claim-operations.ts";
 import {
   defaultSpace,
   describeSubject,
@@ -29,6 +34,10 @@ import { locateSubject } from "../engine/spaces/subject-location.ts";
 import { dataNodesOffering, servedSpaces } from "./data-nodes.ts";
 import { dataNodeOffer, everySpaceOffer, type Offer, spaceOffer } from "./offers.ts";
 import type { SpaceClient, SpaceRead } from "./space-client.ts";
+
+const wantName = remoteWrite(wantNameSignature);
+const claimName = remoteWrite(claimNameSignature);
+const confirmName = remoteWrite(confirmNameSignature);
 
 /**
  * What a client knows about the spaces in which things are. A thing is in the space that its definition names, unless that

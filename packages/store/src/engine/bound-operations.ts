@@ -19,6 +19,7 @@ import {
   type WriteOperation,
 } from "./operation.ts";
 import { isConsumerGroup, need, needToOpen } from "./rights.ts";
+import type { Signature } from "./signature.ts";
 
 const storedLayout = layout.optional(
   layout.struct({ bounds: boundsLayout, configured: configuredLayout }),
@@ -36,17 +37,22 @@ export const getBounds: ReadOperation<null, StoredBounds | undefined> = defineRe
   run: (_table, _input, context, collection) => context.boundsOf(collection),
 });
 
-/** Stores those bounds of a definition that keep more, and returns the bounds from before. */
-export const raiseBounds: WriteOperation<Bounds, StoredBounds | undefined> = defineWrite({
+/** The signature of {@link raiseBounds}. */
+export const raiseBoundsSignature: Signature<Bounds, StoredBounds | undefined> = {
   name: "bounds.raise",
   keysOf: () => [],
+  input: boundsLayout,
+  output: storedLayout,
+};
+
+/** Stores those bounds of a definition that keep more, and returns the bounds from before. */
+export const raiseBounds: WriteOperation<Bounds, StoredBounds | undefined> = defineWrite({
+  ...raiseBoundsSignature,
   // A node that may only add could otherwise make a queue or a log fill the key space with the data of others.
   needs: (_input, { collection }) => [
     need(collection, collection.kind === "queue" ? "work" : "write"),
   ],
   allowance: "always",
-  input: boundsLayout,
-  output: storedLayout,
   run: (_table, stated, context, collection) => {
     checkBounds(collection, stated);
     const before = context.boundsOf(collection);
@@ -57,13 +63,18 @@ export const raiseBounds: WriteOperation<Bounds, StoredBounds | undefined> = def
   },
 });
 
-/** Sets some bounds for good. It is never refused for lack of room, because it is a way to make room. */
-export const configureBounds: WriteOperation<Bounds, void> = defineWrite({
+/** The signature of {@link configureBounds}. */
+export const configureBoundsSignature: Signature<Bounds, void> = {
   name: "bounds.configure",
-  needs: "manage",
-  allowance: "always",
   input: boundsLayout,
   output: layout.nothing,
+};
+
+/** Sets some bounds for good. It is never refused for lack of room, because it is a way to make room. */
+export const configureBounds: WriteOperation<Bounds, void> = defineWrite({
+  ...configureBoundsSignature,
+  needs: "manage",
+  allowance: "always",
   run: (table, given, context, collection) => {
     checkBounds(collection, given);
     if (!context.has(collection)) {

@@ -4,14 +4,17 @@ import { getEntry } from "../../engine/common-operations.ts";
 import {
   type Claim,
   claimKey,
-  claimLock,
+  claimLockSignature,
   readClaim,
   type Standing,
 } from "../../engine/lock/operations.ts";
 import { type CollectionRef, call } from "../../engine/operation.ts";
+import { remoteWrite } from "../../engine/signature.ts";
 import type { Entry, Key } from "../../engine/table.ts";
 import type { KeyspaceClient } from "../client.ts";
 import type { Lease } from "../leases.ts";
+
+const claimLock = remoteWrite(claimLockSignature);
 
 /** Which lock to request, and how long each renewal holds it. */
 export interface LockRequest {

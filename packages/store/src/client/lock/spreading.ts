@@ -3,10 +3,13 @@
 import type { Timer } from "@mosaik/primitives";
 import { backoffMs } from "@mosaik/primitives/internal";
 import { retryBackoff, spreading } from "../../config.ts";
-import { type Claim, promoteClaim, type Standing } from "../../engine/lock/operations.ts";
+import { type Claim, promoteClaimSignature, type Standing } from "../../engine/lock/operations.ts";
 import { call } from "../../engine/operation.ts";
+import { remoteWrite } from "../../engine/signature.ts";
 import type { KeyspaceClient } from "../client.ts";
 import { followClaim, type QueuedClaim } from "./acquire.ts";
+
+const promoteClaim = remoteWrite(promoteClaimSignature);
 
 /**
  * When a candidate may take an election from its leader: once it has stood for a while without a break, and

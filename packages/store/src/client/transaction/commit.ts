@@ -2,7 +2,7 @@ import { isMosaikError, MosaikError, type Result } from "@mosaik/primitives";
 import { placesMax } from "../../config.ts";
 import { type Call, call } from "../../engine/operation.ts";
 import { moveNoticeOf } from "../../engine/spaces/subject-location.ts";
-import { checkReads, recordAffinity } from "../../engine/transaction/operations.ts";
+import { checkReadsSignature, recordAffinity } from "../../engine/transaction/operations.ts";
 import { followDefinitions } from "../bounds.ts";
 import type { KeyspaceClient, OrderOptions } from "../client.ts";
 import type { Lease } from "../leases.ts";
@@ -117,7 +117,8 @@ async function send(
 ): Promise<readonly unknown[]> {
   // A commit that has read nothing needs no reservation. It can be held up like a plain write, so it is sent like one.
   const isReserved =
-    reservation !== undefined && calls.some(({ operation }) => operation === checkReads);
+    reservation !== undefined &&
+    calls.some(({ operation }) => operation.name === checkReadsSignature.name);
   if (!isReserved) reservation?.[Symbol.dispose]();
   try {
     const write = () => client.write(calls, { signal, deadline, isUnordered: true });

@@ -1,5 +1,5 @@
-import { MosaikError } from "@mosaik/primitives";
 import type { Call, WriteContext } from "../../engine/operation.ts";
+import { onlyOnDataNodes } from "../../engine/signature.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /**
@@ -13,24 +13,24 @@ export class DraftContext implements WriteContext {
   readonly limits = undefined;
   readonly payer = undefined;
   readonly table: WriteContext["table"];
-  readonly collections: () => never = unsupported;
-  readonly locate: () => never = unsupported;
-  readonly checkPlace: () => never = unsupported;
-  readonly has: () => never = unsupported;
-  readonly boundsOf: () => never = unsupported;
-  readonly setBounds: () => never = unsupported;
-  readonly isOverdrawn: () => never = unsupported;
-  readonly hasRoom: () => never = unsupported;
-  readonly hasGroupReserve: () => never = unsupported;
-  readonly hasSpareRoom: () => never = unsupported;
-  readonly isReserveSpent: () => never = unsupported;
-  readonly isBudgetLow: () => never = unsupported;
-  readonly nextToken: () => never = unsupported;
-  readonly create: () => never = unsupported;
-  readonly drop: () => never = unsupported;
-  readonly kindNamed: () => never = unsupported;
-  readonly leaseEnded: () => never = unsupported;
-  readonly warn: () => never = unsupported;
+  readonly collections: () => never = onlyOnDataNodes;
+  readonly locate: () => never = onlyOnDataNodes;
+  readonly checkPlace: () => never = onlyOnDataNodes;
+  readonly has: () => never = onlyOnDataNodes;
+  readonly boundsOf: () => never = onlyOnDataNodes;
+  readonly setBounds: () => never = onlyOnDataNodes;
+  readonly isOverdrawn: () => never = onlyOnDataNodes;
+  readonly hasRoom: () => never = onlyOnDataNodes;
+  readonly hasGroupReserve: () => never = onlyOnDataNodes;
+  readonly hasSpareRoom: () => never = onlyOnDataNodes;
+  readonly isReserveSpent: () => never = onlyOnDataNodes;
+  readonly isBudgetLow: () => never = onlyOnDataNodes;
+  readonly nextToken: () => never = onlyOnDataNodes;
+  readonly create: () => never = onlyOnDataNodes;
+  readonly drop: () => never = onlyOnDataNodes;
+  readonly kindNamed: () => never = onlyOnDataNodes;
+  readonly leaseEnded: () => never = onlyOnDataNodes;
+  readonly warn: () => never = onlyOnDataNodes;
   readonly #snapshot: Snapshot;
 
   constructor(peer: string, snapshot: Snapshot, table: WriteContext["table"]) {
@@ -44,36 +44,32 @@ export class DraftContext implements WriteContext {
   }
 
   get level(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   get version(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   get wallMs(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   get epoch(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   get graceUntil(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   get reservations(): never {
-    return unsupported();
+    return onlyOnDataNodes();
   }
 
   call<Output>({ collection, operation, input }: Call<Output>): Output {
     // The data nodes would see only the entries that it writes, and could not refuse them below its level.
-    if (operation.since !== undefined) unsupported();
+    if (operation.since !== undefined) onlyOnDataNodes();
     return operation.run(this.table(collection), input, this, collection);
   }
-}
-
-function unsupported(): never {
-  throw new MosaikError("UNSUPPORTED", "this operation cannot be used in a transaction");
 }

@@ -23,6 +23,7 @@ import {
   type WriteOperation,
 } from "../operation.ts";
 import { type LockSort, need, textOf } from "../rights.ts";
+import type { Signature } from "../signature.ts";
 import type { Subject } from "../spaces/names.ts";
 import {
   type Entry,
@@ -245,17 +246,15 @@ export function findOwnLease(
   return isSame && terms.key === key ? entry : undefined;
 }
 
-/**
- * Grants a lease under an id that its holder has chosen, and renews the holder's other leases. It fails with `CONFLICT`
- * while the holder cannot renew. `seen` is a version from the start of the holder's run.
- */
-export const grantLease: WriteOperation<
-  LeaseTerms & { readonly id: string; readonly seen: number },
-  void
-> = defineWrite({
+/** The input of {@link grantLease}. */
+interface LeaseRequest extends LeaseTerms {
+  readonly id: string;
+  readonly seen: number;
+}
+
+/** The signature of {@link grantLease}. */
+export const grantLeaseSignature: Signature<LeaseRequest, void> = {
   name: "lease.grant",
-  needs: needsOfLease,
-  allowance: "locks",
   input: layout.struct({
     id: leaseIdLayout,
     seen: layout.uint64,
@@ -265,6 +264,16 @@ export const grantLease: WriteOperation<
     isExclusive: layout.flag,
   }),
   output: layout.nothing,
+};
+
+/**
+ * Grants a lease under an id that its holder has chosen, and renews the holder's other leases. It fails with `CONFLICT`
+ * while the holder cannot renew. `seen` is a version from the start of the holder's run.
+ */
+export const grantLease: WriteOperation<LeaseRequest, void> = defineWrite({
+  ...grantLeaseSignature,
+  needs: needsOfLease,
+  allowance: "locks",
   run: (table, { id, seen, ...terms }, context) => {
     checkHolder(id, context);
     checkDuration(terms.leaseMs, context);
@@ -361,17 +370,15 @@ export interface HeardLosses {
   readonly lastId: string;
 }
 
-/**
- * Renews all leases of a holder, at a cost that does not depend on their number. It first gives back the leases of
- * whose loss the holder has `heard`.
- */
-export const renewLeases: WriteOperation<
-  { readonly holder: string; readonly heard?: HeardLosses | undefined },
-  Renewal
-> = defineWrite({
+/** The input of {@link renewLeases}. */
+interface RenewalRequest {
+  readonly holder: string;
+  readonly heard?: HeardLosses | undefined;
+}
+
+/** The signature of {@link renewLeases}. */
+export const renewLeasesSignature: Signature<RenewalRequest, Renewal> = {
   name: "lease.renew",
-  needs: onlyOwnLeases,
-  allowance: "always",
   input: layout.struct({
     holder: leaseIdLayout,
     heard: layout.optional(layout.struct({ version: layout.uint64, lastId: leaseIdLayout })),
@@ -381,6 +388,16 @@ export const renewLeases: WriteOperation<
     lost: layout.list(layout.tuple(leaseIdLayout, noticeLayout)),
     isRenewed: layout.flag,
   }),
+};
+
+/**
+ * Renews all leases of a holder, at a cost that does not depend on their number. It first gives back the leases of
+ * whose loss the holder has `heard`.
+ */
+export const renewLeases: WriteOperation<RenewalRequest, Renewal> = defineWrite({
+  ...renewLeasesSignature,
+  needs: onlyOwnLeases,
+  allowance: "always",
   run: (table, { holder: id, heard }, context) => {
     checkHolder(id, context);
     const notices = () => take(context.table(noticesCollection), prefixRange(id), leaseBatchMax);
@@ -403,38 +420,53 @@ export const renewLeases: WriteOperation<
   },
 });
 
-/** Gives a lease back. It has no effect if the lease has ended. */
-export const releaseLease: WriteOperation<string, void> = defineWrite({
+/** The signature of {@link releaseLease}. */
+export const releaseLeaseSignature: Signature<string, void> = {
   name: "lease.release",
-  needs: onlyOwnLeases,
-  allowance: "always",
   input: leaseIdLayout,
   output: layout.nothing,
+};
+
+/** Gives a lease back. It has no effect if the lease has ended. */
+export const releaseLease: WriteOperation<string, void> = defineWrite({
+  ...releaseLeaseSignature,
+  needs: onlyOwnLeases,
+  allowance: "always",
   run: (table, id, context) => {
     checkHolder(id, context);
     endLease(table, id, "released", context);
   },
 });
 
-/** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
-export const abandonLease: WriteOperation<string, void> = defineWrite({
+/** The signature of {@link abandonLease}. */
+export const abandonLeaseSignature: Signature<string, void> = {
   name: "lease.abandon",
-  needs: onlyOwnLeases,
-  allowance: "always",
   input: leaseIdLayout,
   output: layout.nothing,
+};
+
+/** Ends a lease that its holder could no longer rely on. Its work was cut short, as if the lease had expired. */
+export const abandonLease: WriteOperation<string, void> = defineWrite({
+  ...abandonLeaseSignature,
+  needs: onlyOwnLeases,
+  allowance: "always",
   run: (table, id, context) => {
     checkHolder(id, context);
     endLease(table, id, "expired", context);
   },
 });
 
-/** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
-export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
+/** The signature of {@link checkLease}. */
+export const checkLeaseSignature: Signature<LeaseRef, void> = {
   name: "lease.check",
-  needs: needsOfLease,
   input: leaseRefLayout,
   output: layout.nothing,
+};
+
+/** Fails with `LEASE_LOST` unless a lease is still held. As a part of a write, it fences the whole write. */
+export const checkLease: ReadOperation<LeaseRef, void> = defineRead({
+  ...checkLeaseSignature,
+  needs: needsOfLease,
   run: (table, lease, context) => {
     // Checking where the lock is also records its affinity with the collections that the write changes.
     if (findOwnLease(table, lease, context) !== undefined)

@@ -11,6 +11,7 @@ import {
   type WriteOperation,
 } from "../operation.ts";
 import { type LockSort, needToHold } from "../rights.ts";
+import type { Signature } from "../signature.ts";
 import {
   counterKey,
   counterKeyBytes,
@@ -143,22 +144,23 @@ function withLength(name: Key): Key {
   return counterKey(name.length).slice(counterKeyBytes - 2) + name;
 }
 
-/**
- * Queues a lease for the lock that it was granted for. It returns the token if the lock was free, and the version after
- * which a waiter has to watch its claim. Unless `mayWait` is set, it fails with `TIMEOUT` instead of waiting.
- */
-export const claimLock: WriteOperation<
-  {
-    readonly name: Key;
-    readonly lease: string;
-    readonly mayWait: boolean;
-    readonly standing: Standing;
-  },
-  { readonly token: number | null; readonly version: number }
-> = defineWrite({
+/** The input of {@link claimLock}. */
+interface ClaimRequest {
+  readonly name: Key;
+  readonly lease: string;
+  readonly mayWait: boolean;
+  readonly standing: Standing;
+}
+
+/** The output of {@link claimLock}. */
+interface ClaimResult {
+  readonly token: number | null;
+  readonly version: number;
+}
+
+/** The signature of {@link claimLock}. */
+export const claimLockSignature: Signature<ClaimRequest, ClaimResult> = {
   name: "lock.claim",
-  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
-  allowance: "locks",
   input: layout.struct({
     name: keyLayout,
     lease: leaseIdLayout,
@@ -166,6 +168,16 @@ export const claimLock: WriteOperation<
     standing: standingLayout,
   }),
   output: layout.struct({ token: layout.nullable(layout.uint64), version: layout.uint64 }),
+};
+
+/**
+ * Queues a lease for the lock that it was granted for. It returns the token if the lock was free, and the version after
+ * which a waiter has to watch its claim. Unless `mayWait` is set, it fails with `TIMEOUT` instead of waiting.
+ */
+export const claimLock: WriteOperation<ClaimRequest, ClaimResult> = defineWrite({
+  ...claimLockSignature,
+  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+  allowance: "locks",
   run: (table, { name, lease, mayWait, standing }, context, collection) => {
     const leases = context.table(leasesCollection);
     const entry = findOwnLease(leases, { id: lease, collection, key: name }, context);
@@ -197,20 +209,29 @@ export const claimLock: WriteOperation<
   },
 });
 
-/** Moves a candidate to an earlier class. It does nothing if that claim has ended, or has got the lock. */
-export const promoteClaim: WriteOperation<
-  { readonly name: Key; readonly lease: string; readonly standing: "ready" | "recovering" },
-  void
-> = defineWrite({
+/** The input of {@link promoteClaim}. */
+interface Promotion {
+  readonly name: Key;
+  readonly lease: string;
+  readonly standing: "ready" | "recovering";
+}
+
+/** The signature of {@link promoteClaim}. */
+export const promoteClaimSignature: Signature<Promotion, void> = {
   name: "lock.promote",
-  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
-  allowance: "locks",
   input: layout.struct({
     name: keyLayout,
     lease: leaseIdLayout,
     standing: layout.oneOf(["ready", "recovering"]),
   }),
   output: layout.nothing,
+};
+
+/** Moves a candidate to an earlier class. It does nothing if that claim has ended, or has got the lock. */
+export const promoteClaim: WriteOperation<Promotion, void> = defineWrite({
+  ...promoteClaimSignature,
+  needs: ({ name }, { collection }) => [needToHold(sortOf(collection), name)],
+  allowance: "locks",
   run: (table, { name, lease, standing }, context, collection) => {
     const leases = context.table(leasesCollection);
     if (findOwnLease(leases, { id: lease, collection, key: name }, context) === undefined) return;

@@ -16,6 +16,7 @@ import {
   type ReadOperation,
   type WriteOperation,
 } from "../operation.ts";
+import type { Signature } from "../signature.ts";
 import type { Entry, Key, ReadonlyTable } from "../table.ts";
 
 /** Reads the entries of some keys, with `null` for an absent key. It stops early when a page is full. */
@@ -58,15 +59,9 @@ export interface ReadSet {
   readonly inherited?: readonly (readonly [key: Key, writer: number])[] | undefined;
 }
 
-/**
- * Fails a write with `CONFLICT` unless everything that a transaction has read is still the same. It changes nothing.
- *
- * An entry that is not newer than the read was there at the read. So a range is unchanged if it has no newer entry and
- * as many entries as before. The table hides expired entries, so an expiry counts like a deletion.
- */
-export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
+/** The signature of {@link checkReads}. */
+export const checkReadsSignature: Signature<ReadSet, void> = {
   name: "transaction.check",
-  needs: "read",
   input: layout.struct({
     version: layout.uint(),
     present: layout.list(keyLayout),
@@ -78,6 +73,17 @@ export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
     inherited: layout.optional(layout.list(layout.tuple(keyLayout, layout.uint()))),
   }),
   output: layout.nothing,
+};
+
+/**
+ * Fails a write with `CONFLICT` unless everything that a transaction has read is still the same. It changes nothing.
+ *
+ * An entry that is not newer than the read was there at the read. So a range is unchanged if it has no newer entry and
+ * as many entries as before. The table hides expired entries, so an expiry counts like a deletion.
+ */
+export const checkReads: WriteOperation<ReadSet, void> = defineWrite({
+  ...checkReadsSignature,
+  needs: "read",
   run: (table, { version, present, absent, ranges, count, bounds, mark, inherited }, context) => {
     const entries = ranges.reduce((sum, range) => sum + range[2], 0);
     if (entries > checkedEntriesMax) {
