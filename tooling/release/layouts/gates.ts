@@ -19,6 +19,14 @@ export const gates: Gates = {
   "message mosaik/functions > <finishing>": {
     announcedBy: "message mosaik/functions > <hello> > readsFinishing",
   },
+  "layout store/engine/wire messageLayout > <write-next>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
+  "layout store/engine/wire messageLayout > <read-ahead>": {
+    protocol: "keyspace/space",
+    version: 2,
+  },
   "message mosaik/streams > <age>": {
     announcedBy: "message mosaik/streams > <subscribe> > readsAge",
   },

@@ -183,7 +183,7 @@ export class WriteRerouter {
       else redirection.done();
     }
     const nowMs = clock.monotonic();
-    for (const write of this.#writes.splice(0).sort((a, b) => a.position - b.position)) {
+    for (const write of this.#writes.splice(0).sort(byCallOrder)) {
       this.#budget.give(write);
       const subjects = subjectsOf(write);
       const [first] = subjects;
@@ -218,6 +218,11 @@ export class WriteRerouter {
       }
     }
   }
+}
+
+/** A later part of a series may have come here while an earlier part was still on its way to being refused. */
+function byCallOrder(a: RoutedWrite, b: RoutedWrite): number {
+  return a.position - b.position || (a.part?.index ?? 0) - (b.part?.index ?? 0);
 }
 
 function subjectsOf({ calls }: RoutedWrite): Subject[] {

@@ -73,3 +73,12 @@ test("the client does not switch to the new space while a write to that collecti
   await world.run(1_000);
   expect({ submitted, relocated }).toEqual({ submitted: [], relocated: [] });
 });
+
+test("the parts of a series are sent on in their order, however they have come", async () => {
+  const world = new World({ seed: 1 });
+  const { rerouter, submitted } = rerouterIn(world);
+  const [write, series] = [writeTo("free"), { applied: 0, failedAt: Number.POSITIVE_INFINITY }];
+  for (const index of [2, 0, 1]) rerouter.add({ ...write, part: { series, index } });
+  await world.runUntil(() => submitted.length === 3);
+  expect(submitted.map(({ part }) => part?.index)).toEqual([0, 1, 2]);
+});

@@ -1,21 +1,27 @@
 import { MosaikError } from "@mosaik/primitives";
+import { writeBytes } from "@mosaik/primitives/internal";
 import { World } from "@mosaik/testing";
 import { describe, expect, test } from "vitest";
+import type { RoutedWrite } from "../../src/client/requests.ts";
 import { WriteSession } from "../../src/client/write-session.ts";
-import type { WriteFrame } from "../../src/engine/frames.ts";
+import { joinParts, type WriteFrame } from "../../src/engine/frames.ts";
+import { beginWriteOutcome, encodeFailure } from "../../src/engine/requests.ts";
 import type { KeyspaceLink } from "../../src/engine/wire.ts";
 
 const outage = new MosaikError("UNAVAILABLE", "no data node answers");
 
 /** A session that has sent one write at version 10. Its transmissions have the ids 1, 2 and so on. */
-async function sendFirstWrite() {
+async function sendFirstWrite(version = 2) {
   const world = new World({ seed: 1 });
   const position = { epoch: 1, version: 10 };
   const sent: WriteFrame[] = [];
+  const kinds: string[] = [];
   const failures: unknown[] = [];
-  const link: Pick<KeyspaceLink, "send"> = {
+  const link: Pick<KeyspaceLink, "send" | "version"> = {
+    version,
     send: (message) => {
-      if (message.kind === "write") sent.push(message.frame);
+      kinds.push(message.kind);
+      if ("frame" in message) sent.push(message.frame);
       return true;
     },
   };
@@ -28,6 +34,7 @@ async function sendFirstWrite() {
       explain: () => outage,
       waitedMs: () => 0,
     },
+    [],
     () => sent.length + 1,
     { holdsUp: () => false, add: () => {} },
   );
@@ -49,7 +56,7 @@ async function sendFirstWrite() {
   };
   await write();
   position.version = 20;
-  return { world, session, sent, failures, write, reconnect };
+  return { world, session, sent, kinds, failures, write, reconnect };
 }
 
 describe("a write that may have been applied", () => {
@@ -97,3 +104,57 @@ test.each([
     expect(failures).toMatchObject([{ code }]);
   },
 );
+
+describe("the parts of a series", () => {
+  const refusal = joinParts([encodeFailure(new MosaikError("REJECTED", "no"))]);
+  const success = joinParts([writeBytes((writer) => beginWriteOutcome(writer, 21))]);
+
+  /** Adds three parts behind the first write. `ended` has the indexes of those that have an answer or an error. */
+  async function sendParts(version?: number) {
+    const scene = await sendFirstWrite(version);
+    const series = { applied: 0, failedAt: Number.POSITIVE_INFINITY };
+    const ended: number[] = [];
+    for (const index of [0, 1, 2]) {
+      const end = (): void => void ended.push(index);
+      const routed: RoutedWrite = {
+        calls: [],
+        bytes: Uint8Array.of(1),
+        signal: undefined,
+        position: 1,
+        timeoutMs: 10_000,
+        isSeries: true,
+        isHeld: undefined,
+        part: { series, index },
+        answered: end,
+        failed: end,
+      };
+      scene.session.add({ ...routed, deadlineMs: 1, routed });
+    }
+    await scene.world.run(1);
+    return { ...scene, series, ended };
+  }
+
+  test("end with the part before them if that is refused, and are not sent again", async () => {
+    const { session, kinds, ended, reconnect } = await sendParts();
+    session.written(2, refusal);
+    await reconnect();
+    expect(ended).toEqual([0, 1, 2]);
+    expect(kinds).toEqual(["write", "write", "write-next", "write-next", "write"]);
+  });
+
+  test("do not fail with an earlier write whose answer comes late", async () => {
+    const { session, ended } = await sendParts();
+    session.written(2, success);
+    session.written(1, refusal);
+    expect(ended).toEqual([0]);
+  });
+
+  test("go one at a time to a data node that cannot chain them", async () => {
+    const { world, session, kinds, series } = await sendParts(1);
+    expect(kinds).toEqual(["write", "write"]);
+    series.applied = 1;
+    session.written(2, success);
+    await world.run(1);
+    expect(kinds).toEqual(["write", "write", "write"]);
+  });
+});

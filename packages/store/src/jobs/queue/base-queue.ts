@@ -196,8 +196,9 @@ export class BaseQueue<Value, Result, Input> {
    *
    * More than 256 jobs or 64 KiB are sent as several writes. **Each write is atomic, but the whole
    * call is not.** After an error, only the first jobs may have been added, so give the jobs ids if
-   * you want to repeat the call. Later writes from this node, including the results of its workers,
-   * wait until the call has finished.
+   * you want to repeat the call. Several writes are under way at once, and an abort does not stop
+   * them. Later writes from this node, including the results of its workers, wait until the call
+   * has finished.
    *
    * @param jobs - Objects with a `value` and any of the {@link JobOptions}.
    * @returns For each job, in the same order, its id and whether it was added.

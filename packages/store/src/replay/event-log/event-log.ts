@@ -91,7 +91,8 @@ export class EventLog<Value, Input = Value> {
    * one. Nothing is sent unless all events are valid.
    *
    * Up to 256 events with up to 256 KiB in all share an atomic write. If a longer list fails, a beginning
-   * of it may have been appended, so give the events ids if you want to repeat the call.
+   * of it may have been appended, so give the events ids if you want to repeat the call. Several writes
+   * are under way at once, and an abort does not stop them.
    *
    * @throws The errors of {@link append}.
    * @example
