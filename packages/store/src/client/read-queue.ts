@@ -4,6 +4,11 @@ import { readsInFlightMax, requestTimeoutMs, retryBackoff } from "../config.ts";
 import { inMessages, type Numbered } from "../engine/wire.ts";
 import { ByteBudget, type PendingRequest, type QueueHost, StallDetector } from "./requests.ts";
 
+/** A read. An early page is never sent again, because its request may rest on what one data node remembers. */
+interface PendingRead extends PendingRequest {
+  readonly isEarly?: boolean;
+}
+
 /**
  * A client's pending reads. The reads of one turn of the event loop share a message, and therefore
  * one confirmation round among the data nodes.
@@ -18,7 +23,7 @@ export class ReadQueue {
    * The reads that the data node has not answered. A read that has failed meanwhile still occupies
    * its place in the window.
    */
-  readonly #sent = new Map<number, PendingRequest | undefined>();
+  readonly #sent = new Map<number, PendingRead | undefined>();
   #lastId = 0;
   #pending = 0;
   #failures = 0;
@@ -50,6 +55,32 @@ export class ReadQueue {
     this.#pending++;
     this.#waiting.push(read);
     this.#sending.schedule();
+  }
+
+  /**
+   * Asks at once for a page that is not needed yet, and returns the id of that read, or nothing if there is no room.
+   *
+   * @param page - its request, or the id of the read of the page before it.
+   * @param ended - gets the outcome, or nothing if the page was not read.
+   */
+  askAhead(page: Uint8Array | number, ended: (outcome?: Uint8Array) => void): number | undefined {
+    const link = this.#host.link();
+    if (link === undefined || this.#sent.size >= readsInFlightMax) return undefined;
+    const id = ++this.#lastId;
+    const read: PendingRead = {
+      bytes: new Uint8Array(),
+      deadlineMs: this.#host.waitedMs() + requestTimeoutMs,
+      signal: undefined,
+      isEarly: true,
+      answered: ended,
+      failed: () => ended(),
+    };
+    this.#budget.take(read, true);
+    this.#pending++;
+    this.#sent.set(id, read);
+    const which = typeof page === "number" ? { after: page } : { after: 0, request: page };
+    link.send({ kind: "read-ahead", id, ...which });
+    return id;
   }
 
   /** Sends the waiting reads, now that a data node is ready. */
@@ -84,7 +115,10 @@ export class ReadQueue {
   }
 
   notRead(ids: readonly number[]): void {
+    // Readers ask beyond their last page, which says nothing about the data node.
+    const areEarly = ids.every((id) => this.#sent.get(id)?.isEarly);
     this.#takeBack(ids);
+    if (areEarly) return this.resume();
     const { clock, random } = this.#host;
     this.#pause ??= clock.after(backoffMs(retryBackoff, ++this.#failures, random), () => {
       this.#pause = undefined;
@@ -140,7 +174,11 @@ export class ReadQueue {
   #takeBack(ids: readonly number[]): void {
     const reads = ids.flatMap((id) => this.#sent.get(id) ?? []);
     for (const id of ids) this.#sent.delete(id);
-    this.#waiting = [...reads, ...this.#waiting];
+    this.#waiting = [...reads.filter(({ isEarly }) => !isEarly), ...this.#waiting];
+    for (const read of reads.filter(({ isEarly }) => isEarly)) {
+      this.#finish(read);
+      read.failed(undefined);
+    }
   }
 
   #send(): void {

@@ -215,6 +215,14 @@ export interface EarlierWrites {
 /** Returns a promise if the version of an attempt may lack a write that concerns a call. A new attempt can then see it. */
 export type MissedWrites = (call: Call) => Promise<unknown> | undefined;
 
+/** Whether a write may change what a read returns. */
+export function concerns(write: Call, read: Call): boolean {
+  const { name } = read.collection;
+  if (write.collection.name !== name) return write.alongside?.name === name;
+  const keys = write.operation.keysOf?.(write.input);
+  return keys?.length !== 0 && overlaps(keys, scopeOf(read));
+}
+
 function scopeOf({ operation, input }: Call): Scope {
   return operation.keysOf?.(input) ?? operation.rangeOf?.(input);
 }

@@ -90,7 +90,7 @@ test("a distant worker does not flood a slow link with prefetched events", { tag
 );
 
 test.each([false, true])(
-  "a distant reader gets larger pages (follow: %s)",
+  "a distant reader does not wait a round trip for each page (follow: %s)",
   { tags: "slow" },
   (follow) =>
     farFrom({ events: 10_000, bytes: 1_000 }, async (log, { world }) => {
@@ -99,8 +99,8 @@ test.each([false, true])(
         expect(offset).toBe(arrivalsMs.length);
         if (arrivalsMs.push(world.elapsedMs) === 10_000) break;
       }
-      // There would be 39 usual pages. A simulated channel holds only 256 KiB, so the time shows no gain here.
-      expect(new Set(arrivalsMs).size).toBeLessThan(24);
+      // Its 39 pages would take 5,850 ms, one after the other.
+      expect(world.elapsedMs - (arrivalsMs[0] ?? 0)).toBeLessThan(2_000);
     }),
 );
 

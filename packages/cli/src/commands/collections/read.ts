@@ -20,10 +20,9 @@ import { type ChildCommand, startCommand } from "../node/child-command.ts";
 import { factsOf } from "./lines.ts";
 import { openCollection } from "./list.ts";
 
-/**
- * The maximum number of entries that are read at a time. This also limits how many can
- * be watched.
- */
+/** The limit of a listing that has none. A read asks for one entry more, which must still be a safe integer. */
+const printedEntriesMax = Number.MAX_SAFE_INTEGER - 1;
+/** The most entries that can be watched. */
 const pageEntries = 256;
 /** How often `watch` reads its entries, in milliseconds. */
 const pollMs = 250;
@@ -109,10 +108,10 @@ async function printEntries(
     const { prefix } = options;
     let incompleteCount = 0;
     async function* pages(): AsyncGenerator<Facts[]> {
-      let left = options.limit ?? Number.POSITIVE_INFINITY;
+      const query = { prefix, signal: session.deadline, pageReader: {} };
+      let left = Math.min(options.limit ?? printedEntriesMax, printedEntriesMax);
       for (let start: string | undefined = ""; start !== undefined && left > 0; ) {
-        const limit = Math.min(left, pageEntries);
-        const page = await readEntries(opened, { prefix, start, limit, signal: session.deadline });
+        const page = await readEntries(opened, { ...query, start, limit: left });
         yield page.entries.map((entry) => {
           const facts = factsOf(what === "keys" ? keyOnly(entry) : entry);
           if (facts["shown"] !== undefined) incompleteCount++;

@@ -7,6 +7,7 @@ import {
   pageLayout,
   pageOf,
   pageRequestLayout,
+  restOfRange,
 } from "../../engine/common-operations.ts";
 import { encodeKey } from "../../engine/encoding/key-format.ts";
 import { plainWrites } from "../../engine/entry-operations.ts";
@@ -144,6 +145,7 @@ export const readRankedItems: ReadOperation<PageRequest, Page> = defineRead({
   needs: "read",
   input: pageRequestLayout,
   output: pageLayout,
+  next: restOfRange,
   run: (table, { limit = pageEntriesMax, ...range }) =>
     pageOf(scanItems(table, range, Math.min(limit, pageEntriesMax)), limit),
 });

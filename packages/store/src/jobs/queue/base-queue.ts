@@ -837,13 +837,11 @@ export class BaseQueue<Value, Result, Input> {
     limit: number,
     options: WaitOptions | undefined,
   ): AsyncGenerator<Job<Value | undefined, Result>> {
+    const reading = { signal: options?.signal, pageReader: {} };
     let start: ListingPlace | undefined;
     for (let left = limit; left > 0; ) {
-      const { items, next } = await this.#run(
-        readJobPage,
-        { sources, start, limit: left },
-        options,
-      );
+      const page = call(this.#queue, readJobPage, { sources, start, limit: left });
+      const { items, next } = await this.#client.run(page, reading);
       for (const stored of items) yield this.#format.listedJob(stored);
       if (next === undefined) return;
       left -= items.length;

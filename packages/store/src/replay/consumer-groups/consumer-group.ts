@@ -96,10 +96,10 @@ export class ConsumerGroup<Value> {
     // again.
     let left = (await this.status(options))?.deadLetters ?? 0;
     const source = { kind: "state", state: "failed" } as const;
+    const reading = { signal: options?.signal, pageReader: {} };
     for (let start: ListingPlace | undefined; left > 0; ) {
-      const limit = Math.min(left, logLimits.batchEvents);
-      const reading = call(this.#queue, readJobPage, { sources: [source], start, limit });
-      const { items, next } = await this.#client.run(reading, options);
+      const page = call(this.#queue, readJobPage, { sources: [source], start, limit: left });
+      const { items, next } = await this.#client.run(page, reading);
       for (const job of items) yield this.#deadLetter(job);
       if (next === undefined) return;
       left -= items.length;

@@ -20,6 +20,7 @@
 import { digest } from "@mosaik/primitives";
 import { type Layout, layout } from "@mosaik/primitives/internal";
 import type { KeyspaceClient, OrderOptions } from "../../client/client.ts";
+import type { PageReader } from "../../client/read-ahead.ts";
 import {
   addEntries,
   deleteEntries,
@@ -38,7 +39,6 @@ import { leaseRenewalMs } from "./config.ts";
 import type { VersionedView } from "./define-view.ts";
 import type { ReportedView } from "./diagnostics.ts";
 import { pageAfter, requestAfter, type ViewProgress } from "./progress.ts";
-import { readAhead } from "./read-ahead.ts";
 import { decodeSamples, encodeSamples, type Sample } from "./samples.ts";
 
 /** Says how far a checkpoint has come, and where its entries are. */
@@ -184,8 +184,13 @@ export class ViewCheckpoints<Value> {
     take: (key: string, value: Value) => void,
   ): Promise<boolean> {
     const decode = this.format.fromChunks(take);
-    const [{ clock }, link] = [this.#client.context, this.#client.at(this.#collection)];
-    for await (const chunk of readAhead(clock, link, chunks, (at) => this.#get(chunkKey(id, at)))) {
+    const chunkAt = (at: number) => call(this.#collection, getValue, chunkKey(id, at));
+    let at = 0;
+    const pageReader: PageReader = {
+      upcoming: (distance) => (at + distance < chunks ? chunkAt(at + distance) : undefined),
+    };
+    for (; at < chunks; at++) {
+      const chunk = await this.#run(chunkAt(at), pageReader);
       if (chunk === undefined) return false;
       decode(chunk);
     }
@@ -304,8 +309,8 @@ export class ViewCheckpoints<Value> {
     return this.#run(call(this.#collection, getValue, key));
   }
 
-  async #run<Output>(request: Call<Output>): Promise<Output> {
-    const output = await this.#client.run(request, this.#wait);
+  async #run<Output>(request: Call<Output>, pageReader?: PageReader): Promise<Output> {
+    const output = await this.#client.run(request, { ...this.#wait, pageReader });
     this.#onAnswer?.();
     return output;
   }

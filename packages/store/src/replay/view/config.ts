@@ -34,12 +34,6 @@ export const closingAttemptsMax = 3;
 /** The lease of a save that is under way is extended to this many milliseconds, which outlasts {@link closingSilenceMs}. */
 export const leaseRenewalMs = 4_000;
 
-/** The most chunks that a loading view has asked for and not yet received, which makes 1 MiB. */
-export const chunksAheadMax = 8;
-
-/** How long those chunks should occupy the link at most, in milliseconds. The node's other answers wait behind them. */
-export const chunksAheadMs = 300;
-
 /** How often a view looks whether another node has converted the checkpoint of an earlier version, in milliseconds. */
 export const conversionPollMs = 500;
 

@@ -2,12 +2,12 @@ import { isMosaikError, MosaikError } from "@mosaik/primitives";
 import { checkInteger, invariant } from "@mosaik/primitives/internal";
 import type { WaitOptions } from "../../client/client.ts";
 import type { TransactionExecutor } from "../../client/definition.ts";
+import type { PageReader } from "../../client/read-ahead.ts";
 import { afterParts } from "../../client/requests.ts";
 import { runTransaction } from "../../client/transaction/transaction.ts";
 import { RemoteTable } from "../../collections/collection/remote-table.ts";
 import { sliceList } from "../../collections/list/operations.ts";
 import { decodeRankedItem, itemPrefix } from "../../collections/priority-queue/operations.ts";
-import { readPage } from "../../engine/common-operations.ts";
 import { anyValue, OpaqueValue } from "../../engine/encoding/any-value.ts";
 import {
   type CollectionKey,
@@ -51,6 +51,8 @@ export interface EntryQuery extends WaitOptions {
   readonly start?: string | undefined;
   /** The most entries. A page of large values has fewer. Default: 64. */
   readonly limit?: number | undefined;
+  /** Lets the following pages be read early. The `limit` of each call must then be what the calls before it have left. */
+  readonly pageReader?: PageReader | undefined;
 }
 
 /**
@@ -106,7 +108,7 @@ export async function readEntries(
       : keyRange(base + encodeKey(parseKey(key)));
   const rest = position > (range.start ?? "") ? { ...range, start: position } : range;
   // One more entry shows whether another page follows.
-  const page = await table.run(readPage, { ...rest, limit: limit + 1 }, query);
+  const page = await table.page({ ...rest, limit: limit + 1 }, query.pageReader, query);
   const shown = page.entries.slice(0, limit);
   const entries = shown.map((entry, at) => reportOf(entry, Number(first) + at));
   const last = shown.at(-1)?.[0];

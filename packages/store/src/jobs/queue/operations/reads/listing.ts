@@ -100,6 +100,10 @@ export const readJobPage: ReadOperation<PageQuery, Listed<StoredJob, ListingPlac
     items: layout.list(storedJobLayout),
     next: layout.optional(placeLayout),
   }),
+  next: (query, { items, next }) => {
+    const limit = query.limit - items.length;
+    return next && limit > 0 ? { ...query, start: next, limit } : undefined;
+  },
   run: listJobs,
 });
 
