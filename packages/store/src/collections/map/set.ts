@@ -239,9 +239,9 @@ export class SetHandle<Value extends CollectionKey> {
   }
 
   /**
-   * Iterates over the members in a range, in sorted order and in pages of 1,000. **Each page is a
-   * linearizable read, but the iteration is not a snapshot.** For a snapshot, iterate in a
-   * transaction or over a replica.
+   * Iterates over the members in a range, in sorted order and in pages of 1,000. **Each page is read
+   * at some time after the iteration began, so the iteration is not a snapshot.** The loop sees the
+   * writes of its own node. For a snapshot, iterate in a transaction or over a replica.
    *
    * @throws `UNREADABLE_VALUE` if stored data does not match this node's schema.
    * @example

@@ -501,8 +501,8 @@ export class BaseQueue<Value, Result, Input> {
    * time at which they wake, declined jobs by their first decline, and all other jobs by `at`.
    *
    * Each page, of up to 256 jobs or 256 KiB, is one consistent read across its states. A job that
-   * changes between two pages may be missed or appear twice. If this node cannot read the value of
-   * a job, its `value` is `undefined`, and `unreadable` says why.
+   * changes during the loop may be out of date, be missed or appear twice. If this node cannot read
+   * the value of a job, its `value` is `undefined`, and `unreadable` says why.
    *
    * @throws `TypeError` or `RangeError` for a bad state, filter or `limit`.
    * @example
