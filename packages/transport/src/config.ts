@@ -438,3 +438,9 @@ export const peerNamesMax = 4_096;
 
 /** Two wall clocks count as agreeing if they differ by at most this many milliseconds. */
 export const clocksAgreeMs = 10_000;
+
+/**
+ * The bytes in flight at which a channel is full, on real and simulated connections. The data of a channel is passed on
+ * at once, so a large window costs no memory. It covers 320 Mbit/s at 100 ms.
+ */
+export const channelWindowBytes: number = 4 * 1_024 * 1_024;

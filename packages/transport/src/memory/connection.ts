@@ -1,9 +1,9 @@
 import { type Clock, MosaikError, type PeerId } from "@mosaik/primitives";
+import { channelWindowBytes } from "../config.ts";
 import type { Channel, ChannelListener, Connection } from "../transport.ts";
 import {
   type ChannelFrame,
   channelsMax,
-  channelWindowBytes,
   closeTimeoutMs,
   dialTimeoutMs,
   type Links,

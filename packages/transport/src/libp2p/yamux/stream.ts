@@ -1,5 +1,6 @@
 import { AbstractStream, type AbstractStreamInit, type SendResult } from "@libp2p/utils";
 import type { Uint8ArrayList } from "uint8arraylist";
+import { channelWindowBytes } from "../../config.ts";
 import type { DirectStream } from "../connecting/connection.ts";
 import {
   dataBytesMax,
@@ -22,12 +23,6 @@ export interface YamuxStreamInit extends Omit<AbstractStreamInit, "id" | "maxMes
   readonly number: number;
   readonly direction: "inbound" | "outbound";
 }
-
-/**
- * The window of a stream that is read directly, in bytes. Its data is passed on at once and never
- * waits here, so a large window costs no memory. It covers 320 Mbit/s at 100 ms.
- */
-const directWindowBytes = 4 * 1024 * 1024;
 
 /**
  * A yamux stream, which extends libp2p's stream class. Data that has to wait is buffered by that
@@ -158,8 +153,8 @@ export class YamuxStream extends AbstractStream implements DirectStream {
   override sendResume(): void {
     this.#isPaused = false;
     if (this.#reader !== undefined) {
-      this.#read += directWindowBytes - this.#window;
-      this.#window = directWindowBytes;
+      this.#read += channelWindowBytes - this.#window;
+      this.#window = channelWindowBytes;
     }
     if (this.#read * 2 >= this.#window) this.#renewWindow();
   }
